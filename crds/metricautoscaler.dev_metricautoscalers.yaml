@@ -334,12 +334,21 @@ spec:
                           type: object
                         query:
                           description: |-
-                            The query, 1 to 4096 characters and at most 4096 bytes. The operator sends it to the Prometheus that it is configured with. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query, 1 to 4096 characters and at most 4096 bytes. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
 
                             Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
                           maxLength: 4096
                           minLength: 1
                           type: string
+                        source:
+                          description: Only in v1beta1.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                          - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                            message: >-
+                              must be the name that the administrator has given a source, such as team-a, and
+                              not a URL
                       required:
                       - query
                       type: object
@@ -825,6 +834,16 @@ spec:
                   compact format, and only with a value target.
                 maxLength: 512
                 type: string
+              sources:
+                description: >-
+                  The sources that the queries go to, each with a checksum of its settings. When
+                  they change, the stabilization windows start again. Absent if all queries go to
+                  the source named default.
+                items:
+                  maxLength: 128
+                  type: string
+                maxItems: 8
+                type: array
               summary:
                 description: The state in one sentence.
                 maxLength: 1024
@@ -1669,12 +1688,21 @@ spec:
                                 message: "must be the name of a Prometheus label: letters, digits and '_', not a digit first"
                         query:
                           description: |-
-                            The query, 1 to 4096 characters and at most 4096 bytes. The operator sends it to the Prometheus that it is configured with. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query, 1 to 4096 characters and at most 4096 bytes. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
 
                             Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
                           type: string
                           maxLength: 4096
                           minLength: 1
+                        source:
+                          description: "Name of the source to ask, such as team-a. The administrator lists the sources, and says which namespaces may use each. Without this field, the operator asks the source named default: the Prometheus that it was installed with."
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                          - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                            message: >-
+                              must be the name that the administrator has given a source, such as team-a, and
+                              not a URL
                       required:
                       - query
                     resource:
@@ -1746,7 +1774,7 @@ spec:
                     target:
                       description: >-
                         What the answer of the PromQL query is compared with. Set exactly one of value
-                        and averageValue. The target of every other source stands inside that source.
+                        and averageValue. Other types of metric have their own, nested target field.
                       type: object
                       properties:
                         averageValue:
@@ -2244,6 +2272,16 @@ spec:
                   compact format, and only with a value target.
                 maxLength: 512
                 type: string
+              sources:
+                description: >-
+                  The sources that the queries go to, each with a checksum of its settings. When
+                  they change, the stabilization windows start again. Absent if all queries go to
+                  the source named default.
+                items:
+                  maxLength: 128
+                  type: string
+                maxItems: 8
+                type: array
               summary:
                 description: The state in one sentence.
                 maxLength: 1024

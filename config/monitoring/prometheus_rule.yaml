@@ -80,14 +80,21 @@ spec:
         runbook_url: docs/guide/operate.md#metricautoscaleratmaximum
     - alert: MetricAutoscalerSourceFailing
       expr: >-
-        sum(rate(metric_autoscaler_queries_total{outcome=~"unreachable|timeout|unauthorized|unavailable|http_status|malformed_answer"}[5m])
+        sum by (source) (rate(metric_autoscaler_queries_total{outcome=~"unreachable|timeout|unauthorized|unavailable|http_status|malformed_answer"}[5m])
         or rate(metric_autoscaler_queries_total{kind="query", outcome="abandoned"}[5m]))
-        / sum(rate(metric_autoscaler_queries_total[5m])) > 0.5
+        / sum by (source) (rate(metric_autoscaler_queries_total[5m])) > 0.5
       for: 10m
       labels: {severity: warning}
       annotations:
-        summary: More than half of the queries fail, whatever they ask.
+        summary: More than half of the queries to the source {{ $labels.source }} fail, whatever they ask.
         runbook_url: docs/guide/operate.md#metricautoscalersourcefailing
+    - alert: MetricAutoscalerSourcesOutdated
+      expr: max by (namespace) (metric_autoscaler_sources_outdated) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: The file of sources cannot be used. The last good one stays, but no new pod of the operator can start.
+        runbook_url: docs/guide/operate.md#metricautoscalersourcesoutdated
     - alert: MetricAutoscalerApiServerFailing
       expr: >-
         sum by (resource) (rate(metric_autoscaler_api_requests_total{code=~"5..|429|none"}[5m]))

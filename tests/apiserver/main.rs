@@ -24,6 +24,7 @@ mod rights;
 mod scaling;
 mod shared;
 mod sleep;
+mod sources;
 mod targets;
 mod witness;
 mod world;

@@ -56,7 +56,11 @@ impl World {
         let spec = ProcessSpec::new(name, operator_binary(), log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
             .args(self.source.iter().flat_map(|url| ["--prometheus-url", url.as_str()]))
-            .args(["--namespace", &self.namespace, "--lease-namespace", &self.namespace])
+            .env(
+                "WATCH_NAMESPACE",
+                if self.has_the_cluster { "" } else { &self.namespace },
+            )
+            .args(["--lease-namespace", &self.namespace])
             .args(["--identity", name, "--listen-address", &address.to_string()])
             .env("MIN_INTERVAL", "1")
             .env("LEASE_DURATION", "15")

@@ -68,8 +68,11 @@ pub(crate) fn yaml_blocks(page: &str) -> Vec<String> {
         .collect()
 }
 
-/// The operator, built next to this test: `make programs` builds it.
+/// The operator, built next to this test: `make programs` builds it. `TESTED_OPERATOR` names another build of it.
 pub(crate) fn operator_binary() -> PathBuf {
+    if let Some(other) = std::env::var_os("TESTED_OPERATOR") {
+        return other.into();
+    }
     let test = std::env::current_exe().unwrap();
     let target = test.parent().and_then(Path::parent).unwrap();
     let binary = target.join("metric-autoscaler");

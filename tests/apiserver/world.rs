@@ -39,6 +39,8 @@ pub(crate) struct World {
     pub(crate) proxy: Arc<FaultProxy>,
     /// What operators are given as `--prometheus-url`: the proxy.
     pub(crate) source: Option<String>,
+    /// Its operators watch all namespaces: only on a plane of its own.
+    pub(crate) has_the_cluster: bool,
     pub(crate) directory: PathBuf,
     /// In the audit log.
     pub(crate) began: Mark,
@@ -82,6 +84,7 @@ impl World {
         let world = Self {
             client: plane.client_as_admin(),
             source: Some(proxy.url()),
+            has_the_cluster: false,
             proxy,
             plane,
             namespace,
@@ -105,6 +108,7 @@ impl World {
             prometheus: self.prometheus.clone(),
             proxy: self.proxy.clone(),
             source: self.source.clone(),
+            has_the_cluster: self.has_the_cluster,
             directory: self.directory.clone(),
             began: self.audit_log().mark().unwrap(),
             lacks_rights: self.lacks_rights.clone(),

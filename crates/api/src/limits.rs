@@ -50,3 +50,5 @@ pub const MAX_CREDENTIAL_NAME: usize = 63;
 pub const MAX_HEADER_NAME: usize = 64;
 /// How long the reply to an act is waited for at most: VerneMQ's own HTTP server waits no longer.
 pub const MAX_ACT_SECONDS: i32 = 60;
+/// Longest name of a source of queries: a DNS label.
+pub const MAX_SOURCE_NAME: usize = 63;

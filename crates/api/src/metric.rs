@@ -63,7 +63,7 @@ pub struct Metric {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PrometheusQuery {
-    /// The query, 1 to 4096 characters and at most 4096 bytes. The operator sends it to the Prometheus that it is configured with. The answer
+    /// The query, 1 to 4096 characters and at most 4096 bytes. The answer
     /// must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or
     /// set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once
     /// a minute.

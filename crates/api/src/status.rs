@@ -38,6 +38,8 @@ pub const MAX_DECISION: usize = 1024;
 pub const MAX_HISTORY: usize = 12_288;
 /// Longest `readiness` in characters: the name of a revision, and eight counts with their times.
 pub const MAX_READINESS: usize = 512;
+/// Longest entry of `sources` in characters.
+pub const MAX_SOURCE: usize = 128;
 /// Longest `reason` of a metric in characters.
 pub const MAX_METRIC_REASON: usize = 512;
 /// Longest `operation.record` in characters: with UIDs of 36, about 800 pods. What is longer is not begun.
@@ -142,6 +144,12 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_READINESS))]
     pub readiness: Option<String>,
+
+    /// The sources that the queries go to, each with a checksum of its settings. When they change, the stabilization
+    /// windows start again. Absent if all queries go to the source named default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_METRICS), inner(length(max = MAX_SOURCE)))]
+    pub sources: Vec<String>,
 
     /// The state in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]

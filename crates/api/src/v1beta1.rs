@@ -15,7 +15,7 @@ use kube::core::DynamicObject;
 use kube::{CustomResource, ResourceExt};
 use serde::{Deserialize, Serialize};
 
-pub use metric::{Metric, MetricType};
+pub use metric::{Metric, MetricType, PrometheusMetric};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,

@@ -15,8 +15,8 @@ use jiff::SignedDuration;
 #[derive(Debug, Clone, Parser)]
 #[command(name = "metric-autoscaler", version)]
 pub struct Args {
-    /// Base URL of Prometheus, or of a server with the same API (Thanos, Mimir, `VictoriaMetrics`). Without it, no
-    /// query can be read, and the status of each autoscaler with a query says so.
+    /// Base URL of Prometheus, or of a server with the same API (Thanos, Mimir, `VictoriaMetrics`). It is the
+    /// source named `default`. CPU, memory and the metrics of adapters need none.
     #[arg(long, env = "PROMETHEUS_URL")]
     pub prometheus_url: Option<String>,
 
@@ -25,7 +25,7 @@ pub struct Args {
     pub prometheus_bearer_token_file: Option<PathBuf>,
 
     /// File with the certificate authorities (PEM) that the operator trusts. The certificate of Prometheus must come
-    /// from one of them.
+    /// from one of them. Without it, the operator trusts those of the system; in the image, the public ones.
     #[arg(long, env = "PROMETHEUS_CA_FILE")]
     pub prometheus_ca_file: Option<PathBuf>,
 
@@ -46,14 +46,24 @@ pub struct Args {
     pub prometheus_client_key_file: Option<PathBuf>,
 
     /// Header that is sent with every query, such as `X-Scope-OrgID=tenant`. For several headers, repeat the flag, or
-    /// write one per line in the variable.
+    /// write one per line in the variable. In headers and parameters, `{namespace}` becomes that of the autoscaler.
     #[arg(long, env = "PROMETHEUS_HEADER", value_name = "NAME=VALUE", hide_env_values = true)]
     pub prometheus_header: Vec<String>,
+
+    /// Header whose value is secret and stands in a file, such as `Authorization=/etc/secrets/login/header`. The operator
+    /// reads the file again when it changes. Repeat it like `--prometheus-header`.
+    #[arg(long, env = "PROMETHEUS_HEADER_FILE", value_name = "NAME=FILE")]
+    pub prometheus_header_file: Vec<String>,
 
     /// Parameter that is sent with every query, such as `dedup=true`. For several parameters, repeat the flag, or write
     /// one per line in the variable.
     #[arg(long, env = "PROMETHEUS_QUERY_PARAMETER", value_name = "NAME=VALUE")]
     pub prometheus_query_parameter: Vec<String>,
+
+    /// File with further sources, and with the namespaces that may use each: see docs/guide/tenants.md. The operator
+    /// reads it again when it changes.
+    #[arg(long, env = "SOURCES", value_name = "FILE")]
+    pub sources: Option<PathBuf>,
 
     /// Longest time for one query, in seconds. An evaluation never waits longer than four fifths of its interval.
     #[arg(long, env = "QUERY_TIMEOUT", default_value = "10", value_parser = seconds)]

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_promql::Prometheus;
 use kube::Client;
 
 use crate::args::MaxMode;
@@ -16,6 +15,7 @@ use crate::metrics::Metrics;
 use crate::metrics_api::MetricsApi;
 use crate::pods::Pods;
 use crate::rivals::Rivals;
+use crate::sources::Sources;
 use crate::target::Targets;
 
 /// What the operator was told by its flags.
@@ -46,8 +46,8 @@ pub(crate) struct Context {
     pub clock: Clock,
     /// Flags.
     pub settings: Arc<Settings>,
-    /// Prometheus; none if no URL is given.
-    pub prometheus: Option<Arc<Prometheus>>,
+    /// Where queries go.
+    pub sources: Arc<Sources>,
     /// CPU and memory, and the metrics of adapters.
     pub metrics_api: Arc<MetricsApi>,
     /// The workloads.

@@ -27,7 +27,7 @@ mod run;
 mod scripted_server;
 mod shortage;
 mod snapshot;
-mod source;
+mod sources;
 mod subject;
 mod target;
 pub mod telemetry;

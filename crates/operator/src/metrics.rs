@@ -45,6 +45,7 @@ pub(crate) struct Metrics {
     queries: Family<ByQuery, Counter>,
     query_duration: Histograms<ByKind>,
     queries_shared: Family<ByKind, Counter>,
+    sources_outdated: Gauge,
     decisions: Family<ByDecision, Counter>,
     scale_writes: Family<ByOutcome, Counter>,
     status_writes: Family<ByOutcome, Counter>,
@@ -68,6 +69,7 @@ impl Metrics {
             queries: Family::default(),
             query_duration: Family::new_with_constructor(histogram),
             queries_shared: Family::default(),
+            sources_outdated: Gauge::default(),
             decisions: from_zero(ByDecision::unlimited()),
             scale_writes: by_outcome(ScaleWriteOutcome::ALL.map(ScaleWriteOutcome::as_str)),
             status_writes: Family::default(),
@@ -89,6 +91,19 @@ impl Metrics {
         count(&self.evaluations, outcome.as_str());
         self.evaluation_lateness.observe(lateness.as_secs_f64());
         self.evaluation_duration.observe(took.as_secs_f64());
+    }
+
+    /// What counts the requests to a source.
+    pub(crate) fn of_source(&self, name: &str) -> OfSource {
+        OfSource {
+            name: name.to_owned(),
+            metrics: self.clone(),
+        }
+    }
+
+    /// The file of sources cannot be used, or can again.
+    pub(crate) fn sources_are_outdated(&self, are: bool) {
+        self.sources_outdated.set(are.into());
     }
 
     /// A decision was made, whether or not anything is written because of it.
@@ -255,6 +270,11 @@ impl Metrics {
             "Queries that were not sent, because another autoscaler had sent the same one",
             self.queries_shared.clone(),
         );
+        registry.register(
+            "sources_outdated",
+            "1 if the file of sources cannot be used and the last good one stays, otherwise 0",
+            self.sources_outdated.clone(),
+        );
     }
 
     fn register_writes(&self, registry: &mut Registry) {
@@ -287,16 +307,26 @@ impl Metrics {
     }
 }
 
-impl Observer for Metrics {
+/// Counts the requests to one source.
+#[derive(Debug)]
+pub(crate) struct OfSource {
+    name: String,
+    metrics: Metrics,
+}
+
+impl Observer for OfSource {
     fn finished(&self, kind: RequestKind, outcome: Outcome, took: Duration) {
-        self.queries.get_or_create(&ByQuery::of(kind, outcome)).inc();
-        self.query_duration
-            .get_or_create(&ByKind::of(kind))
+        let Self { name, metrics } = self;
+        metrics.queries.get_or_create(&ByQuery::of(name, kind, outcome)).inc();
+        metrics
+            .query_duration
+            .get_or_create(&ByKind::of(name, kind))
             .observe(took.as_secs_f64());
     }
 
     fn shared(&self, kind: RequestKind) {
-        self.queries_shared.get_or_create(&ByKind::of(kind)).inc();
+        let Self { name, metrics } = self;
+        metrics.queries_shared.get_or_create(&ByKind::of(name, kind)).inc();
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::{self, Metric, MetricAutoscalerSpec};
+use autoscaler_api::v1beta1::{self, Metric, MetricAutoscalerSpec, PrometheusMetric};
 use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan};
 use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{PlanError, PlannedQuery, PodLabels};
@@ -10,6 +10,7 @@ use jiff::SignedDuration;
 
 use crate::args::MaxMode;
 use crate::metrics_api::ApiMetric;
+use crate::sources::DEFAULT;
 
 /// What may be done, after the operator's own `--max-mode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,9 +54,11 @@ pub(crate) struct Prepared {
 pub(crate) struct PreparedMetric {
     /// Its name.
     pub name: String,
-    /// Its PromQL query, if that is its source.
+    /// Its PromQL query, if it has one.
     pub query: Option<PlannedQuery>,
-    /// What it is in a metrics API, if that is its source. A metric without either is of a kind that this version does not know.
+    /// The name of the source that the query goes to.
+    pub source: String,
+    /// What it is in a metrics API. A metric with neither this nor a query is of a kind that this version does not know.
     pub api: Option<ApiMetric>,
     /// The largest age of a sample.
     pub max_sample_age: SignedDuration,
@@ -87,6 +90,12 @@ impl Prepared {
             interval,
             notes: clamped.into_iter().collect(),
         })
+    }
+
+    /// The name of the source of each query.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
+        let queries = self.metrics.iter().filter(|metric| metric.query.is_some());
+        queries.map(|metric| metric.source.as_str())
     }
 
     /// Whether the pods of the target have to be known.
@@ -122,7 +131,11 @@ impl PreparedMetric {
     }
 
     fn of((name, metric): &(String, Metric)) -> Self {
-        let Some(prometheus) = &metric.prometheus else {
+        let Some(PrometheusMetric {
+            query: prometheus,
+            source,
+        }) = &metric.prometheus
+        else {
             let api = metric.hpa_sources().next().map(ApiMetric::from);
             let given = metric
                 .max_sample_age_seconds
@@ -130,6 +143,7 @@ impl PreparedMetric {
             return Self {
                 name: name.clone(),
                 query: None,
+                source: DEFAULT.to_owned(),
                 max_sample_age: given
                     .or(api.as_ref().map(ApiMetric::max_sample_age))
                     .unwrap_or_default(),
@@ -148,6 +162,7 @@ impl PreparedMetric {
         Self {
             name: name.clone(),
             query: Some(query),
+            source: source.as_deref().unwrap_or(DEFAULT).to_owned(),
             api: None,
             max_sample_age,
             per_pod: prometheus.per_pod.as_ref().map(|labels| PodLabels {

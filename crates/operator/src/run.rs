@@ -7,7 +7,6 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
 use autoscaler_members::{Members, MembersError};
-use autoscaler_promql::{Prometheus, SourceError};
 use kube::Client;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -21,7 +20,7 @@ use crate::clock::Clock;
 use crate::gate::{Fence, Gate};
 use crate::leader::{self, Elector, Settings, Term, Timing, TimingError};
 use crate::metrics::Metrics;
-use crate::source;
+use crate::sources::{Sources, SourcesError};
 
 /// kube reads such variables in some of its constructors: another API server, another user.
 const DEBUG_OVERRIDES: &str = "KUBE_RS_DEBUG_";
@@ -38,9 +37,9 @@ pub enum RunError {
     /// There is no way to the API server.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// The flags about Prometheus describe no source that can be used.
+    /// The flags or the file describe sources that cannot be used.
     #[error("failed to set the source of metrics up")]
-    Source(#[from] SourceError),
+    Source(#[from] SourcesError),
     /// `--listen-address`.
     #[error("failed to serve /metrics, /healthz and /readyz on {address}")]
     Listen {
@@ -74,8 +73,8 @@ pub(crate) struct Process {
     pub gate: Gate,
     /// See [`Metrics`].
     pub metrics: Metrics,
-    /// The source of metrics; none if no URL is given.
-    pub prometheus: Option<Arc<Prometheus>>,
+    /// Where queries go.
+    pub sources: Arc<Sources>,
     /// For the members of clusters.
     pub members: Arc<Members>,
     /// Behind `/healthz`.
@@ -115,16 +114,17 @@ where
     let (health, ready) = (Checks::default(), Checks::default());
     let config = client::config(args.kubeconfig.as_deref()).await?;
     let fence = Fence::closed(clock.clone());
+    let args = Arc::new(args);
     let process = Process {
         client: client::connect(&config, &clock, &metrics)?,
         gate: Gate::new(args.api_timeout, fence.clone()),
         clock,
-        prometheus: source::connect(&args, &metrics)?,
+        sources: Arc::new(Sources::open(Arc::clone(&args), metrics.clone())?),
         members: Arc::new(Members::new()?),
         metrics,
         health,
         ready,
-        args: Arc::new(args),
+        args,
     };
     let own = client::connect(&config, &process.clock, &process.metrics)?;
     let elector = elector(own, fence, timing, &process);
@@ -149,6 +149,7 @@ where
     });
     tokio::select! {
         () = held => Ok(()),
+        never = Arc::clone(&process.sources).follow() => match never {},
         Err(error) = served => Err(RunError::Served(error)),
     }
 }

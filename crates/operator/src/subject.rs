@@ -20,6 +20,7 @@ use crate::pods::TargetPods;
 use crate::prepared::{EffectiveMode, Prepared};
 use crate::shortage::Shortage;
 use crate::snapshot::Snapshot;
+use crate::sources::Chosen;
 use crate::written::Written;
 
 /// An autoscaler that is older has a status, or has lost it.
@@ -36,6 +37,8 @@ pub(crate) struct Subject {
     pub history: History,
     /// The target that the memory belongs to.
     pub target_uid: Option<String>,
+    /// The sources whose numbers the memory is made of. Held here, a tenant's client keeps what it knows between evaluations.
+    pub sources: Chosen,
     /// What the API server holds of its status.
     pub written: Written,
     /// The conditions as they were last told in log and events.
@@ -115,6 +118,7 @@ impl Subject {
             history,
             prepared,
             target_uid: status.target_uid.clone(),
+            sources: Chosen::remembered(status.sources.clone()),
             shortage: status.not_ready_since.as_ref().map(|since| Shortage::since(since.0)),
             told: status.conditions.clone(),
             written: Written::found(status, snapshot.resource_version.clone(), owed),
@@ -197,6 +201,14 @@ impl Subject {
             }
             self.target_uid = Some(uid.to_owned());
         }
+    }
+
+    /// What other sources have recommended says nothing of these: a change is an interruption (R27).
+    pub(crate) fn asks(&mut self, sources: Chosen) {
+        if sources.identities != self.sources.identities && self.history.last_replicas.is_some() {
+            self.remember_anew(Continuity::Broken, self.latest);
+        }
+        self.sources = sources;
     }
 
     /// Somebody else wrote the status, which is what we remember by. What we hold is the best there is, but it may not be

@@ -38,7 +38,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
         clock,
         gate,
         metrics,
-        prometheus,
+        sources,
         members,
         ..
     } = process;
@@ -54,7 +54,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
     };
     Context {
         settings: Arc::new(settings(&args)),
-        prometheus,
+        sources,
         metrics_api: Arc::new(MetricsApi::new(client.clone(), &gate)),
         targets: Arc::new(targets),
         pods: Arc::new(pods),

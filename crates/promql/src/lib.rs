@@ -25,4 +25,4 @@ pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use probe::{OwnLabels, OwnPods, PodNames, ProbeContext};
 pub use prometheus::Prometheus;
-pub use source::{ClientCertificate, SourceConfig, SourceError};
+pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError};

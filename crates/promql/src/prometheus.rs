@@ -1,6 +1,7 @@
 //! One source as the operator sees it: queries become readings, and readings are probed before a change of size.
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
@@ -15,7 +16,7 @@ use crate::plan::{PlanError, PlannedQuery, QueryPlan, offset_text};
 use crate::probe::Probe;
 use crate::share::{Asked, Sent, Share, Sharing};
 use crate::slots::Slots;
-use crate::source::{Raw, Source, SourceConfig, SourceError};
+use crate::source::{NAMESPACE, Raw, Source, SourceConfig, SourceError};
 
 mod probing;
 mod waking;
@@ -35,13 +36,16 @@ type Answered = Result<Arc<Answer>, Failure>;
 pub struct Prometheus {
     requests: Arc<Requests>,
     answers: Arc<Share<Answered>>,
+    /// The clients of namespaces, while somebody holds them.
+    tenants: Mutex<HashMap<String, Weak<Self>>>,
 }
 
 /// What a request needs, whoever polls it.
 #[derive(Debug)]
 struct Requests {
-    source: Source,
-    slots: Slots,
+    source: Arc<Source>,
+    slots: Arc<Slots>,
+    namespace: String,
     back_off: BackOff,
     health: Health,
     observer: Arc<dyn Observer>,
@@ -57,16 +61,48 @@ impl Prometheus {
     /// A client whose requests are counted.
     pub fn observed(config: SourceConfig, observer: Arc<dyn Observer>) -> Result<Self, SourceError> {
         let source = Source::new(config)?;
-        Ok(Self {
+        let slots = Slots::new(source.max_concurrent());
+        Ok(Self::over(Arc::new(source), Arc::new(slots), observer, NAMESPACE))
+    }
+
+    /// The client for the autoscalers of a namespace. Where the source is told the namespace, each has its own answers, and its own
+    /// record of failures and rests: a tenant that is refused or over its quota is none of the others' business. Connections and slots
+    /// are the source's.
+    pub fn for_namespace(self: &Arc<Self>, namespace: &str) -> Arc<Self> {
+        let Requests {
+            source,
+            slots,
+            observer,
+            ..
+        } = &*self.requests;
+        if !source.has_tenants() {
+            return Arc::clone(self);
+        }
+        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(tenant) = tenants.get(namespace).and_then(Weak::upgrade) {
+            return tenant;
+        }
+        if tenants.len() == tenants.capacity() {
+            tenants.retain(|_, tenant| tenant.strong_count() > 0);
+        }
+        let tenant = Arc::new(Self::over(source.clone(), slots.clone(), observer.clone(), namespace));
+        tenants.insert(namespace.to_owned(), Arc::downgrade(&tenant));
+        tenant
+    }
+
+    fn over(source: Arc<Source>, slots: Arc<Slots>, observer: Arc<dyn Observer>, namespace: &str) -> Self {
+        Self {
             requests: Arc::new(Requests {
-                slots: Slots::new(source.max_concurrent()),
                 source,
+                slots,
+                namespace: namespace.to_owned(),
                 back_off: BackOff::default(),
                 health: Health::default(),
                 observer,
             }),
             answers: Share::new(),
-        })
+            tenants: Mutex::default(),
+        }
     }
 
     /// Reads a query once. A number has not been probed.
@@ -215,7 +251,9 @@ fn is_worth_keeping(answered: &Answered) -> bool {
 impl Requests {
     /// One request, in its turn. Dropping it at any point ends it and gives back its slot.
     async fn send(self: Arc<Self>, kind: RequestKind, text: &str, sent: &Sent) -> Answered {
-        let _slot = self.slots.acquire(text).await;
+        // A query that hangs for one tenant may be quick for the others.
+        let question = format!("{} {text}", self.namespace);
+        let _slot = self.slots.acquire(&question).await;
         let now = sent.now();
         if let Some(failure) = self.back_off.failure(text, now) {
             return Err(failure);
@@ -223,11 +261,11 @@ impl Requests {
         let record = Recorded {
             requests: &self,
             kind,
-            text,
+            question: &question,
             sent: now,
             ended: false,
         };
-        let answered = match self.source.send(text).await {
+        let answered = match self.source.send(text, &self.namespace).await {
             Ok(raw) => self.read(text, &raw),
             Err(failure) => Err(failure),
         };
@@ -249,7 +287,7 @@ impl Requests {
 struct Recorded<'a> {
     requests: &'a Requests,
     kind: RequestKind,
-    text: &'a str,
+    question: &'a str,
     sent: Instant,
     ended: bool,
 }
@@ -260,14 +298,14 @@ impl Recorded<'_> {
         let Requests { slots, health, .. } = self.requests;
         match answered {
             Ok(_) => {
-                slots.answered(self.text);
+                slots.answered(self.question);
                 health.answered(self.sent);
                 self.observe(Outcome::Answered);
             }
             Err(failure) => {
                 match failure.class {
-                    FailureClass::Timeout => slots.silent(self.text, self.sent.elapsed()),
-                    _ => slots.answered(self.text),
+                    FailureClass::Timeout => slots.silent(self.question, self.sent.elapsed()),
+                    _ => slots.answered(self.question),
                 }
                 health.failed(self.sent, failure.class);
                 self.observe(Outcome::Failed(failure.class));
@@ -283,7 +321,7 @@ impl Recorded<'_> {
 impl Drop for Recorded<'_> {
     fn drop(&mut self) {
         if !self.ended {
-            self.requests.slots.silent(self.text, self.sent.elapsed());
+            self.requests.slots.silent(self.question, self.sent.elapsed());
             self.requests.health.silent(self.sent);
             self.observe(Outcome::Abandoned);
         }

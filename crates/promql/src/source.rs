@@ -4,16 +4,17 @@
 //! show in no `Debug` and no error. Files are read again when they change, so a rotated token, authority or client
 //! certificate needs no restart.
 
-use std::error::Error as _;
-use std::fmt;
+use std::error::Error;
 use std::path::PathBuf;
 use std::time::Duration;
+use std::{fmt, io};
 
 use autoscaler_core::{Failure, FailureClass};
 use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
 use reqwest::Response;
-use reqwest::header::{AUTHORIZATION, DATE, HeaderMap, HeaderName, RETRY_AFTER};
+use reqwest::header::{DATE, HeaderMap, HeaderName, RETRY_AFTER};
+use rustls::CertificateError;
 
 mod config;
 mod connection;
@@ -26,6 +27,9 @@ use connection::{Connection, Connections};
 /// `large_client_header_buffers`). Below it a GET passes more gateways, some of which look for the tenant in the URL only.
 const LONGEST_URL: usize = 7 << 10;
 
+/// In the value of a header or a parameter: the namespace of whoever asks. By it a source keeps its tenants apart.
+pub const NAMESPACE: &str = "{namespace}";
+
 /// Where a source is and how it is asked. Nothing of it comes from a user's object.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SourceConfig {
@@ -33,12 +37,14 @@ pub struct SourceConfig {
     pub url: String,
     /// Sent as `Authorization: Bearer …`.
     pub bearer_token_file: Option<PathBuf>,
-    /// The only authorities trusted; without it those of the system, as in Prometheus' own `ca_file`.
+    /// The only authorities trusted; without it those of the system, or the public ones where it has none.
     pub certificate_authority_file: Option<PathBuf>,
     /// Our own certificate.
     pub client_certificate: Option<ClientCertificate>,
     /// Sent with every request (`X-Scope-OrgID`).
     pub headers: Vec<(String, String)>,
+    /// Headers whose values are secret, each in a file (`Authorization`).
+    pub header_files: Vec<(String, PathBuf)>,
     /// Sent with every request (`partial_response`, `namespace`).
     pub query_parameters: Vec<(String, String)>,
     /// Requests under way at once; Prometheus' own `--query.max-concurrency` is 20.
@@ -69,6 +75,7 @@ impl SourceConfig {
             certificate_authority_file: None,
             client_certificate: None,
             headers: Vec::new(),
+            header_files: Vec::new(),
             query_parameters: Vec::new(),
             max_concurrent: 20,
             max_answer_bytes: 4 << 20,
@@ -121,6 +128,12 @@ pub enum SourceError {
         /// Its name.
         name: String,
     },
+    /// A header or parameter with something that is meant as [`NAMESPACE`].
+    #[error("write the namespace in {name} as {NAMESPACE}")]
+    Placeholder {
+        /// Its name.
+        name: String,
+    },
     /// A file that cannot be read.
     #[error("failed to read {}", path.display())]
     Read {
@@ -140,9 +153,6 @@ pub enum SourceError {
     /// The HTTP client cannot be built.
     #[error("failed to build the HTTP client")]
     Client(#[source] reqwest::Error),
-    /// The source is encrypted, and nobody says whose certificates are good: an image has no authorities of a system.
-    #[error("failed to find the system's certificate authorities: give a file with those of the source")]
-    NoAuthorities(#[source] reqwest::Error),
 }
 
 /// An answer as it came.
@@ -173,10 +183,15 @@ impl Source {
         self.settings.max_concurrent
     }
 
-    /// Sends one instant query. It has no deadline of its own: whoever waits for it drops it.
-    pub(crate) async fn send(&self, text: &str) -> Result<Raw, Failure> {
+    /// Whether what is sent depends on the namespace of whoever asks.
+    pub(crate) fn has_tenants(&self) -> bool {
+        self.settings.has_tenants
+    }
+
+    /// Sends one instant query for a namespace. It has no deadline of its own: whoever waits for it drops it.
+    pub(crate) async fn send(&self, text: &str, namespace: &str) -> Result<Raw, Failure> {
         let connection = self.connections.current(&self.settings);
-        let request = self.request(&connection, text);
+        let request = self.request(&connection, text, namespace);
         let sent = if self.settings.url_of(text).as_str().len() <= LONGEST_URL {
             request.get_raw().await
         } else {
@@ -189,19 +204,20 @@ impl Source {
     /// The request, without a `time`: the server's own now is the right one (R5). Nor with a `limit`: a truncated
     /// answer comes with a warning and a wrong count of series, and the body is capped anyway. The `timeout` lets a
     /// server behind a proxy stop working for nobody.
-    fn request(&self, connection: &Connection, text: &str) -> InstantQueryBuilder {
+    fn request(&self, connection: &Connection, text: &str, namespace: &str) -> InstantQueryBuilder {
         let timeout = i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX);
         let mut request = connection.client.query(text).timeout(timeout);
         for (name, value) in &self.settings.query_parameters {
-            request = request.query(name, value);
+            request = request.query(name, value.replace(NAMESPACE, namespace));
         }
-        for (name, value) in &self.settings.headers {
-            request = request.header(name.clone(), value.clone());
+        for (name, value) in self
+            .settings
+            .headers(namespace)
+            .chain(connection.credentials.iter().cloned())
+        {
+            request = request.header(name, value);
         }
-        match &connection.authorization {
-            Some(value) => request.header(AUTHORIZATION, value.clone()),
-            None => request,
-        }
+        request
     }
 
     /// Reads a body under the cap, counted as it arrives and after decompression.
@@ -245,10 +261,31 @@ fn not_sent(error: &prometheus_http_query::Error) -> Failure {
     let cause = error
         .source()
         .and_then(|source| source.downcast_ref::<reqwest::Error>());
+    if let Some(flaw) = cause.and_then(|cause| certificate_flaw(cause)) {
+        return Failure::of(FailureClass::Unreachable).because(format!("the certificate of the source {flaw}"));
+    }
     let timed_out = cause.is_some_and(|error| error.is_timeout() && !error.is_connect());
     Failure::of(if timed_out {
         FailureClass::Timeout
     } else {
         FailureClass::Unreachable
     })
+}
+
+/// What is wrong with the certificate of the source, if that is among the causes of an error.
+fn certificate_flaw(error: &(dyn Error + 'static)) -> Option<&'static str> {
+    if let Some(rustls::Error::InvalidCertificate(flaw)) = error.downcast_ref() {
+        return Some(match flaw {
+            CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has expired",
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+                "is not for the host in its URL"
+            }
+            _ => "is not trusted: give the operator the CA file of its authority",
+        });
+    }
+    // `source` passes over what an error of I/O wraps.
+    match error.downcast_ref().and_then(io::Error::get_ref) {
+        Some(wrapped) => certificate_flaw(wrapped),
+        None => certificate_flaw(error.source()?),
+    }
 }

@@ -181,7 +181,8 @@ fn answered() -> Reading {
 }
 
 fn unreachable() -> Reading {
-    Reading::Failed(Failure::of(FailureClass::Unreachable))
+    let why = "the certificate of the source is not trusted: give the operator the CA file of its authority";
+    Reading::Failed(Failure::of(FailureClass::Unreachable).because(why))
 }
 
 #[tokio::test]

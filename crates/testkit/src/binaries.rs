@@ -33,6 +33,8 @@ pub enum Program {
     Prometheus,
     /// Prometheus' tool: checks rules and writes blocks of past samples.
     Promtool,
+    /// Confines queries to a tenant.
+    PromLabelProxy,
     /// Runs pods on a real node.
     Kubelet,
     /// Makes the addresses of Services lead to pods.
@@ -59,7 +61,7 @@ pub enum Versions {
 
 impl Program {
     /// Those of the local control plane, in the order in which a first build is quickest to give something usable.
-    pub const PLANE: [Self; 8] = [
+    pub const PLANE: [Self; 9] = [
         Self::Etcd,
         Self::KubeApiserver,
         Self::KubeControllerManager,
@@ -68,6 +70,7 @@ impl Program {
         Self::Kwok,
         Self::Prometheus,
         Self::Promtool,
+        Self::PromLabelProxy,
     ];
 
     /// Those that a real node needs besides.
@@ -91,6 +94,7 @@ impl Program {
             Self::Kwok => "kwok",
             Self::Prometheus => "prometheus",
             Self::Promtool => "promtool",
+            Self::PromLabelProxy => "prom-label-proxy",
             Self::Kubelet => "kubelet",
             Self::KubeProxy => "kube-proxy",
             Self::Coredns => "coredns",
@@ -130,6 +134,7 @@ impl Program {
             // PromQL of 3.x: left-open ranges, `infos` beside `warnings`.
             (Self::Prometheus | Self::Promtool, Versions::Tested) => Wanted::from(3, 0),
             (Self::Prometheus | Self::Promtool, Versions::Supported) => Wanted::from(2, 42),
+            (Self::PromLabelProxy, _) => Wanted::from(0, 16),
             (Self::Coredns, _) => Wanted::from(1, 8),
             (Self::Registry, _) => Wanted::from(0, 20),
             (Self::MetricsServer, _) => Wanted::from(0, 8),

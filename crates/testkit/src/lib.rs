@@ -19,6 +19,7 @@ pub mod front;
 pub mod hosts;
 pub mod isolation;
 pub mod kubelet;
+pub mod label_proxy;
 pub mod metrics_api;
 pub mod node;
 pub mod plane;

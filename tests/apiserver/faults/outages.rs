@@ -73,6 +73,11 @@ async fn without_a_source_the_operator_runs_and_says_so() {
     scene
         .wait_unread("SourceNotConfigured", "Failed", "no source is configured")
         .await;
+    let summary = scene.status().await.summary.unwrap();
+    assert!(
+        summary.contains("set prometheus.url") && summary.ends_with(":8428 (VictoriaMetrics)"),
+        "{summary}"
+    );
     scene.is_held_during(several_evaluations(&operator), REPLICAS).await;
     scene
         .wait_unread("SourceNotConfigured", "Failed", "no source is configured")

@@ -187,19 +187,33 @@ tests:
 - name: most queries are not answered in time, and probes that were given up or queries that are wrong do not count
   interval: 1m
   input_series:
-  - {series: 'metric_autoscaler_queries_total{kind="query",outcome="answered"}', values: '0+10x40'}
-  - {series: 'metric_autoscaler_queries_total{kind="query",outcome="abandoned"}', values: '0x20 0+30x20'}
-  - {series: 'metric_autoscaler_queries_total{kind="probe",outcome="abandoned"}', values: '0+5x40'}
-  - {series: 'metric_autoscaler_queries_total{kind="query",outcome="bad_query"}', values: '0+30x20 600x20'}
+  - {series: 'metric_autoscaler_queries_total{source="team-a",kind="query",outcome="answered"}', values: '0+10x40'}
+  - {series: 'metric_autoscaler_queries_total{source="team-a",kind="query",outcome="abandoned"}', values: '0x20 0+30x20'}
+  - {series: 'metric_autoscaler_queries_total{source="team-a",kind="probe",outcome="abandoned"}', values: '0+5x40'}
+  - {series: 'metric_autoscaler_queries_total{source="team-a",kind="query",outcome="bad_query"}', values: '0+30x20 600x20'}
+  - {series: 'metric_autoscaler_queries_total{source="default",kind="query",outcome="answered"}', values: '0+900x40'}
   alert_rule_test:
   - {alertname: MetricAutoscalerSourceFailing, eval_time: 20m}
   - alertname: MetricAutoscalerSourceFailing
     eval_time: 38m
     exp_alerts:
-    - exp_labels: {severity: warning}
+    - exp_labels: {severity: warning, source: team-a}
       exp_annotations:
-        summary: More than half of the queries fail, whatever they ask.
+        summary: More than half of the queries to the source team-a fail, whatever they ask.
         runbook_url: docs/guide/operate.md#metricautoscalersourcefailing
+- name: the file of sources stays broken
+  interval: 1m
+  input_series:
+  - {series: 'metric_autoscaler_sources_outdated{namespace="metric-autoscaler"}', values: '0x5 1x10'}
+  alert_rule_test:
+  - {alertname: MetricAutoscalerSourcesOutdated, eval_time: 8m}
+  - alertname: MetricAutoscalerSourcesOutdated
+    eval_time: 12m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: metric-autoscaler}
+      exp_annotations:
+        summary: The file of sources cannot be used. The last good one stays, but no new pod of the operator can start.
+        runbook_url: docs/guide/operate.md#metricautoscalersourcesoutdated
 - name: the API server fails, and a conflict is no failure
   interval: 1m
   input_series:

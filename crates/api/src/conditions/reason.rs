@@ -377,7 +377,7 @@ reasons! {
         "See the message. Possible causes: a right is missing; the pods cannot be listed or watched; the selector of \
          a custom resource cannot be read; the target owns none of the selected pods.";
     /// The operator has no Prometheus to query, or the cluster lacks the metrics API that the message names.
-    SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Start the operator with --prometheus-url, or install what the message names.";
+    SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Set or install what the message names. Only the administrator of the operator can add a source, or open one to a namespace.";
     /// The operator cannot connect to Prometheus.
     SOURCE_UNREACHABLE = "SourceUnreachable", CANNOT_DECIDE,
         "Check that Prometheus runs. Then check network policies and DNS.";

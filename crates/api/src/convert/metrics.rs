@@ -72,7 +72,7 @@ fn of_metric(
 
 /// Above which amount a metric wakes the target, if it may have a value without pods.
 fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError> {
-    let is_one_number = metric.prometheus.as_ref().is_some_and(|query| query.per_pod.is_none());
+    let is_one_number = metric.query().is_some_and(|query| query.per_pod.is_none());
     if !is_one_number && metric.external.is_none() && metric.object.is_none() {
         return Ok(None);
     }
@@ -83,7 +83,7 @@ fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError
 /// The target, of a metric whose kind is known.
 fn target(path: &str, name: &str, metric: &Metric) -> Result<Option<Target>, SpecError> {
     let mut sources = metric.hpa_sources();
-    match (&metric.prometheus, sources.next(), sources.next()) {
+    match (metric.query(), sources.next(), sources.next()) {
         (None, None, _) => Ok(None),
         (Some(prometheus), None, _) => {
             check_query(&format!("{path}.prometheus"), prometheus)?;

@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, ObjectMetric, PodsMetric, ResourceMetric};
-use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME};
+use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME, MAX_SOURCE_NAME};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing, WhenNan};
 
@@ -62,8 +62,8 @@ pub struct Metric {
 
     /// A PromQL query. Set target next to prometheus, not inside it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "PrometheusQuery")]
-    pub prometheus: Option<PrometheusQuery>,
+    #[schemars(with = "PrometheusMetric")]
+    pub prometheus: Option<PrometheusMetric>,
 
     /// CPU or memory of the pods, from metrics-server. Their total is compared with what they request, or their average
     /// with an amount.
@@ -99,8 +99,8 @@ pub struct Metric {
     #[schemars(with = "ExternalMetric")]
     pub external: Option<ExternalMetric>,
 
-    /// What the answer of the PromQL query is compared with. Set exactly one of value and averageValue. The target of
-    /// every other source stands inside that source.
+    /// What the answer of the PromQL query is compared with. Set exactly one of value and averageValue. Other types of
+    /// metric have their own, nested target field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricTarget")]
     pub target: Option<MetricTarget>,
@@ -142,7 +142,28 @@ pub struct Metric {
     pub when_nan: Option<WhenNan>,
 }
 
+/// A PromQL query, and which source is asked.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+pub struct PrometheusMetric {
+    /// The fields that `v1alpha1` has too.
+    #[serde(flatten)]
+    pub query: PrometheusQuery,
+
+    /// Name of the source to ask, such as team-a. The administrator lists the sources, and says which namespaces may use
+    /// each. Without this field, the operator asks the source named default: the Prometheus that it was installed with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
+    #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
+        .message("must be the name that the administrator has given a source, such as team-a, and not a URL"))]
+    pub source: Option<String>,
+}
+
 impl Metric {
+    /// Its PromQL query, if it has one.
+    pub fn query(&self) -> Option<&PrometheusQuery> {
+        self.prometheus.as_ref().map(|prometheus| &prometheus.query)
+    }
+
     /// Its sources but `prometheus`: one at most, if it is valid.
     pub fn hpa_sources(&self) -> impl Iterator<Item = HpaSource<'_>> {
         let sources = [
@@ -181,7 +202,7 @@ impl From<crate::Metric> for Metric {
         Self {
             name: Some(name),
             target: prometheus.is_some().then_some(target),
-            prometheus,
+            prometheus: prometheus.map(|query| PrometheusMetric { query, source: None }),
             when_missing,
             when_nan,
             ..Self::default()

@@ -40,10 +40,7 @@ fn source(metric: &Metric) -> (String, Value) {
         Some(HpaSource::Pods(of)) => (of.metric.name.clone(), json!(["pods", of.metric])),
         Some(HpaSource::Object(of)) => (of.metric.name.clone(), json!([of.described_object, of.metric])),
         Some(HpaSource::External(of)) => (of.metric.name.clone(), json!(["external", of.metric])),
-        None => (
-            "prometheus".to_owned(),
-            json!(metric.prometheus.as_ref().map(|of| &of.query)),
-        ),
+        None => ("prometheus".to_owned(), json!(metric.query().map(|of| &of.query))),
     };
     (metric.name.clone().unwrap_or(name), source)
 }

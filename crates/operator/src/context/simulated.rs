@@ -35,6 +35,7 @@ use crate::metrics_api::MetricsApi;
 use crate::pods::Pods;
 use crate::rivals::Rivals;
 use crate::snapshot::Snapshot;
+use crate::sources::Sources;
 use crate::subject::Subject;
 use crate::target::Targets;
 
@@ -86,7 +87,13 @@ impl Server {
                 credentials_dir: None,
                 cluster_domain: "cluster.local".to_owned(),
             }),
-            prometheus: None,
+            sources: Arc::new(
+                Sources::open(
+                    Arc::new(clap::Parser::parse_from(["operator"])),
+                    Metrics::new(&Clock::start()).0,
+                )
+                .unwrap(),
+            ),
             metrics_api: Arc::new(MetricsApi::new(client.clone(), &gate)),
             targets: Arc::new(targets),
             pods: Arc::new(pods),

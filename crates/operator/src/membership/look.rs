@@ -1,7 +1,6 @@
 //! One look at a target and the members of its cluster, or what stands in the way of one. Changes nothing.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::{Status, reason};
@@ -114,10 +113,7 @@ pub(super) async fn look(
         Some(operation) => operation.member.ordinal,
         None => (subject.membership.leftovers.next(&scene.target.ordinals())).ok_or(Obstacle::Stopped)?,
     };
-    let questions = Asking {
-        prometheus: context.prometheus.clone(),
-        limit: settings.query_timeout.min(Duration::from_secs(5)),
-    };
+    let questions = Asking::of(context, subject);
     let asked = context
         .members
         .look(&known.compiled, &scene.cluster, Some(about), operation, &questions);

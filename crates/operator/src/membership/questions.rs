@@ -1,4 +1,4 @@
-//! The PromQL of profiles, asked of the one source that the operator has.
+//! The PromQL of profiles, asked of the source of the autoscaler's first query: that one scrapes the members.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,11 +10,26 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
+use crate::context::Context;
+use crate::subject::Subject;
+
 /// See the module.
 #[derive(Debug)]
 pub(super) struct Asking {
-    pub(super) prometheus: Option<Arc<Prometheus>>,
-    pub(super) limit: Duration,
+    prometheus: Option<Arc<Prometheus>>,
+    limit: Duration,
+}
+
+impl Asking {
+    pub(super) fn of(context: &Context, subject: &Subject) -> Self {
+        Self {
+            prometheus: context
+                .sources
+                .client(subject.sources.first(), &subject.snapshot.namespace)
+                .ok(),
+            limit: context.settings.query_timeout.min(Duration::from_secs(5)),
+        }
+    }
 }
 
 impl Questions for Asking {

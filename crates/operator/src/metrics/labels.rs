@@ -95,33 +95,30 @@ pub(super) struct ByOutcome {
     pub(super) outcome: &'static str,
 }
 
-/// The Prometheus of `--prometheus-url`.
-const DEFAULT_SOURCE: &str = "default";
-
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByKind {
-    source: &'static str,
+    source: String,
     kind: &'static str,
 }
 
 impl ByKind {
-    pub(super) fn of(kind: RequestKind) -> Self {
-        let (source, kind) = (DEFAULT_SOURCE, kind.as_str());
+    pub(super) fn of(source: &str, kind: RequestKind) -> Self {
+        let (source, kind) = (source.to_owned(), kind.as_str());
         Self { source, kind }
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByQuery {
-    source: &'static str,
+    source: String,
     kind: &'static str,
     outcome: &'static str,
 }
 
 impl ByQuery {
-    pub(super) fn of(kind: RequestKind, outcome: Outcome) -> Self {
+    pub(super) fn of(source: &str, kind: RequestKind, outcome: Outcome) -> Self {
         Self {
-            source: DEFAULT_SOURCE,
+            source: source.to_owned(),
             kind: kind.as_str(),
             outcome: outcome.as_str(),
         }

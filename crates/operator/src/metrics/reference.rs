@@ -54,10 +54,7 @@ pub const METRIC_LABELS: [(&str, &str); 20] = [
     ("status", "status of the condition: `True`, `False` or `Unknown`"),
     ("reason", "[reason](reasons.md) of the condition"),
     ("outcome", "result of what is counted: see [outcomes](#outcomes)"),
-    (
-        "source",
-        "`default`: the Prometheus of `--prometheus-url`. A later version may have more than one",
-    ),
+    ("source", "name of the source; `default` is that of `--prometheus-url`"),
     (
         "kind",
         "`query`: the query of an autoscaler. `probe`: a check of the age and coverage of its series. `proof`: a check whether a \
@@ -117,8 +114,9 @@ pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
 /// Metrics without a series are not shown: one of each.
 fn exercise(metrics: &Metrics) {
     let took = Duration::from_millis(20);
-    metrics.finished(RequestKind::Query, Outcome::Answered, took);
-    metrics.shared(RequestKind::Query);
+    let source = metrics.of_source("default");
+    source.finished(RequestKind::Query, Outcome::Answered, took);
+    source.shared(RequestKind::Query);
     metrics.status_written(&Ok(()));
     metrics.api_request("get", "leases", Some(200), took);
     let text = |text: &str| text.to_owned();

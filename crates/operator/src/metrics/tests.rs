@@ -74,6 +74,7 @@ fn every_family_has_its_name_and_unit() {
         "metric_autoscaler_queries_total counter",
         "metric_autoscaler_query_duration_seconds histogram",
         "metric_autoscaler_queries_shared_total counter",
+        "metric_autoscaler_sources_outdated gauge",
         "metric_autoscaler_scale_writes_total counter",
         "metric_autoscaler_status_writes_total counter",
         "metric_autoscaler_events_total counter",
@@ -152,12 +153,13 @@ fn outcomes_are_counted_under_stable_names() {
     metrics.event(EventOutcome::Dropped);
     metrics.status_written(&Ok(()));
     metrics.status_written::<()>(&Err(CallError::NotLeader { what: "write" }));
-    metrics.finished(
+    let source = metrics.of_source("default");
+    source.finished(
         RequestKind::Probe,
         Outcome::Failed(FailureClass::Timeout),
         Duration::ZERO,
     );
-    metrics.shared(RequestKind::Query);
+    source.shared(RequestKind::Query);
     metrics.api_request("list", "pods", None, Duration::ZERO);
     let shown = samples(&registry);
     for expected in [

@@ -104,14 +104,17 @@ fn by(policy: &Policy, seen: &Seen, history: &History) -> Decision {
 /// Whether a query would tell of work without the target's pods, if there is none now (R25).
 async fn would_wake(context: &Context, seen: &Seen, decision: &Decision) -> Option<bool> {
     decision.history.sleep.idle_since?;
-    let (Some(prometheus), Some(_)) = (&context.prometheus, &seen.observation.pods) else {
+    if seen.observation.pods.is_none() {
         return Some(false);
-    };
+    }
     let deadline = Patience::begin(context, seen.prepared.interval).deadline;
     let names = own_pods(seen).map(|pods| pods.names);
     let totals = seen.prepared.metrics.iter().filter(|metric| !metric.is_of_pods());
-    let queries = totals.filter_map(|metric| metric.query.as_ref());
-    let asked = queries.map(|query| prometheus.would_wake(query, &seen.addresses, names.as_ref(), deadline));
+    let queries = totals.filter_map(|metric| seen.sources.client(&metric.source).ok().zip(metric.query.as_ref()));
+    let queries: Vec<_> = queries.collect();
+    let asked = queries
+        .iter()
+        .map(|(prometheus, query)| prometheus.would_wake(query, &seen.addresses, names.as_ref(), deadline));
     Some(join_all(asked).await.contains(&true))
 }
 
@@ -119,21 +122,20 @@ async fn probe_all(context: &Context, seen: &Seen, decision: &Decision) -> Vec<R
     let patience = Patience::begin(context, seen.prepared.interval);
     let readings = seen.prepared.metrics.iter().zip(&seen.observation.readings);
     let probe = async |(metric, read): (_, &MetricReading)| {
-        patience.explain(probe(context, seen, decision, metric, &read.reading, patience.deadline).await)
+        patience.explain(probe(seen, decision, metric, &read.reading, patience.deadline).await)
     };
     join_all(readings.map(probe)).await
 }
 
 async fn probe(
-    context: &Context,
     seen: &Seen,
     decision: &Decision,
     metric: &PreparedMetric,
     reading: &Reading,
     deadline: Instant,
 ) -> Reading {
-    match (&context.prometheus, &metric.query) {
-        (Some(prometheus), Some(query)) if reading.is_unprobed() => {
+    match (seen.sources.client(&metric.source), &metric.query) {
+        (Ok(prometheus), Some(query)) if reading.is_unprobed() => {
             let replicas = seen.observation.replicas;
             let (changes, look_back) = (&decision.history.changes, query.look_back());
             let probe = ProbeContext {

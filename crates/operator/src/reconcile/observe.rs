@@ -19,6 +19,7 @@ use crate::pods::OwnPod;
 use crate::prepared::{EffectiveMode, Prepared};
 use crate::rivals::{Contender, Rivalry};
 use crate::shortage;
+use crate::sources::Chosen;
 use crate::subject::Subject;
 use crate::target::{KindError, TargetError, TargetView, deadline_of, last_progress};
 pub(super) use patience::Patience;
@@ -44,6 +45,8 @@ pub(crate) struct Seen {
     pub details: Details,
     /// Names and addresses of the target's pods, if they had to be known.
     pub addresses: Vec<String>,
+    /// Where the queries went.
+    pub sources: Chosen,
     /// The target as found.
     pub target: TargetView,
     /// What the target is called.
@@ -173,6 +176,9 @@ async fn seen(context: &Context, subject: &mut Subject, now: Timestamp, is_anew:
         .await
         .map_err(Obstacle::from)?;
     subject.belongs_to(&target.uid);
+    let sources = context.sources.choose(prepared.sources(), &subject.snapshot.namespace);
+    subject.asks(sources.clone());
+    prepared.notes.extend(sources.note.map(str::to_owned));
     note_sleep(context, subject, &prepared, &reference, &target, now).await;
     // Who merely reports need not be alone.
     if mode == EffectiveMode::Active {
@@ -194,7 +200,7 @@ async fn seen(context: &Context, subject: &mut Subject, now: Timestamp, is_anew:
     let are_needed = prepared.needs_pods() || PodNames::may_be_shared(&reference.name);
     let pods = pods(context, subject, are_needed, &target).await;
     let known = subject.history.last_replicas;
-    let asked = read_all(context, &prepared, &namespace, &target, &pods, now);
+    let asked = read_all(context, &prepared, &sources, &namespace, &target, &pods, now);
     let (readings, details) = meanwhile(context, subject, asked).await;
     let pods = pods.ok().flatten();
     let addresses = pods.iter().flatten().flat_map(OwnPod::addresses).collect();
@@ -214,6 +220,7 @@ async fn seen(context: &Context, subject: &mut Subject, now: Timestamp, is_anew:
         observation,
         details,
         addresses,
+        sources,
         target,
         reference,
         namespace,

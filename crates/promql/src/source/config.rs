@@ -1,13 +1,15 @@
 //! Settings of a source that cannot be wrong.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{fmt, iter};
 
 use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 
-use super::{ClientCertificate, SourceConfig, SourceError};
+use super::{ClientCertificate, NAMESPACE, SourceConfig, SourceError};
 use crate::typed;
 
 /// Parameters of the API that are ours to set (`query`, `timeout`) or to leave out (the others would change what a
@@ -23,8 +25,10 @@ pub(super) struct Settings {
     pub(super) bearer_token_file: Option<PathBuf>,
     pub(super) certificate_authority_file: Option<PathBuf>,
     pub(super) client_certificate: Option<ClientCertificate>,
-    pub(super) headers: Vec<(HeaderName, HeaderValue)>,
+    headers: Vec<(HeaderName, String)>,
+    pub(super) header_files: Vec<(HeaderName, PathBuf)>,
     pub(super) query_parameters: Vec<(&'static str, String)>,
+    pub(super) has_tenants: bool,
     pub(super) max_concurrent: usize,
     pub(super) max_answer_bytes: usize,
     pub(super) connect_timeout: Duration,
@@ -48,18 +52,34 @@ impl Settings {
             certificate_authority_file,
             client_certificate,
             headers,
+            header_files,
             query_parameters,
             max_concurrent,
             max_answer_bytes,
             connect_timeout,
             query_timeout,
         } = config;
+        if let Some((name, _)) = headers
+            .iter()
+            .chain(&query_parameters)
+            .find(|(_, value)| is_misspelled(value))
+        {
+            return Err(SourceError::Placeholder { name: name.clone() });
+        }
         Ok(Self {
             url: base_url(&url)?,
+            has_tenants: headers
+                .iter()
+                .chain(&query_parameters)
+                .any(|(_, value)| value.contains(NAMESPACE)),
+            header_files: header_files
+                .into_iter()
+                .map(|(name, path)| Ok((header(&name, "", bearer_token_file.is_some())?, path)))
+                .collect::<Result<_, SourceError>>()?,
             headers: headers
                 .into_iter()
-                .map(|(name, value)| header(&name, &value, bearer_token_file.is_some()))
-                .collect::<Result<_, _>>()?,
+                .map(|(name, value)| Ok((header(&name, &value, bearer_token_file.is_some())?, value)))
+                .collect::<Result<_, SourceError>>()?,
             query_parameters: query_parameters
                 .into_iter()
                 .map(query_parameter)
@@ -74,11 +94,22 @@ impl Settings {
         })
     }
 
+    /// The headers for whoever asks from a namespace.
+    pub(super) fn headers(&self, namespace: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
+        self.headers.iter().map(move |(name, value)| {
+            let value = HeaderValue::try_from(value.replace(NAMESPACE, namespace));
+            let mut value = value.expect("the value was checked, and a namespace is a DNS label");
+            value.set_sensitive(true);
+            (name.clone(), value)
+        })
+    }
+
     /// The files whose change calls for a new connection.
     pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
         let certificate = self.client_certificate.iter();
         iter::empty()
             .chain(&self.bearer_token_file)
+            .chain(self.header_files.iter().map(|(_, path)| path))
             .chain(&self.certificate_authority_file)
             .chain(certificate.flat_map(
                 |ClientCertificate {
@@ -111,6 +142,9 @@ impl Settings {
 fn base_url(text: &str) -> Result<Url, SourceError> {
     let refuse = |reason| Err(SourceError::Url { reason });
     let text = typed::bare(text);
+    if text.contains(NAMESPACE) {
+        return refuse("{namespace} is for headers and parameters only");
+    }
     let (address, shown) = text.split_once(['?', '#']).unwrap_or((text, ""));
     if !address.contains("://") {
         return refuse("it does not begin with http:// or https://");
@@ -152,7 +186,16 @@ fn is_of_a_page(parameter: &str) -> bool {
     graph.is_some_and(|(number, _)| number.parse::<u8>().is_ok()) || OWN_PARAMETERS.contains(&name)
 }
 
-fn header(name: &str, value: &str, has_token: bool) -> Result<(HeaderName, HeaderValue), SourceError> {
+/// The placeholder as other tools have it. Sent as it stands, it would name a tenant without series.
+fn is_misspelled(value: &str) -> bool {
+    let plain = value.to_lowercase().replace([' ', '.'], "");
+    let of_others = ["${namespace}", "{{namespace}}", "$namespace", "$(namespace)"];
+    of_others.iter().any(|other| plain.contains(other))
+        || plain.matches(NAMESPACE).count() > value.matches(NAMESPACE).count()
+}
+
+/// The name of a header that may be sent.
+fn header(name: &str, value: &str, has_token: bool) -> Result<HeaderName, SourceError> {
     let refuse = |reason| SourceError::Header {
         name: name.to_owned(),
         reason,
@@ -164,13 +207,10 @@ fn header(name: &str, value: &str, has_token: bool) -> Result<(HeaderName, Heade
     if let Some(flaw) = typed::flaw(name, value) {
         return Err(refuse(flaw));
     }
-    let mut value = HeaderValue::try_from(value).map_err(|_| refuse("its value is not a header value"))?;
-    value.set_sensitive(true);
-    Ok((parsed, value))
+    HeaderValue::try_from(value).map_err(|_| refuse("its value is not a header value"))?;
+    Ok(parsed)
 }
 
-/// The client crate takes names of parameters that live as long as the process, which those of a source do: there
-/// are a few of them, and they are set once.
 fn query_parameter((name, value): (String, String)) -> Result<(&'static str, String), SourceError> {
     if name.is_empty() {
         return Err(SourceError::NotAPair {
@@ -180,5 +220,14 @@ fn query_parameter((name, value): (String, String)) -> Result<(&'static str, Str
     if OWN_PARAMETERS.contains(&name.as_str()) {
         return Err(SourceError::QueryParameter { name });
     }
-    Ok((Box::leak(name.into_boxed_str()), value))
+    Ok((interned(name), value))
+}
+
+/// The client crate takes names of parameters that live as long as the process. Each is kept once, however often sources are set up.
+fn interned(name: String) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    let name = names.get(name.as_str()).copied().unwrap_or_else(|| name.leak());
+    names.insert(name);
+    name
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use reqwest::header::HeaderValue;
+use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use reqwest::{Certificate, Identity, redirect};
 use rustls::crypto::{CryptoProvider, ring};
 
@@ -21,7 +21,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(30);
 /// A client with the credentials of one moment.
 pub(super) struct Connection {
     pub(super) client: prometheus_http_query::Client,
-    pub(super) authorization: Option<HeaderValue>,
+    pub(super) credentials: Vec<(HeaderName, HeaderValue)>,
     /// The files that this was made from, in the order of [`Settings::files`].
     stamps: Vec<Option<Stamp>>,
 }
@@ -80,10 +80,17 @@ impl Connection {
             prometheus_http_query::Client::from(client, settings.url.as_str()).map_err(|_| SourceError::Url {
                 reason: "it is not a base URL",
             })?;
-        let authorization = settings.bearer_token_file.as_deref().map(bearer).transpose()?;
+        let token = settings
+            .bearer_token_file
+            .iter()
+            .map(|path| Ok((AUTHORIZATION, bearer(path)?)));
+        let headers = settings
+            .header_files
+            .iter()
+            .map(|(name, path)| Ok((name.clone(), secret(name, path)?)));
         Ok(Self {
             client,
-            authorization,
+            credentials: token.chain(headers).collect::<Result<_, SourceError>>()?,
             stamps,
         })
     }
@@ -93,8 +100,26 @@ fn stamps(settings: &Settings) -> Vec<Option<Stamp>> {
     settings.files().map(|path| Stamp::of(path)).collect()
 }
 
-/// A connection per request under way (HTTP/1.1): with all of them on one, a stalled one would stall the others.
 fn http_client(settings: &Settings) -> Result<reqwest::Client, SourceError> {
+    match &settings.certificate_authority_file {
+        Some(path) => trusting(Some(authorities(path)?), settings),
+        // The system of the image has no authorities.
+        None if settings.is_encrypted() => {
+            trusting(None, settings).or_else(|_| trusting(Some(public_authorities()), settings))
+        }
+        None => trusting(Some(Vec::new()), settings),
+    }
+}
+
+/// Those that Mozilla trusts. Compiled in, they are the same whichever machine builds the image, and are in its bill of materials.
+fn public_authorities() -> Vec<Certificate> {
+    let all = webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter();
+    all.filter_map(|der| Certificate::from_der(der).ok()).collect()
+}
+
+/// A client that trusts these authorities, or else those of the system. It has a connection per request under way (HTTP/1.1): with
+/// all of them on one, a stalled one would stall the others.
+fn trusting(authorities: Option<Vec<Certificate>>, settings: &Settings) -> Result<reqwest::Client, SourceError> {
     use_ring();
     let mut client = reqwest::Client::builder()
         .http1_only()
@@ -104,22 +129,13 @@ fn http_client(settings: &Settings) -> Result<reqwest::Client, SourceError> {
         .pool_idle_timeout(IDLE_TIMEOUT)
         .pool_max_idle_per_host(settings.max_concurrent)
         .tcp_keepalive(KEEP_ALIVE);
-    if let Some(path) = &settings.certificate_authority_file {
-        client = client.tls_certs_only(authorities(path)?);
-    } else if !settings.is_encrypted() {
-        // Loading the system's authorities fails in an image that has none, and nothing here needs them.
-        client = client.tls_certs_only([]);
+    if let Some(authorities) = authorities {
+        client = client.tls_certs_only(authorities);
     }
     if let Some(certificate) = &settings.client_certificate {
         client = client.identity(identity(certificate)?);
     }
-    let of_the_system = settings.is_encrypted() && settings.certificate_authority_file.is_none();
-    let refuse = if of_the_system {
-        SourceError::NoAuthorities
-    } else {
-        SourceError::Client
-    };
-    client.build().map_err(|error| refuse(error.without_url()))
+    client.build().map_err(|error| SourceError::Client(error.without_url()))
 }
 
 /// A second crypto provider in the process makes kube panic at start; the first one named stays.
@@ -159,6 +175,14 @@ fn bearer(path: &Path) -> Result<HeaderValue, SourceError> {
     Ok(value)
 }
 
+fn secret(name: &HeaderName, path: &Path) -> Result<HeaderValue, SourceError> {
+    let value = typed::credential(name.as_str(), &read(path)?).map_err(|reason| unusable(path, reason))?;
+    let value = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty());
+    let mut value = value.ok_or_else(|| unusable(path, "it does not hold the value of a header, on one line"))?;
+    value.set_sensitive(true);
+    Ok(value)
+}
+
 fn pem(path: &Path) -> Result<String, SourceError> {
     typed::pem(&read(path)?).map_err(|reason| unusable(path, reason))
 }
@@ -175,4 +199,18 @@ fn read(path: &Path) -> Result<Vec<u8>, SourceError> {
         path: path.to_owned(),
         source,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SourceConfig;
+
+    #[test]
+    fn a_client_takes_all_public_authorities() {
+        let public = public_authorities();
+        assert!(public.len() > 100, "{}", public.len());
+        let settings = Settings::of(SourceConfig::new("https://127.0.0.1")).unwrap();
+        trusting(Some(public), &settings).unwrap();
+    }
 }

@@ -59,6 +59,15 @@ static PROMETHEUS: Module = Module {
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=3.13.5",
 };
 
+static PROM_LABEL_PROXY: Module = Module {
+    folder: "prom-label-proxy",
+    version: "v0.16.0",
+    go_mod: include_str!("../../tools/prom-label-proxy/go.mod"),
+    go_sum: include_str!("../../tools/prom-label-proxy/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.16.0",
+};
+
 static COREDNS: Module = Module {
     folder: "coredns",
     version: "v1.15.0",
@@ -114,6 +123,11 @@ impl Recipe {
                 "github.com/prometheus/prometheus/cmd/promtool",
                 "half a minute",
             ),
+            Program::PromLabelProxy => (
+                &PROM_LABEL_PROXY,
+                "github.com/prometheus-community/prom-label-proxy",
+                "half a minute",
+            ),
             Program::Kubelet => (&KUBERNETES, "k8s.io/kubernetes/cmd/kubelet", "a minute"),
             Program::KubeProxy => (&KUBERNETES, "k8s.io/kubernetes/cmd/kube-proxy", "half a minute"),
             Program::Coredns => (&COREDNS, "github.com/coredns/coredns", "a minute"),
@@ -144,6 +158,7 @@ impl Recipe {
             | Program::MetricsServer
             | Program::Prometheus
             | Program::Promtool
+            | Program::PromLabelProxy
             | Program::Kubelet
             | Program::KubeProxy
             | Program::Coredns
@@ -305,6 +320,13 @@ mod tests {
                 format!("sigs.k8s.io/metrics-server {}", METRICS_SERVER.version),
             ),
             (&PROMETHEUS, format!("github.com/prometheus/prometheus {prometheus}")),
+            (
+                &PROM_LABEL_PROXY,
+                format!(
+                    "github.com/prometheus-community/prom-label-proxy {}",
+                    PROM_LABEL_PROXY.version
+                ),
+            ),
             (&COREDNS, format!("github.com/coredns/coredns {}", COREDNS.version)),
             (
                 &REGISTRY,

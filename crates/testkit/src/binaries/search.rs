@@ -95,6 +95,7 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::Kwok
         | Program::Prometheus
         | Program::Promtool
+        | Program::PromLabelProxy
         | Program::Kubelet
         | Program::KubeProxy
         | Program::Registry

@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::metrics_api::{ApiMetric, When};
 use crate::pods::{OwnPod, PodsError};
 use crate::prepared::{Prepared, PreparedMetric};
+use crate::sources::Chosen;
 use crate::subject::Subject;
 use crate::target::TargetView;
 
@@ -49,6 +50,7 @@ pub(super) async fn pods(
 pub(super) async fn read_all(
     context: &Context,
     prepared: &Prepared,
+    sources: &Chosen,
     namespace: &str,
     target: &TargetView,
     pods: &Result<Option<Vec<OwnPod>>, PodsError>,
@@ -70,7 +72,7 @@ pub(super) async fn read_all(
             Err(error) if metric.is_of_pods() => unasked(Reading::Failed(
                 Failure::of(FailureClass::PodsUnknown).because(error.to_string()),
             )),
-            Ok(_) | Err(_) => read(context, metric, namespace, own, when).await,
+            Ok(_) | Err(_) => read(context, sources, metric, namespace, own, when).await,
         };
         MetricReading {
             reading: patience.explain(told.reading),
@@ -85,6 +87,7 @@ pub(super) async fn read_all(
 /// What one metric says now.
 async fn read(
     context: &Context,
+    sources: &Chosen,
     metric: &PreparedMetric,
     namespace: &str,
     pods: &[OwnPod],
@@ -103,9 +106,9 @@ async fn read(
             pods,
         };
     }
-    let (prometheus, query) = match (&context.prometheus, &metric.query) {
-        (Some(prometheus), Some(query)) => (prometheus, query),
-        (None, Some(_)) => return failed(Failure::of(FailureClass::SourceNotConfigured)),
+    let (prometheus, query) = match (sources.client(&metric.source), &metric.query) {
+        (Ok(prometheus), Some(query)) => (prometheus, query),
+        (Err(failure), Some(_)) => return failed(failure),
         (_, None) => return failed(Failure::of(FailureClass::UnknownMetricKind)),
     };
     let Some(labels) = &metric.per_pod else {

@@ -60,6 +60,7 @@ fn remember(status: &mut MetricAutoscalerStatus, subject: &Subject) {
     let unanswered = subject.attempt.as_ref().filter(|attempt| attempt.to == Replicas::ZERO);
     status.asleep_since = history.sleep.since.or(unanswered.map(|attempt| attempt.at)).map(time);
     status.idle_since = history.sleep.idle_since.map(time);
+    status.sources.clone_from(&subject.sources.identities);
     status.last_replicas = history.last_replicas.map(Replicas::as_i32);
     status.readiness = (history.readiness != Readiness::default()).then(|| history.readiness.encode());
 }

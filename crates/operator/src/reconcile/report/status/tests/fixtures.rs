@@ -100,6 +100,7 @@ pub(super) fn decided_on<const N: usize>(
     let seen = Seen {
         details: autoscaler_core::Details::default(),
         addresses: Vec::new(),
+        sources: subject.sources.clone(),
         observation,
         target: target(),
         reference,
