@@ -140,3 +140,20 @@ async fn r25_the_last_replica_goes_only_if_the_query_does_without_it(
     }
     assert_eq!(world.replicas("StatefulSet", "web").await, u32::from(!sleeps));
 }
+
+#[tokio::test]
+async fn r25_work_that_is_divided_by_no_consumers_wakes_the_target() {
+    let world = World::new("sleep-infinite").await;
+    world.exporter.set("consumers", 0.0);
+    let query = format!("{} / {}", world.load(), world.load().replace("load", "consumers"));
+    world.idle("Deployment", 0, &query).await;
+    let operator = world.operator().await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(world.replicas("Deployment", "web").await, 0, "0 / 0 is no work");
+    world.set_load(250.0).await;
+    world.wait_wanted("Deployment", "web", 1).await;
+    let decision = world
+        .wait_status("web", "it says why", |status| status.decisions.last().cloned())
+        .await;
+    assert_contains(&decision, "0 -> 1: woken by metric queue: it is +Inf");
+}

@@ -33,6 +33,8 @@ pub struct Details {
     pub pods: BTreeMap<String, Vec<Pod>>,
     /// Whether a query would tell of work without the target's pods (R25); none until that was probed.
     pub would_wake: Option<bool>,
+    /// The metrics that answer +Inf while the target has no pods: work, divided by nobody who does it (R25).
+    pub infinite: Vec<String>,
 }
 
 /// The reading of one metric, by name.

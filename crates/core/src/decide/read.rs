@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::Pipeline;
-use super::sleep::propose_from_zero;
+use super::sleep::{propose_from_zero, propose_one};
 use crate::decision::{Asked, Floor, MetricStep, Part, Proposal};
 use crate::history::Gap;
 use crate::per_pod::{PodCounts, PodMetric, PodMetricError, PodProposal};
@@ -103,6 +103,9 @@ impl Pipeline<'_> {
         self.note_gap(metric, &reading);
         let (load, part) = self.load_of(metric, &reading);
         let proposal = match (metric.target, load) {
+            (Some(target), _) if self.history.sleep.is_asleep() && self.details.infinite.contains(&metric.name) => {
+                Some(propose_one(target))
+            }
             (Some(target), Some(load)) if self.history.sleep.is_asleep() => Some(propose_from_zero(target, load)),
             (Some(target), Some(load)) => {
                 Some(proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading)))

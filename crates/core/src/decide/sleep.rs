@@ -160,3 +160,12 @@ pub(super) fn propose_from_zero(target: Target, load: Quantity) -> Proposal {
         basis,
     }
 }
+
+/// There is work, and only a first replica can show how much.
+pub(super) fn propose_one(target: Target) -> Proposal {
+    Proposal {
+        replicas: ONE,
+        basis: Basis::AboveTarget,
+        ..propose_from_zero(target, Quantity::ZERO)
+    }
+}

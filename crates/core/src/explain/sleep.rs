@@ -32,6 +32,9 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
 pub(super) fn metric(step: &MetricStep) -> String {
     let name = &step.metric;
     match (step.target.and_then(Target::activation), step.proposal) {
+        (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
+            format!("woken by metric {name}: it is +Inf without pods, asks for 1")
+        }
         (Some(above), Some(proposal)) if proposal.replicas > Replicas::ZERO => {
             let (compared, replicas) = (proposal.compared, proposal.replicas);
             format!("woken by metric {name}: {compared} is above its activationValue ({above}), asks for {replicas}")

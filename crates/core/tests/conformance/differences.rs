@@ -133,13 +133,13 @@ pub(super) const TOPICS: &[Topic] = &[
             ),
             row(
                 "F2",
-                "a pod that has succeeded, with a sample: pods that count as measured",
+                "one Succeeded pod with a sample: how many pods count as measured?",
                 1,
                 0,
             ),
             row(
                 "F3",
-                "the same, measured by its CPU: pods that count as not ready",
+                "the same, measured by its CPU: how many count as not ready?",
                 1,
                 0,
             ),

@@ -1,5 +1,6 @@
 //! Whether a query would tell of work without the target's own pods: asked before the last of them goes (R25).
 
+use autoscaler_core::{Evidence, Quantity};
 use futures::future;
 use jiff::SignedDuration;
 use tokio::time::Instant;
@@ -36,6 +37,14 @@ impl Prometheus {
         });
         let gone: Vec<_> = future::join_all(asked).await.into_iter().flatten().collect();
         query.does_without(&gone)
+    }
+
+    /// Whether a query answers +Inf, which a reading does not tell from NaN.
+    pub async fn is_infinite(&self, query: &PlannedQuery, deadline: Instant) -> bool {
+        // The line break ends a comment.
+        let text = format!("({}\n) == bool Inf", query.shared_text()).into();
+        let answer = self.ask(RequestKind::Probe, &text, deadline).await;
+        answer.is_ok_and(|answer| answer.reading(Evidence::Unprobed).value() > Some(Quantity::ZERO))
     }
 
     /// Whether a selector has a series of somebody else: now, or lately and from a scrape target that is still up. A series without

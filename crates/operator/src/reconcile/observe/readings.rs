@@ -80,7 +80,17 @@ pub(super) async fn read_all(
         }
     };
     let mut readings = join_all(prepared.metrics.iter().map(read)).await;
-    let details = requests(prepared, &mut readings, own);
+    let mut details = requests(prepared, &mut readings, own);
+    if target.replicas == Some(Replicas::ZERO) {
+        for (metric, told) in prepared.metrics.iter().zip(&readings) {
+            if let (Reading::NotANumber { .. }, Some(query), Ok(source)) =
+                (&told.reading, &metric.query, sources.client(&metric.source))
+                && source.is_infinite(query, when.deadline).await
+            {
+                details.infinite.push(metric.name.clone());
+            }
+        }
+    }
     (readings, details)
 }
 
