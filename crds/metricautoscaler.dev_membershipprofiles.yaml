@@ -1214,7 +1214,7 @@ spec:
                 - allowed
                 type: object
                 x-kubernetes-validations:
-                - message: "set list with allowed: List, and only then"
+                - message: set list if and only if allowed is List
                   rule: (self.allowed == 'List') == has(self.list)
               subject:
                 description: "What a member says about itself while it leaves or joins. Default: nothing. The operator then knows only that a stopped member serves no clients."

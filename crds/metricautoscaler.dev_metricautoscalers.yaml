@@ -763,7 +763,7 @@ spec:
                 type: string
               notReadySince:
                 description: >-
-                  Since when the target has had too few Ready replicas, and has gained none. The
+                  Since when the count of Ready replicas has been too low and not rising. The
                   summary says why. Absent for the first two minutes.
                 format: date-time
                 type: string
@@ -2201,7 +2201,7 @@ spec:
                 type: string
               notReadySince:
                 description: >-
-                  Since when the target has had too few Ready replicas, and has gained none. The
+                  Since when the count of Ready replicas has been too low and not rising. The
                   summary says why. Absent for the first two minutes.
                 format: date-time
                 type: string

@@ -119,7 +119,7 @@ pub struct MetricAutoscalerStatus {
     #[schemars(schema_with = "time")]
     pub next_change_time: Option<Time>,
 
-    /// Since when the target has had too few Ready replicas, and has gained none. The summary says why. Absent
+    /// Since when the count of Ready replicas has been too low and not rising. The summary says why. Absent
     /// for the first two minutes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]

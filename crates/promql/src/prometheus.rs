@@ -221,7 +221,7 @@ fn explained(failure: Failure, query: &PlannedQuery) -> Failure {
     if let Err(PlanError::NotParsed { why }) = query.plan()
         && failure.class == FailureClass::BadQuery
     {
-        let words = format!("{}; as read here: {why}", failure.class.describe());
+        let words = format!("{}; likely cause: {why}", failure.class.describe());
         return failure.because(words);
     }
     failure

@@ -360,7 +360,7 @@ async fn r3_r4_a_real_server_answers_as_the_rules_expect() {
         panic!("it is refused");
     };
     assert_eq!((refused.class, refused.status), (FailureClass::BadQuery, Some(400)));
-    let why = "the source refuses the query; as read here: unclosed left parenthesis";
+    let why = "the source refuses the query; likely cause: unclosed left parenthesis";
     assert_eq!(refused.detail.as_deref(), Some(why));
     let twice = "requests_total * on (job) requests_total";
     assert_eq!(read(twice).await, failed(FailureClass::Execution, 422));

@@ -31,7 +31,7 @@ async fn a_shipped_profile_is_stored_as_it_is(#[case] name: &str) {
 #[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0]: Invalid value: a step that commits cannot be undone: leave out undo, or commits")]
 #[case::name("/drain/0/name", json!("So ft"), "spec.drain[0].name: Invalid value: \"So ft\": name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last")]
 #[case::credential("/member/credential/name", json!("../key"), "spec.member.credential.name: Invalid value: \"../key\": name must be lower case letters, digits and '-', with a letter or digit first and last")]
-#[case::sizes("/sizes", json!({"allowed": "Any", "list": [3]}), "spec.sizes: Invalid value: set list with allowed: List, and only then")]
+#[case::sizes("/sizes", json!({"allowed": "Any", "list": [3]}), "spec.sizes: Invalid value: set list if and only if allowed is List")]
 #[tokio::test]
 async fn what_cannot_be_is_refused_in_words(#[case] field: &str, #[case] value: Value, #[case] reason: &str) {
     let mut profile = shipped("vernemq");

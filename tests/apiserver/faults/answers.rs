@@ -198,7 +198,7 @@ async fn a_query_that_prometheus_refuses_holds_the_size_until_it_is_mended() {
         .wait_unread(
             "QueryRefused",
             "Failed",
-            "the source refuses the query; as read here: unexpected right parenthesis ')' (HTTP 400)",
+            "the source refuses the query; likely cause: unexpected right parenthesis ')' (HTTP 400)",
         )
         .await;
     scene.is_held(REPLICAS).await;

@@ -146,7 +146,11 @@ async fn r2_series_of_a_prometheus_that_has_just_returned_allow_growth_and_no_sh
     let _operator = world.operator().await;
     let scene = Scene::in_world(world, "young").asking(|_| query.to_owned());
     scene.create(scene.spec()).await;
-    blocks_shrinking(&scene, "reads low until its series fill the range of 180 s").await;
+    blocks_shrinking(
+        &scene,
+        "reads low until Prometheus has 180 s of its series (the query's range)",
+    )
+    .await;
     scene.world.exporter.set_rate(&requests, 1e6);
     scene.wait_replicas(10).await;
 }

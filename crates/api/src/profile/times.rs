@@ -18,7 +18,7 @@ use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 /// The allowed sizes of a cluster.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("(self.allowed == 'List') == has(self.list)").message("set list with allowed: List, and only then"))]
+#[x_kube(validation = Rule::new("(self.allowed == 'List') == has(self.list)").message("set list if and only if allowed is List"))]
 pub struct SizeRule {
     /// Which sizes are allowed: any, odd ones, or those in list.
     pub allowed: AllowedSizes,

@@ -111,7 +111,7 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         TargetKind::Value => "",
         TargetKind::AverageValue if step.pods.is_some() => " per pod",
         TargetKind::AverageValue => " per replica",
-        TargetKind::Utilization => " % of requests",
+        TargetKind::Utilization => " % of what the pods request",
     };
     let (compared, amount) = (amount(target, proposal.compared), amount(target, target.amount()));
     let mut text = match reading {
@@ -250,7 +250,7 @@ fn partial(cause: &PartialCause) -> String {
         }
         PartialCause::YoungSeries { look_back } => {
             let look_back = span(*look_back);
-            format!("reads low until its series fill the range of {look_back}")
+            format!("reads low until Prometheus has {look_back} of its series (the query's range)")
         }
         PartialCause::UnknownFill { class } => {
             let why = class.describe();

@@ -211,12 +211,7 @@ pub(super) const TOPICS: &[Topic] = &[
     Topic {
         heading: "What others do to the size",
         differences: &[
-            row(
-                "R14",
-                "5 wanted for long, `kubectl scale` to 20: the count 15 s later",
-                5,
-                20,
-            ),
+            row("R14", "steady at 5, `kubectl scale` to 20: the count 15 s later", 5, 20),
             row(
                 "R14.budget",
                 "scaleUp 4 pods in 60 s, `kubectl scale` from 4 to 8 ten seconds ago, the metrics ask for 20",

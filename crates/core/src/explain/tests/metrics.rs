@@ -34,7 +34,7 @@ fn each_part_that_a_metric_takes_is_told(#[case] step: MetricStep, #[case] expec
 #[case(partial(5, PartialCause::TargetsDown { down: 2 }),
     "5, but covers only part of the load (scrape targets down that had its series: 2)")]
 #[case(partial(5, PartialCause::YoungSeries { look_back: SignedDuration::from_secs(300) }),
-    "5, but reads low until its series fill the range of 300 s")]
+    "5, but reads low until Prometheus has 300 s of its series (the query's range)")]
 #[case(partial(5, PartialCause::UnknownFill { class: FailureClass::Timeout }),
     "5, but may read low, for whether its series fill the range could not be checked (no answer in time)")]
 #[case(partial(5, PartialCause::FewerPods { covered: 2, ready: Replicas::new(3) }),
