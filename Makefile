@@ -20,6 +20,27 @@ CACHE := $(abspath $(or $(METRICAUTOSCALER_CACHE),$(if $(XDG_CACHE_HOME),$(XDG_C
 # Whichever of its package managers is there.
 CONDA_FORGE = $$(command -v micromamba mamba conda | head -n 1 | grep . || echo micromamba) create --yes --quiet --override-channels --channel conda-forge
 
+# Pinned where conda-forge can be had, else those of the PATH.
+PACKAGE_actionlint := actionlint=1.7.12
+PACKAGE_cosign := cosign=3.0.4
+PACKAGE_helm := kubernetes-helm=4.2.0
+PACKAGE_kubectl := kubernetes-client=1.34.3
+PACKAGE_shellcheck := shellcheck=0.11.0
+WITH_TOOLS := env PATH="$(CACHE)/tools/bin:$$PATH"
+
+tool-%:
+	@folder=$(CACHE)/tools/$(subst =,-,$(PACKAGE_$*)); mkdir -p $(CACHE)/tools/bin; \
+	test -x $$folder/bin/$* || { rm -rf $$folder; $(CONDA_FORGE) --prefix $$folder $(PACKAGE_$*) >/dev/null 2>&1 || true; }; \
+	if test -x $$folder/bin/$*; then ln -sf $$folder/bin/$* $(CACHE)/tools/bin/; \
+	else command -v $* >/dev/null || { echo "$* is missing: install it, or micromamba to get $(PACKAGE_$*)" >&2; exit 1; }; fi
+
+# $(call packages,PROGRAMS,PACKAGES) installs the packages of Debian or Ubuntu if one of the programs is missing.
+packages = missing=; for program in $(1); do command -v $$program >/dev/null || missing="$$missing $$program"; done; \
+	if [ -n "$$missing" ]; then \
+		test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "missing:$$missing; on Debian: sudo apt-get install $(2)" >&2; exit 1; }; \
+		echo "missing:$$missing; installing $(2)"; \
+		apt-get update --quiet=2 && DEBIAN_FRONTEND=noninteractive apt-get install --quiet=2 --yes --no-install-recommends $(2) >/dev/null; fi
+
 .PHONY: help
 help: ## List the targets
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | column -t -s "$$(printf '\t')"
@@ -109,9 +130,14 @@ test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is sup
 
 # What runs while the nodes wait.
 BESIDE ?= test-membership test-rabbitmq
+# These get nodes of their own after that, so that both sides end at about the same time.
+SECOND_NODES := release:: upgrade::
+
+.PHONY: for-nodes
+for-nodes: node-packages previous image native-release node-binaries tool-cosign
 
 .PHONY: test-cluster
-test-cluster: node-packages previous image sbom node-binaries ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
+test-cluster: for-nodes ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
 ifneq ($(FILTER),)
 	@$(MAKE) --no-print-directory test-nodes
 else
@@ -119,8 +145,9 @@ else
 	@# a leader that is paused for too long says nothing, and has to be paused anew.
 	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
-	$(MAKE) --no-print-directory test-nodes >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
+	$(MAKE) --no-print-directory test-nodes FILTER="$(addprefix --skip=,$(SECOND_NODES))" >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
 	$(MAKE) --no-print-directory --keep-going $(BESIDE) || failed=1; \
+	$(MAKE) --no-print-directory test-nodes FILTER="$(SECOND_NODES)" || failed=1; \
 	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \
 	$(MAKE) --no-print-directory test-crash-walk || failed=1; test -z "$$failed"
 endif
@@ -129,14 +156,14 @@ endif
 # crates/testkit/src/isolation.rs. One test after the other: there is one operator, and what happens to it happens to all.
 .PHONY: test-nodes
 test-nodes:
-	$(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
+	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
 		-- --nocapture --test-threads 1 $(FILTER)
 
 COMMAND ?=
 
 .PHONY: cluster
-cluster: node-packages image node-binaries ## A shell in which kubectl means two real nodes of this machine, to try the guide on (needs root; COMMAND='...')
-	@$(PROGRAMS)/testkit isolated $(PROGRAMS)/testkit nodes $(if $(COMMAND),bash -c '$(COMMAND)')
+cluster: node-packages native-release node-binaries ## A shell in which kubectl means two real nodes of this machine, to try the guide on (needs root; COMMAND='...')
+	@$(WITH_TOOLS) $(PROGRAMS)/testkit isolated $(PROGRAMS)/testkit nodes --image $(INDEX) $(if $(COMMAND),bash -c '$(COMMAND)')
 
 .PHONY: node-binaries
 node-binaries: programs
@@ -146,13 +173,7 @@ NODE_PACKAGES := buildah busybox-static conntrack containerd containernetworking
 
 .PHONY: node-packages
 node-packages: ## Install from Debian or Ubuntu what a real node needs and the machine has not (containerd, CNI plugins, buildah and so on)
-	@missing=; for program in buildah conntrack containerd curl iptables ip runc /bin/busybox /usr/bin/python3 /usr/lib/cni/ptp; do \
-		command -v $$program >/dev/null || missing="$$missing $$program"; done; \
-	if [ -n "$$missing" ]; then \
-		echo "missing:$$missing; installing $(NODE_PACKAGES)"; \
-		command -v apt-get >/dev/null || { echo "there is no apt-get: install them by hand" >&2; exit 1; }; \
-		test "$$(id -u)" = 0 || { echo "only root can: sudo make node-packages" >&2; exit 1; }; \
-		apt-get update --quiet=2 && DEBIAN_FRONTEND=noninteractive apt-get install --quiet=2 --yes --no-install-recommends $(NODE_PACKAGES) >/dev/null; fi
+	@$(call packages,buildah conntrack containerd curl iptables ip runc /bin/busybox /usr/bin/python3 /usr/lib/cni/ptp,$(NODE_PACKAGES))
 
 ##@ Looking for trouble, and for time
 
@@ -192,6 +213,8 @@ IMG ?= localhost/metric-autoscaler:$(VERSION)
 # musl, because glibc's resolver wants shared libraries. The plain C compiler will do: only ring has C, which needs no libc.
 RUST_TARGET ?= $(shell uname -m)-unknown-linux-musl
 CC_OF_TARGET = CC_$(subst -,_,$(RUST_TARGET))
+# The C compiler for another machine than this one, which links too.
+CROSS_CC = $(addsuffix -linux-gnu-gcc,$(filter-out $(shell uname -m),$(firstword $(subst -, ,$(RUST_TARGET)))))
 STATIC_BINARY = $(BUILT)/$(RUST_TARGET)/release/metric-autoscaler
 # Where it was built must not be in the binary: one commit, one digest.
 REMAP = --remap-path-prefix=$(abspath $(BUILT))=/target --remap-path-prefix=$(or $(CARGO_HOME),$(HOME)/.cargo)=/cargo
@@ -222,13 +245,17 @@ $(BUILT)/no_randomness.so: Makefile
 
 .PHONY: static
 static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first time some minutes)
-	@test "$$(uname -s)" = Linux || { echo "the image is built on Linux: what is in it is for the machine that builds it" >&2; exit 1; }
+	@test "$$(uname -s)" = Linux || { echo "the image is built on Linux" >&2; exit 1; }
 	@test -d "$$(rustc --print sysroot)/lib/rustlib/$(RUST_TARGET)" || rustup target add $(RUST_TARGET)
-	LD_PRELOAD=$(abspath $(BUILT))/no_randomness.so $(CC_OF_TARGET)=$${$(CC_OF_TARGET):-cc} RUSTFLAGS="$(REMAP)" METRIC_AUTOSCALER_COMMIT=$(COMMIT) \
+	LD_PRELOAD=$(abspath $(BUILT))/no_randomness.so $(CC_OF_TARGET)=$${$(CC_OF_TARGET):-$(or $(CROSS_CC),cc)} \
+		RUSTFLAGS="$(strip $(REMAP) $(addprefix -Clinker=,$(CROSS_CC)))" METRIC_AUTOSCALER_COMMIT=$(COMMIT) \
 		$(CARGO) build --locked --release --package metric-autoscaler --target $(RUST_TARGET) --target-dir $(BUILT)
 
 # Its storage driver needs no support from the kernel, its isolation no rights: the image is two files that are copied.
 BUILDAH ?= buildah --storage-driver vfs
+BUILD_IMAGE = $(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
+	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --file Dockerfile
+CONTEXT := dist/image
 MAX_IMAGE_BYTES := $(shell echo $$((25 << 20)))
 
 .PHONY: buildah
@@ -237,14 +264,13 @@ buildah:
 
 .PHONY: image-context
 image-context: static ## What the Dockerfile wants, in dist/image, for a builder of your own
-	@rm -rf dist/image && mkdir -p dist/image
-	@install -m 0755 $(STATIC_BINARY) dist/image/ && install -m 0644 LICENSE dist/image/
-	@test $$(stat -c %s dist/image/metric-autoscaler) -le $(MAX_IMAGE_BYTES) || { echo "the image would be larger than $(MAX_IMAGE_BYTES) bytes" >&2; exit 1; }
+	@rm -rf $(CONTEXT) && mkdir -p $(CONTEXT)
+	@install -m 0755 $(STATIC_BINARY) $(CONTEXT)/ && install -m 0644 LICENSE $(CONTEXT)/
+	@test $$(stat -c %s $(CONTEXT)/metric-autoscaler) -le $(MAX_IMAGE_BYTES) || { echo "the image would be larger than $(MAX_IMAGE_BYTES) bytes" >&2; exit 1; }
 
 .PHONY: image
 image: buildah image-context ## Build the image, and dist/image.tar for nodes that reach no registry (IMG=name:tag)
-	$(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
-		--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --file Dockerfile --tag $(IMG) dist/image
+	$(BUILD_IMAGE) --tag $(IMG) $(CONTEXT)
 	@rm -f dist/image.tar
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
@@ -307,6 +333,8 @@ sbom: toolchain ## Write what is in the image to dist/sbom.cdx.json (CycloneDX)
 	@sed 's|file://$(CURDIR)|file://|g' crates/operator/sbom.cdx.json >dist/sbom.cdx.json
 	@find crates tests -name sbom.cdx.json -delete
 
+include $(dir $(firstword $(MAKEFILE_LIST))).ci/release.mk
+
 ##@ Before a commit
 
 .PHONY: fmt
@@ -318,7 +346,8 @@ fmt-check: toolchain ## Check the format
 	$(CARGO) fmt --all --check
 
 .PHONY: lint
-lint: toolchain ## Run clippy, warnings are errors
+lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, and clippy; warnings are errors
+	@$(WITH_TOOLS) actionlint
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc
@@ -355,8 +384,8 @@ generate: xtask ## Write crds/ and the generated pages of docs/reference from th
 	@$(PROGRAMS)/xtask generate
 
 .PHONY: verify
-verify: xtask ## Check that crds/ and docs/reference are current, and that every rule has a test
-	@$(PROGRAMS)/xtask check
+verify: xtask tool-helm tool-kubectl ## Check that crds/ and docs/reference are current, that the chart renders config/, and that every rule has a test
+	@$(WITH_TOOLS) $(PROGRAMS)/xtask check
 
 .PHONY: presubmit
 presubmit: fmt-check lint doc verify deny test test-membership test-crash-walk ## All of it but what needs root

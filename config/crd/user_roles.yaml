@@ -24,7 +24,7 @@ rules:
   verbs: [create, update, patch, delete, deletecollection]
 ---
 # Unbound as it is shipped. RBAC lets nobody give rights that they lack: what the operator of config/namespaced needs, and an
-# admin of a namespace has not. Bound there to whoever installs it (docs/guide/install.md, "One namespace only").
+# admin of a namespace has not. Bound there to whoever installs it (docs/guide/tenants.md, "One namespace only").
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

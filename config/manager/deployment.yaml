@@ -16,7 +16,7 @@ spec:
       labels: {app.kubernetes.io/name: metric-autoscaler}
     spec:
       serviceAccountName: metric-autoscaler
-      # And one of the image's architecture: docs/guide/install.md, 1.
+      # For an image of `make image`, add kubernetes.io/arch: it has one architecture.
       nodeSelector: {kubernetes.io/os: linux}
       automountServiceAccountToken: false
       # The user is that of the image. OpenShift gives each namespace users of its own, and refuses a pod that names another.

@@ -9,7 +9,7 @@ resources:
 configMapGenerator:
 - name: metric-autoscaler-source
   envs: [source.env]
-# What `make image` builds, on nodes that have it (docs/guide/install.md, 1). Yours has the name of a registry.
+# What `make image` builds, on nodes that have it. Yours has the name of a registry.
 images:
 - name: localhost/metric-autoscaler
   newTag: 0.1.0

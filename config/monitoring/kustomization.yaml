@@ -19,3 +19,7 @@ configMapGenerator:
   options:
     disableNameSuffixHash: true
     labels: {grafana_dashboard: "1"}
+# Yours: the label by which kube-prometheus-stack selects, and where your team reads this repository.
+# labels:
+# - pairs: {release: kube-prometheus-stack}
+# commonAnnotations: {metricautoscaler.dev/runbooks: "https://git.example.com/metric-autoscaler/blob/main/"}

@@ -1,6 +1,6 @@
 # The operator in one namespace, for that namespace only, with a Role instead of a ClusterRole. What a cluster has once
 # comes first, from whoever may: kubectl apply -k config/crd. An admin of the namespace applies this one, with the role
-# metric-autoscaler-installer of that one bound to them there: docs/guide/install.md, "One namespace only".
+# metric-autoscaler-installer of that one bound to them there: docs/guide/tenants.md, "One namespace only".
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # The namespace: of the operator, and of the autoscalers and targets that it looks after.

@@ -1,5 +1,5 @@
 # The operator reaches DNS, Prometheus, and **every address** at the ports of API servers: no selector names an API server, and its
-# address is the cluster's. docs/guide/install.md, "More strictly", has the patch that says it, and the clusters in which this
+# address is the cluster's. docs/guide/tenants.md, "Strict", has how to say it, and the clusters in which this
 # file as it is cuts the operator off: it then never leads.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

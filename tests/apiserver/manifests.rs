@@ -44,8 +44,11 @@ fn every_directory_of_config_is_a_target_that_is_tested() {
     let names: BTreeSet<String> = directories
         .map(|entry| entry.file_name().into_string().unwrap())
         .collect();
-    // Profiles are refused until their definition is served: a test of their own renders them.
-    let tested = TARGETS.into_iter().chain(["profiles"]).map(str::to_owned);
+    // Profiles are refused until their definition is served: a test of their own renders them. So it is with the other two.
+    let tested = TARGETS
+        .into_iter()
+        .chain(["profiles", "chart", "overlays"])
+        .map(str::to_owned);
     assert_eq!(names, tested.collect());
 }
 

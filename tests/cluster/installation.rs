@@ -1,5 +1,5 @@
 //! What all tests share: a cluster of two nodes, a Prometheus in a pod, and the operator, installed by the words of
-//! `docs/guide/install.md`.
+//! `config/README.md`.
 
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
@@ -10,11 +10,10 @@ use std::time::Duration;
 use autoscaler_testkit::audit::AuditLog;
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::exporter::Exporter;
-use autoscaler_testkit::node::{Cluster, Image, PROGRAM_ADDRESS};
+use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE, PROGRAM_ADDRESS};
 use autoscaler_testkit::wait::eventually;
 use tokio::sync::OnceCell;
 
-use crate::operator::NAMESPACE;
 use crate::page::{Content, blocks, section};
 use crate::reader::Reader;
 
@@ -24,11 +23,13 @@ pub(crate) const DEADLINE: Duration = Duration::from_mins(5);
 /// The image of the version before this one.
 pub(crate) const PREVIOUS: &str = "localhost/metric-autoscaler:previous";
 
-/// The image that `config/` asks for as it is.
-pub(crate) const IMPORTED: &str = concat!("localhost/metric-autoscaler:", env!("CARGO_PKG_VERSION"));
+/// Of the release.
+pub(crate) const INDEX: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".oci.tar");
+pub(crate) const CHART: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".tgz");
 
 /// What is followed.
 pub(crate) const GUIDE: &str = "docs/guide/install.md";
+const KUSTOMIZE: &str = "config/README.md";
 
 /// See the module.
 pub(crate) struct Installation {
@@ -62,7 +63,7 @@ impl Installation {
     async fn make() -> Self {
         let images = [
             Image::of_archive(PREVIOUS, built("dist/previous/image.tar")),
-            Image::of_archive(IMPORTED, built("dist/image.tar")),
+            Image::of_archive(OPERATOR_IMAGE, built(INDEX)),
             Image::python().unwrap(),
             Image::curl(),
             etcd().await,
@@ -71,13 +72,12 @@ impl Installation {
         let installation = Self {
             exporter: Exporter::start_at(PROGRAM_ADDRESS.parse().unwrap()),
             audit: AuditLog::new(cluster.plane.audit_log_path()),
-            reader: Reader::new(&cluster),
+            reader: Reader::new(&cluster, "clone"),
             cluster,
         };
         installation.start_prometheus().await;
-        installation.reader.follow(&section(GUIDE, "1. The image")).await;
+        installation.reader.follow(&section(KUSTOMIZE, "Your own image")).await;
         installation.install().await;
-        installation.wait_told().await;
         installation
     }
 
@@ -92,24 +92,25 @@ impl Installation {
         self.cluster.start_prometheus(&jobs).await.unwrap();
     }
 
-    /// "What is yours", and "Apply it". Once more changes nothing.
+    /// Once more changes nothing.
     pub(crate) async fn install(&self) {
-        self.reader.follow(&section(GUIDE, "2. What is yours")).await;
-        self.reader.follow(&section(GUIDE, "3. Apply it")).await;
+        self.reader.follow(&section(KUSTOMIZE, "Your own overlay")).await;
     }
 
-    /// "`HOLDER` is the replica that leads".
-    async fn wait_told(&self) {
-        let page = fs::read_to_string(repository().join(GUIDE)).unwrap();
-        let asks = "kubectl -n metric-autoscaler get lease metric-autoscaler";
-        assert!(page.contains(asks), "the guide no longer says {asks}");
-        eventually("the lease tells which replica leads", DEADLINE, || async {
-            let told = self.reader.run(asks).await;
-            let pods = self.pods(NAMESPACE, "app.kubernetes.io/name=metric-autoscaler").await;
-            let leads = pods.iter().any(|pod| told.contains(&pod.name));
-            leads.then_some(()).ok_or(told)
-        })
-        .await;
+    /// For a test that installs in another way.
+    pub(crate) async fn uninstall(&self) {
+        self.reader.run("kubectl delete -k mine").await;
+    }
+
+    /// Further files of values for the release of the chart.
+    pub(crate) async fn set_values(&self, files: impl IntoIterator<Item = String>) {
+        let mut command = format!("helm upgrade metric-autoscaler {CHART} -n metric-autoscaler --reuse-values --wait");
+        for (number, values) in files.into_iter().enumerate() {
+            let name = format!("values-{number}.yaml");
+            self.reader.write(&name, false, &format!("{values}\n")).await;
+            command = format!("{command} -f {name}");
+        }
+        self.reader.run(&command).await;
     }
 
     /// `kubectl apply -k`.

@@ -8,6 +8,7 @@
     reason = "whoever runs the suite is told where the state of a failure is kept"
 )]
 
+mod chart;
 mod etcd;
 mod example;
 mod faults;
@@ -17,8 +18,10 @@ mod objects;
 mod operator;
 mod page;
 mod reader;
+mod release;
 mod rights;
 mod scene;
 mod shipped;
+mod upgrade;
 mod versions;
 mod word_for_word;

@@ -73,7 +73,7 @@ async fn follows_its_cpu(scene: &Scene) {
         .kubectl(&["delete", "job/request-load", "--namespace", &scene.namespace])
         .await;
     wait_available(scene, "nginx", 2).await;
-    show(scene, "nginx", "% of requests, target 70, asks for").await;
+    show(scene, "nginx", "% of what the pods request, target 70, asks for").await;
 }
 
 async fn sleeps_and_wakes(scene: &Scene) {

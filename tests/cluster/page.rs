@@ -1,8 +1,9 @@
 //! A page of the documentation as data: its blocks, in their order, each with the heading that it stands under.
 
+use std::collections::BTreeMap;
 use std::fs;
 
-use crate::installation::repository;
+use crate::installation::{GUIDE, repository};
 
 /// What stands between two fences.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +24,15 @@ pub(crate) enum Content {
 
 /// All blocks of a page.
 pub(crate) fn blocks(page: &str) -> Vec<Block> {
-    let text = fs::read_to_string(repository().join(page)).unwrap();
+    blocks_in(&text(page))
+}
+
+pub(crate) fn text(page: &str) -> String {
+    fs::read_to_string(repository().join(page)).unwrap()
+}
+
+/// All blocks of a text.
+pub(crate) fn blocks_in(text: &str) -> Vec<Block> {
     let (mut heading, mut blocks) = (String::new(), Vec::new());
     let mut lines = text.lines();
     while let Some(line) = lines.next() {
@@ -51,6 +60,26 @@ pub(crate) fn section(page: &str, heading: &str) -> Vec<Content> {
     found.into_iter().map(|block| block.content).collect()
 }
 
+/// The rows of the guide's table of values: what each is for, and its values as a file has them.
+pub(crate) fn values() -> BTreeMap<String, String> {
+    let row = |line: &str| {
+        let [_, purpose, values, ..] = line.split('|').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let values: Vec<&str> = values.split('`').skip(1).step_by(2).collect();
+        (!values.is_empty()).then(|| (purpose.trim().to_owned(), values.join("\n")))
+    };
+    text(GUIDE).lines().filter_map(row).collect()
+}
+
+impl Content {
+    pub(crate) fn text(&self) -> &str {
+        match self {
+            Self::Commands(text) | Self::File { text, .. } => text,
+        }
+    }
+}
+
 fn content(language: &str, lines: &[&str]) -> Content {
     match language {
         "yaml" => file(lines),
@@ -59,7 +88,7 @@ fn content(language: &str, lines: &[&str]) -> Content {
     }
 }
 
-/// `# mine/kustomization.yaml`, `# prometheus.yml, added to scrape_configs`, `# mine/brokers.yaml, for kubectl apply -f`.
+/// `# values.yaml`, `# prometheus.yml, added to scrape_configs`.
 fn file(lines: &[&str]) -> Content {
     let first = lines.first().and_then(|line| line.strip_prefix("# "));
     let first = first.unwrap_or_else(|| panic!("the first line of {lines:?} says no file"));

@@ -28,7 +28,7 @@ exec bash -euo pipefail -c "$3"
 "#;
 
 /// What a shell has of whoever started it. All else is of `cargo test`, and would have everything built anew.
-const KEPT: [&str; 8] = [
+const KEPT: [&str; 10] = [
     "HOME",
     "USER",
     // By which git knows that a clone is that of whoever became root.
@@ -38,6 +38,8 @@ const KEPT: [&str; 8] = [
     "CARGO_HOME",
     "RUSTUP_HOME",
     "CARGO_TARGET_DIR",
+    "METRICAUTOSCALER_CACHE",
+    "XDG_CACHE_HOME",
 ];
 
 /// See the module.
@@ -47,8 +49,9 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    pub(crate) fn new(cluster: &Cluster) -> Self {
-        let layer = cluster.directory().join("clone");
+    /// One with a clone of this name.
+    pub(crate) fn new(cluster: &Cluster, clone: &str) -> Self {
+        let layer = cluster.directory().join(clone);
         for part in ["upper", "work"] {
             fs::create_dir_all(layer.join(part)).unwrap();
         }

@@ -81,6 +81,14 @@ impl Scene {
         }
     }
 
+    /// The same, as if it began now.
+    pub(crate) fn since_now(&self) -> Self {
+        Self {
+            began: self.installation.audit.mark().unwrap(),
+            ..self.of(&self.namespace)
+        }
+    }
+
     /// The same in a namespace with an operator of its own.
     pub(crate) fn of_its_own(&self, namespace: &str) -> Self {
         Self {

@@ -7,7 +7,7 @@ use autoscaler_testkit::wait::eventually;
 
 use serde_json::{Value, json};
 
-use crate::installation::{DEADLINE, IMPORTED, built};
+use crate::installation::{DEADLINE, built};
 use crate::operator::NAMESPACE;
 use crate::scene::scene;
 
@@ -108,20 +108,6 @@ async fn the_two_replicas_run_on_two_nodes_and_prometheus_scrapes_both() {
         installation
             .wait_answer("sum(metric_autoscaler_leader)", |leaders| (leaders - 1.0).abs() < 1e-9)
             .await;
-    })
-    .await;
-}
-
-/// "Without a registry", and the one file of the README.
-#[tokio::test]
-async fn an_image_that_the_nodes_have_is_installed_by_one_file_as_it_is() {
-    scene("one-file", async |scene| {
-        let installation = scene.installation;
-        let commands = "make install-yaml\nkubectl apply -f dist/install.yaml";
-        let said = installation.reader.run(commands).await;
-        assert!(said.contains("deployment.apps/metric-autoscaler configured"), "{said}");
-        installation.wait_rolled_out().await;
-        assert_eq!(installation.leader().await.image, IMPORTED);
     })
     .await;
 }

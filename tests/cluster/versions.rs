@@ -12,7 +12,7 @@ use crate::scene::{Scene, scene};
 #[tokio::test]
 async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
     scene("versions", async |scene| {
-        install_previous(scene).await;
+        install_previous(scene, "default").await;
         // Objects of the version before, with a status and a memory that it has written.
         scene.followed(3).await;
         let status = scene.get("metricautoscaler", "web").await["status"].clone();
@@ -48,7 +48,7 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
 
         // And back: what the new one has written is read by the old one.
         scene.load_unseen(600.0);
-        install_previous(scene).await;
+        install_previous(scene, "default").await;
         led_by(scene, true).await;
         scene.wait_ready("StatefulSet", "web", 6).await;
         scene.load(200.0).await;
@@ -61,7 +61,7 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
     .await;
 }
 
-/// The table of the guide's section Upgrade: the newer definition, and the older operator.
+/// The table of `docs/guide/upgrade.md`: the newer definition, and the older operator.
 async fn the_version_before_holds_what_is_new(scene: &Scene) {
     let query = format!(
         "prometheus: {{query: '{}'}}, target: {{averageValue: 1k}}",
@@ -131,8 +131,8 @@ async fn hand_over(scene: &Scene) {
     .await;
 }
 
-/// `kubectl apply -k` of that version's own directory, with its image.
-async fn install_previous(scene: &Scene) {
+/// `kubectl apply -k` of a folder of that version's own `config/`, with its image.
+pub(crate) async fn install_previous(scene: &Scene, folder: &str) {
     let overlay = scene.installation.cluster.directory().join("previous");
     let source = repository().join("dist/previous/source");
     std::fs::create_dir_all(&overlay).unwrap();
@@ -148,7 +148,7 @@ async fn install_previous(scene: &Scene) {
     }
     let (name, tag) = PREVIOUS.rsplit_once(':').unwrap();
     let kustomization = format!(
-        "resources: [config/default]\nimages:\n- {{name: localhost/metric-autoscaler, newName: {name}, newTag: {tag}}}\n"
+        "resources: [config/{folder}]\nimages:\n- {{name: localhost/metric-autoscaler, newName: {name}, newTag: {tag}}}\n"
     );
     std::fs::write(overlay.join("kustomization.yaml"), kustomization).unwrap();
     scene.installation.apply_directory(&overlay).await;
@@ -157,7 +157,7 @@ async fn install_previous(scene: &Scene) {
 }
 
 /// Waits until a pod of that version leads.
-async fn led_by(scene: &Scene, previous: bool) {
+pub(crate) async fn led_by(scene: &Scene, previous: bool) {
     eventually(&format!("the version before leads: {previous}"), DEADLINE, || async {
         let leader = scene.installation.leader().await;
         if (leader.image == PREVIOUS) == previous {

@@ -1,113 +1,197 @@
-//! `docs/guide/install.md`, word for word: every block of it, in its order, typed by whoever reads it, and at the end workloads
-//! that scale. What the reader has of their own (a Prometheus that wants a token, Mimir, the Prometheus Operator's kinds) is
-//! made here under the names that the guide has for it.
+//! The README, `docs/guide/install.md` and `docs/guide/tenants.md`, word for word: every block, typed by whoever reads it, and at the
+//! end workloads that scale. What the reader has of their own (a Prometheus that wants a token, Mimir, the Prometheus Operator's
+//! kinds) is made here under the names that the pages have for it.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Instant;
 
 use autoscaler_testkit::front::{Demand, Front};
-use autoscaler_testkit::node::PROGRAM_ADDRESS;
-use autoscaler_testkit::wait::eventually;
-use serde_json::json;
+use autoscaler_testkit::metrics_api::RealMetrics;
+use autoscaler_testkit::node::{OPERATOR_IMAGE, PROGRAM_ADDRESS};
+use autoscaler_testkit::wait::{eventually, patiently};
 
-use crate::installation::{DEADLINE, GUIDE};
-use crate::page::{Content, blocks, section};
+use crate::chart::values_of_members;
+use crate::installation::{CHART, DEADLINE, GUIDE};
+use crate::page::{blocks, section, text, values};
 use crate::scene::{OPERATOR, Scene, unchecked_scene};
 
+const README: &str = "README.md";
+const TENANTS: &str = "docs/guide/tenants.md";
 const TOKEN: &str = "of-the-reader";
 
 /// Kinds of the Prometheus Operator and services of others.
 const OTHERS: &str = include_str!("manifests/others.yaml");
 
+/// The scrape job is followed by whoever starts Prometheus ([`crate::installation`]).
+#[test]
+fn no_section_has_blocks_that_nobody_follows() {
+    let mut headings: Vec<String> = [GUIDE, TENANTS]
+        .into_iter()
+        .flat_map(blocks)
+        .map(|block| block.heading)
+        .collect();
+    headings.dedup();
+    let followed = [
+        "With Helm",
+        "With kubectl",
+        "What else you may need",
+        "Scrape the operator",
+        "Uninstall",
+        "Several sources",
+        "Strict",
+        "One namespace only",
+    ];
+    assert_eq!(headings, followed);
+    assert_eq!(section(README, "Install"), section(GUIDE, "With Helm"));
+}
+
 #[tokio::test]
 async fn whoever_follows_the_guide_word_for_word_ends_with_workloads_that_scale() {
-    assert_eq!(sections(), FOLLOWED, "a section that nobody follows");
     unchecked_scene("guide", async |scene| {
-        let first = write_a_first_autoscaler(scene).await;
-        scene.followed(2).await;
-        watch(scene).await;
+        scene.installation.cluster.start_first_workload().await.unwrap();
+        scene.installation.uninstall().await;
+        with_kubectl(scene).await;
+        install(scene, "With Helm", 3).await;
+        // Before, roles came and went.
+        let scene = &scene.since_now();
+        write_first_autoscalers(&scene.of("default")).await;
+        a_second_installation_fails(scene).await;
+        set_what_else_is_needed(scene).await;
         say_who_asks(scene).await;
-        name_a_tenant(scene).await;
-        be_strict(scene).await;
-        scale_other_kinds(scene).await;
-        go_back(scene).await;
+        name_a_source(scene).await;
         scene.nothing_was_forbidden();
-        // It has had its time: the rate is that of most of five minutes.
-        first.wait_ready("Deployment", "web", 3).await;
         uninstall(scene).await;
-        assert_eq!(first.sizes("web").last(), Some(&3));
-        scene
-            .installation
-            .kubectl(&["delete", "deployment/web", "pod/requests", "--namespace=default"])
-            .await;
         in_one_namespace(scene).await;
     })
     .await;
 }
 
-/// Where the page has blocks. The first three are followed by whoever installs ([`crate::installation`]).
-const FOLLOWED: [&str; 11] = [
-    "1. The image",
-    "2. What is yours",
-    "3. Apply it",
-    "4. Watch it",
-    "A Prometheus that wants to know who asks",
-    "Thanos, Mimir, VictoriaMetrics",
-    "More strictly",
-    "Other kinds of target",
-    "Upgrade",
-    "Uninstall, in this order",
-    "One namespace only",
-];
-
-fn sections() -> Vec<String> {
-    let mut headings: Vec<String> = blocks(GUIDE).into_iter().map(|block| block.heading).collect();
-    headings.dedup();
-    headings
+async fn follow(scene: &Scene, page: &str, heading: &str) -> String {
+    scene.installation.reader.follow(&section(page, heading)).await
 }
 
-async fn follow(scene: &Scene, heading: &str) -> String {
-    scene.installation.reader.follow(&section(GUIDE, heading)).await
+async fn run(scene: &Scene, commands: &str) -> String {
+    scene.installation.reader.run(commands).await
 }
 
-/// That of the README, to which the guide sends its reader.
-async fn write_a_first_autoscaler(scene: &Scene) -> Scene {
-    let first = scene.of("default");
-    // As in the shell of `make cluster`.
-    scene.installation.cluster.start_first_workload().await.unwrap();
-    let blocks = section("README.md", "Your first autoscaler");
-    let commands =
-        |block: &&Content| matches!(block, Content::Commands(text) if text.starts_with("kubectl apply -f -"));
-    let autoscaler = blocks.iter().find(commands).cloned().unwrap();
-    scene.installation.reader.follow(&[autoscaler]).await;
-    first
+/// On a cluster without anything of ours. The time is shown, and not judged.
+async fn install(scene: &Scene, heading: &str, replicas: u32) {
+    let began = Instant::now();
+    follow(scene, GUIDE, heading).await;
+    scene.followed(replicas).await;
+    eprintln!(
+        "{heading}: a first decision, and its pods Ready, after {:.0?}",
+        began.elapsed()
+    );
+    assert_eq!(scene.installation.leader().await.image, OPERATOR_IMAGE);
 }
 
-async fn watch(scene: &Scene) {
+async fn with_kubectl(scene: &Scene) {
+    install(scene, "With kubectl", 2).await;
+    let blocks = section(GUIDE, "Uninstall");
+    run(scene, blocks[2].text()).await;
+    assert!(scene.get("metricautoscaler", "web").await["status"]["history"].is_string());
+    run(scene, blocks[3].text()).await;
+    assert_eq!(left(scene).await, [""; 0]);
+}
+
+async fn write_first_autoscalers(first: &Scene) {
+    let cluster = &first.installation.cluster;
+    let metrics = RealMetrics::start(cluster).await.unwrap();
+    let [on_cpu] = section(README, "Your first autoscaler").try_into().unwrap();
+    let apply = async |manifest: &str| {
+        first.installation.reader.write("web.yaml", false, manifest).await;
+        run(first, "kubectl apply -f web.yaml").await;
+    };
+    apply(on_cpu.text()).await;
+    // How much CPU a request takes depends on the machine.
+    first.wait_told("web", "% of what the pods request").await;
+
+    let page = text(README);
+    let (_, lines) = page.split_once("apply it again:\n\n```text\n").unwrap();
+    let (head, _) = on_cpu.text().split_once("  - resource:").unwrap();
+    apply(&format!("{head}{}", lines.split_once("```").unwrap().0)).await;
+    first.wait_told("web", "metric requests").await;
+    metrics.end(&cluster.plane).await.unwrap();
+    patiently(
+        "the query asks for more replicas, and they are there",
+        DEADLINE,
+        || async {
+            let status = first.get("metricautoscaler", "web").await["status"].take();
+            let counts = [&status["currentMetrics"][0]["proposal"], &status["currentReplicas"]];
+            counts
+                .iter()
+                .all(|count| count.as_u64() > Some(1))
+                .then_some(())
+                .ok_or(status.to_string())
+        },
+    )
+    .await;
+    run(
+        first,
+        "kubectl delete mas/web deployment/web service/web pod/requests --wait=false",
+    )
+    .await;
+}
+
+async fn a_second_installation_fails(scene: &Scene) {
+    let said = run(scene, &format!("! helm install another {CHART} 2>&1")).await;
+    assert!(
+        said.contains("ClusterRole") && said.contains("exists and cannot be imported"),
+        "{said}"
+    );
+}
+
+/// Rows of the table, and the values of `stateful.md`: all at once, for each change of the pod takes a rollout.
+async fn set_what_else_is_needed(scene: &Scene) {
     scene.installation.apply(OTHERS).await;
-    let established = [
-        "--for=condition=Established",
-        "--timeout=300s",
-        "customresourcedefinition/servicemonitors.monitoring.coreos.com",
-        "customresourcedefinition/prometheusrules.monitoring.coreos.com",
+    let prepare = "kubectl wait --for=condition=Established --timeout=300s crd --all
+        kubectl create namespace messaging
+        kubectl -n metric-autoscaler create secret generic vernemq-api --from-literal=key=secret
+        kubectl -n metric-autoscaler create secret generic etcd-client --from-literal=ca.crt=authority";
+    run(scene, prepare).await;
+    assert!(follow(scene, TENANTS, "Strict").await.contains(PROGRAM_ADDRESS));
+    let rows = [
+        "kube-prometheus",
+        "alerts and a dashboard",
+        "clusters such as VerneMQ",
+        "a guard for such clusters",
+        "other kinds of target",
+        "limits on the operator's network, and on who may autoscale",
     ];
-    scene
-        .installation
-        .kubectl(&[&["wait"], &established[..]].concat())
+    let https = "prometheus: {url: 'https://prometheus.example.com'}".to_owned();
+    let files = rows
+        .map(|row| values()[row].clone())
+        .into_iter()
+        .chain([values_of_members(), https]);
+    scene.installation.set_values(files).await;
+
+    let count = async |what: &str| {
+        run(scene, &format!("kubectl -n metric-autoscaler get {what} -o name"))
+            .await
+            .lines()
+            .count()
+    };
+    assert_eq!(count("servicemonitors,prometheusrules -l release=RELEASE").await, 2);
+    assert_eq!(count("networkpolicies").await, 3);
+    assert_eq!(count("validatingadmissionpolicies").await, 3);
+    // What is aggregated comes a moment later.
+    eventually("the operator has the rights", DEADLINE, || async {
+        let rights = run(
+            scene,
+            &format!("kubectl auth can-i --list -n messaging --as={OPERATOR}"),
+        )
         .await;
-    let mut blocks = section(GUIDE, "4. Watch it");
-    // Without the Prometheus Operator: there from the start.
-    blocks.retain(|block| !matches!(block, Content::File { name, .. } if name == "prometheus.yml"));
-    scene.installation.reader.follow(&blocks).await;
-    let label = "--selector=release=kube-prometheus-stack";
-    let get = [
-        "get",
-        "servicemonitors,prometheusrules",
-        label,
-        "--all-namespaces",
-        "--output=name",
-    ];
-    let found = scene.installation.kubectl(&get).await;
-    assert_eq!(found.lines().count(), 2, "{found}");
+        let has_them = rights.contains("brokers.example.com/scale") && rights.contains("poddisruptionbudgets");
+        has_them.then_some(()).ok_or(rights)
+    })
+    .await;
+    let mounted = run(
+        scene,
+        "ls /proc/$(pgrep --newest --full ^/metric-autoscaler)/root/etc/members",
+    )
+    .await;
+    assert_eq!(mounted, "messaging.etcd-client.ca.crt\nmessaging.vernemq-api-key\n");
 }
 
 /// TLS, and a token.
@@ -119,25 +203,40 @@ async fn say_who_asks(scene: &Scene) {
     };
     let upstream = scene.installation.prometheus_address().await;
     let front = Front::start_tls(beside_the_nodes(443), plane.certificates(), upstream, demand).unwrap();
-    let authority = plane.certificates().authority_pem();
+    // Without a file the image has the public authorities, of which ours is none.
+    scene
+        .wait_told("web", "the certificate of the source is not trusted")
+        .await;
     let reader = &scene.installation.reader;
     reader.write("token", false, &format!("{TOKEN}\n")).await;
-    reader.write("ca.crt", false, authority).await;
-    follow(scene, "A Prometheus that wants to know who asks").await;
-    scene.grow_to(3).await;
+    reader
+        .write("ca.crt", false, plane.certificates().authority_pem())
+        .await;
+    follow(scene, GUIDE, "What else you may need").await;
+    scene.grow_to(4).await;
     assert!(front.passed() > 0);
 }
 
-async fn name_a_tenant(scene: &Scene) {
+async fn name_a_source(scene: &Scene) {
     let demand = Demand {
-        header: ("x-scope-orgid", "tenant".to_owned()),
+        header: ("x-scope-orgid", scene.namespace.clone()),
         prefix: "/prometheus",
     };
     let upstream = scene.installation.prometheus_address().await;
     // As in the EndpointSlice of the manifest.
     let front = Front::start(beside_the_nodes(18_080), upstream, demand).unwrap();
-    follow(scene, "Thanos, Mimir, VictoriaMetrics").await;
-    scene.grow_to(4).await;
+    follow(scene, TENANTS, "Several sources").await;
+    scene
+        .wait_told("web", "has no source default: set prometheus.source to mimir")
+        .await;
+    scene
+        .autoscale_by(
+            "StatefulSet",
+            "web",
+            &format!("source: mimir, query: '{}'", scene.query()),
+        )
+        .await;
+    scene.grow_to(5).await;
     assert!(front.passed() > 0);
 }
 
@@ -145,101 +244,49 @@ fn beside_the_nodes(port: u16) -> SocketAddr {
     (PROGRAM_ADDRESS.parse::<Ipv4Addr>().unwrap(), port).into()
 }
 
-async fn be_strict(scene: &Scene) {
-    follow(scene, "More strictly").await;
-    scene.grow_to(5).await;
-    let policies = scene
-        .installation
-        .kubectl(&[
-            "get",
-            "networkpolicies",
-            "--namespace=metric-autoscaler",
-            "--output=name",
-        ])
-        .await;
-    assert_eq!(policies.lines().count(), 3, "{policies}");
-}
-
-async fn scale_other_kinds(scene: &Scene) {
-    follow(scene, "Other kinds of target").await;
-    scene
-        .installation
-        .reader
-        .run("kubectl apply -f mine/brokers.yaml")
-        .await;
-    // `kubectl auth can-i` knows only kinds that are served.
-    let review = json!({
-        "apiVersion": "authorization.k8s.io/v1",
-        "kind": "SubjectAccessReview",
-        "spec": {"user": OPERATOR, "resourceAttributes": {
-            "group": "example.com", "resource": "brokers", "subresource": "scale", "verb": "patch", "namespace": "default",
-        }},
-    });
-    let create = ["create", "--filename=-", "--output=jsonpath={.status.allowed}"];
-    // What is aggregated comes a moment later.
-    eventually("the operator may scale brokers", DEADLINE, || async {
-        let plane = &scene.installation.cluster.plane;
-        let output = plane.kubectl_with_input(&create, &review.to_string()).await.unwrap();
-        (output.stdout == "true")
-            .then_some(())
-            .ok_or(output.stdout + &output.stderr)
-    })
-    .await;
-    scene
-        .installation
-        .reader
-        .run("kubectl delete -f mine/brokers.yaml")
-        .await;
-}
-
-/// To an older Deployment (here the same one) and from `config/strict` to `config/default`; what is left of `mine` is applied again
-/// by whoever wants it.
-async fn go_back(scene: &Scene) {
-    follow(scene, "Upgrade").await;
-    let kinds = "networkpolicies,validatingadmissionpolicies,validatingadmissionpolicybindings";
-    let left = ["get", kinds, "--namespace=metric-autoscaler", "--output=name"];
-    let left = scene.installation.kubectl(&left).await;
-    let is_ours = |name: &&str| name.contains("metric-autoscaler") || name.contains("who-may-autoscale");
-    let left: Vec<&str> = left.lines().filter(is_ours).collect();
-    assert_eq!(left, ["networkpolicy.networking.k8s.io/metric-autoscaler-ingress"]);
-    scene.installation.reader.run("kubectl apply -k mine").await;
-    let rollout = "kubectl -n metric-autoscaler rollout status deployment/metric-autoscaler";
-    scene.installation.reader.run(rollout).await;
-}
-
-/// The workloads keep the size they have, and nothing of ours is left.
+/// What is to stay stays, and nothing else.
 async fn uninstall(scene: &Scene) {
-    follow(scene, "Uninstall, in this order").await;
+    let blocks = section(GUIDE, "Uninstall");
+    run(scene, blocks[0].text()).await;
+    let stays = left(scene).await;
+    assert!(
+        stays.len() == 2 && stays.iter().all(|name| name.starts_with("customresourcedefinition")),
+        "{stays:?}"
+    );
+    assert!(scene.get("metricautoscaler", "web").await["status"]["history"].is_string());
+    run(scene, "kubectl -n metric-autoscaler get secret prometheus-login").await;
+    run(scene, blocks[1].text()).await;
+    assert_eq!(left(scene).await, [""; 0]);
     scene.wait_ready("StatefulSet", "web", 5).await;
-    assert_eq!(scene.sizes("web"), [2, 3, 4, 5]);
-    let kinds = "namespaces,clusterroles,clusterrolebindings,customresourcedefinitions,validatingadmissionpolicies,\
-                 validatingadmissionpolicybindings";
-    let left = scene.installation.kubectl(&["get", kinds, "--output=name"]).await;
+    assert_eq!(scene.sizes("web"), [4, 5]);
+}
+
+/// What the cluster has of ours.
+async fn left(scene: &Scene) -> Vec<String> {
+    let kinds = "clusterroles,clusterrolebindings,roles,rolebindings,deployments,networkpolicies,customresourcedefinitions,\
+                 validatingadmissionpolicies,validatingadmissionpolicybindings";
+    let all = run(scene, &format!("kubectl get {kinds} --all-namespaces -o name")).await;
     let is_ours = |name: &&str| name.contains("metric-autoscaler") || name.contains("metricautoscaler.dev");
-    assert_eq!(left.lines().filter(is_ours).collect::<Vec<_>>(), Vec::<&str>::new());
+    all.lines().filter(is_ours).map(str::to_owned).collect()
 }
 
 async fn in_one_namespace(scene: &Scene) {
-    let installation = scene.installation;
-    installation.kubectl(&["create", "namespace", "shop"]).await;
-    let mut blocks = section(GUIDE, "One namespace only");
-    let removal = blocks.pop().unwrap();
-    installation.reader.follow(&blocks).await;
+    const AS_THE_TEAM: &str = "export HELM_KUBEASUSER=team HELM_KUBEASGROUPS=shop-admins";
+    run(scene, "kubectl create namespace shop; kubectl -n shop create rolebinding admin --clusterrole=admin --group=shop-admins").await;
+    let [administrator, team] = section(TENANTS, "One namespace only").try_into().unwrap();
+    run(scene, administrator.text()).await;
+    eventually("the role admin has the rights to autoscalers", DEADLINE, || async {
+        let role = run(scene, "kubectl get clusterrole admin -o yaml").await;
+        role.contains("membershipprofiles").then_some(()).ok_or(role)
+    })
+    .await;
+    run(scene, &format!("{AS_THE_TEAM}; {}", team.text())).await;
     let shop = scene.of_its_own("shop");
-    shop.load(300.0).await;
-    shop.workload("StatefulSet", "web", 1).await;
-    shop.autoscale("StatefulSet", "web").await;
-    shop.wait_ready("StatefulSet", "web", 3).await;
+    shop.followed(2).await;
     shop.nothing_was_forbidden();
-    installation.reader.follow(&[removal]).await;
-    let left = [
-        "get",
-        "roles,rolebindings,deployments,networkpolicies",
-        "--namespace=shop",
-        "--output=name",
-    ];
-    assert_eq!(installation.kubectl(&left).await, "");
-    installation
-        .kubectl(&["delete", "namespace", "shop", "--wait=false"])
-        .await;
+    run(
+        scene,
+        &format!("{AS_THE_TEAM}; helm uninstall metric-autoscaler -n shop; kubectl delete namespace shop --wait=false"),
+    )
+    .await;
 }

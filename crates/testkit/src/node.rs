@@ -39,6 +39,9 @@ pub use machine::Machine;
 /// Where programs outside of the cluster listen, so that its pods reach them: the first node's address.
 pub const PROGRAM_ADDRESS: &str = NODE_ADDRESS;
 
+/// What the image of the operator is called where no registry has it.
+pub const OPERATOR_IMAGE: &str = concat!("localhost/metric-autoscaler:", env!("CARGO_PKG_VERSION"));
+
 /// The names of the nodes.
 pub const NODES: [&str; 2] = ["node-a", "node-b"];
 
@@ -90,7 +93,7 @@ pub struct Cluster {
     /// Its nodes.
     pub machines: [Machine; 2],
     _proxy: Component,
-    registry: Registry,
+    _registry: Registry,
     scratch: Scratch,
 }
 
@@ -129,7 +132,7 @@ impl Cluster {
             plane,
             machines: machines.into(),
             _proxy: proxy,
-            registry,
+            _registry: registry,
             scratch,
         };
         let volumes = volumes::make(cluster.directory())?;
@@ -149,19 +152,22 @@ impl Cluster {
 
     /// Starts what the README's first autoscaler scales, and what counts its requests. They are scraped at the port `web-metrics`.
     pub async fn start_first_workload(&self) -> Result<(), NodeError> {
-        self.plane.apply(FIRST_WORKLOAD).await?;
-        self.wait_rollout("default", "deployment/web").await
+        // The pod is told the address of the Service when it starts.
+        let (workload, requests) = FIRST_WORKLOAD.rsplit_once("---\n").unwrap_or_default();
+        self.plane.apply(workload).await?;
+        self.wait_rollout("default", "deployment/web").await?;
+        self.plane.apply(requests).await?;
+        Ok(())
     }
 
-    /// What a shell needs, so that `kubectl` means this cluster and `buildah push` reaches its registry.
-    pub fn environment(&self) -> [(&'static str, OsString); 4] {
+    /// What a shell needs, so that `kubectl` means this cluster.
+    pub fn environment(&self) -> [(&'static str, OsString); 3] {
         let mut path = self.directory().join("bin").into_os_string();
         path.push(":");
         path.push(env::var_os("PATH").unwrap_or_default());
         [
             ("KUBECONFIG", self.plane.kubeconfig_path().into()),
             ("KUBECACHEDIR", self.directory().join("kubectl-cache").into()),
-            ("CONTAINERS_REGISTRIES_CONF", self.registry.configuration().into()),
             ("PATH", path),
         ]
     }

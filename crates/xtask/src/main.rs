@@ -1,6 +1,6 @@
 //! `xtask generate` (`make generate`) writes what is generated from the source: `crds/` and parts of `docs/reference/`.
-//! `xtask check` (`make verify`) writes nothing, shows the difference as a diff, and fails if there is one, or if a rule has no
-//! test.
+//! `xtask check` (`make verify`) writes nothing, shows the difference as a diff, and fails if there is one, if a rule has no
+//! test, or if the chart installs something else than `config/`.
 
 #![expect(
     clippy::print_stdout,
@@ -8,6 +8,7 @@
     reason = "it talks to a developer at a terminal"
 )]
 
+mod chart;
 mod generated;
 mod rules;
 mod sources;
@@ -60,7 +61,7 @@ fn check(root: &Path) -> Result<ExitCode> {
     if !diffs.is_empty() {
         println!("{} generated file(s) are stale, run: {MEND}", diffs.len());
     }
-    let violations = rules::violations(root)?;
+    let violations = [rules::violations(root)?, chart::differences(root)?].concat();
     for violation in &violations {
         println!("{violation}");
     }

@@ -1,4 +1,4 @@
-//! The overlays that `docs/guide/install.md` shows do what it says.
+//! The overlays that `config/` and the guides show do what they say.
 
 use std::fs;
 use std::path::Path;
@@ -8,12 +8,19 @@ use serde_json::{Value, json};
 use crate::shared::{plane, repository, yaml_blocks};
 use crate::world::World;
 
-/// Every block of YAML that is a whole kustomization.
-fn overlays() -> Vec<String> {
-    let blocks = yaml_blocks("docs/guide/install.md").into_iter();
-    blocks
-        .filter_map(|block| Some(block.strip_prefix("# mine/kustomization.yaml\n")?.to_owned()))
-        .collect()
+/// One of `config/overlays`.
+pub(super) fn overlay(name: &str) -> String {
+    fs::read_to_string(repository().join(format!("config/overlays/{name}.yaml"))).unwrap()
+}
+
+fn overlays() -> [String; 5] {
+    [
+        block("config/README.md", "kustomization.yaml"),
+        overlay("login"),
+        overlay("tenant"),
+        overlay("strict"),
+        overlay("namespaced"),
+    ]
 }
 
 /// kustomize takes bases by relative paths only, and the overlay is written far from here.
@@ -55,22 +62,9 @@ fn block(page: &str, first: &str) -> String {
     block.split_once("```").unwrap().0.to_owned()
 }
 
-/// What may be repeated has one per line, in a variable too.
-#[tokio::test]
-async fn a_literal_with_two_parameters_keeps_its_lines() {
-    let addition = block("docs/guide/install.md", "kustomization.yaml, added to the literals");
-    let objects = rendered(20, &(overlays()[2].clone() + &addition)).await;
-    let source = objects.iter().find(|object| object["kind"] == "ConfigMap").unwrap();
-    assert_eq!(
-        source["data"]["PROMETHEUS_QUERY_PARAMETER"],
-        "dedup=true\npartial_response=false"
-    );
-}
-
 #[tokio::test]
 async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
     let overlays = overlays();
-    assert_eq!(overlays.len(), 5);
     let mut sources = Vec::new();
     for (number, overlay) in overlays.iter().enumerate() {
         let objects = rendered(number, overlay).await;
@@ -110,6 +104,7 @@ async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
         },
         {
             "PROMETHEUS_HEADER": "X-Scope-OrgID=tenant",
+            "PROMETHEUS_QUERY_PARAMETER": "dedup=true\npartial_response=false",
             "PROMETHEUS_URL": "http://mimir-query-frontend.mimir.svc:8080/prometheus",
         },
         plain,
@@ -153,8 +148,7 @@ async fn members_with_tls_have_a_profile_that_says_so_and_their_certificates_mou
         .unwrap();
     assert_eq!(etcd["spec"]["member"]["tls"], json!({"name": "etcd-client"}));
 
-    let heading = "kustomization.yaml, added at its end or to its patches";
-    let objects = rendered(31, &(overlays()[0].clone() + &block(PAGE, heading))).await;
+    let objects = rendered(31, &overlay("members")).await;
     let deployment = objects.iter().find(|object| object["kind"] == "Deployment").unwrap();
     let container = &deployment["spec"]["template"]["spec"]["containers"][0];
     let mounts = container["volumeMounts"].as_array().unwrap();

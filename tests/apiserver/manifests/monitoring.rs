@@ -77,15 +77,9 @@ async fn every_alert_has_a_runbook_that_is_there() {
     }
 }
 
-/// The guide's addition to `config/monitoring/kustomization.yaml`: a runbook is a link only where it has an address.
+/// The comment at the end of `config/monitoring/kustomization.yaml`: a runbook is a link only where it has an address.
 #[tokio::test]
 async fn the_runbooks_are_where_the_guide_says_they_are() {
-    let page = fs::read_to_string(repository().join("docs/guide/install.md")).unwrap();
-    let addition = page
-        .split("# config/monitoring/kustomization.yaml, added at its end\n")
-        .nth(1)
-        .unwrap();
-    let addition = addition.split_once("```").unwrap().0;
     let plane = plane().await;
     let copy = plane.directory().join("monitoring");
     fs::create_dir_all(&copy).unwrap();
@@ -94,7 +88,12 @@ async fn the_runbooks_are_where_the_guide_says_they_are() {
         fs::copy(&path, copy.join(path.file_name().unwrap())).unwrap();
     }
     let kustomization = fs::read_to_string(copy.join("kustomization.yaml")).unwrap();
-    fs::write(copy.join("kustomization.yaml"), kustomization + addition).unwrap();
+    let (shipped, yours) = kustomization.split_at(kustomization.find("# labels:").unwrap());
+    fs::write(
+        copy.join("kustomization.yaml"),
+        shipped.to_owned() + &yours.replace("# ", ""),
+    )
+    .unwrap();
     let rendered = Rendered::of_directory(&copy).await;
     let rule = rendered.only("PrometheusRule");
     assert_eq!(rule["metadata"]["labels"]["release"], "kube-prometheus-stack");
@@ -108,9 +107,7 @@ async fn the_runbooks_are_where_the_guide_says_they_are() {
 /// Beside `config/namespaced`: everything goes where the operator is.
 #[tokio::test]
 async fn another_namespace_is_watched_by_the_overlay_that_the_guide_has_for_it() {
-    let page = fs::read_to_string(repository().join("docs/guide/install.md")).unwrap();
-    let overlay = page.split("# mine/monitoring/kustomization.yaml\n").nth(1).unwrap();
-    let overlay = overlay.split_once("```").unwrap().0;
+    let overlay = super::guide::overlay("monitoring");
     let directory = plane().await.directory().join("monitoring-elsewhere");
     fs::create_dir_all(&directory).unwrap();
     let base = path_between(&directory, &repository().join("config"));

@@ -8,12 +8,14 @@
 use std::env;
 use std::io;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Context;
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::isolation;
-use autoscaler_testkit::node::{Cluster, Image};
+use autoscaler_testkit::metrics_api::RealMetrics;
+use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::vernemq::contract;
@@ -36,9 +38,12 @@ enum Command {
         #[arg(trailing_var_arg = true, required = true)]
         command: Vec<String>,
     },
-    /// Start two real nodes and a Prometheus, and run a command for which kubectl means them; all of it ends with the command.
+    /// Start two real nodes, a Prometheus and metrics-server, and run a command for which kubectl means them; all of it ends with the command.
     /// Only within `isolated`.
     Nodes {
+        /// An archive with the image of the operator, for the nodes to import.
+        #[arg(long)]
+        image: Option<PathBuf>,
         /// The command with its arguments; without it a shell.
         #[arg(trailing_var_arg = true)]
         command: Vec<String>,
@@ -61,9 +66,9 @@ fn main() -> anyhow::Result<ExitCode> {
     match Command::parse() {
         Command::Binaries { node } => binaries(node)?,
         Command::Isolated { command } => return Ok(isolation::run(&command)?),
-        Command::Nodes { command } => {
+        Command::Nodes { image, command } => {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
-            return runtime.block_on(nodes(&command));
+            return runtime.block_on(nodes(image, &command));
         }
         Command::VernemqContract { address, key } => tokio::runtime::Runtime::new()
             .context("failed to start threads")?
@@ -98,16 +103,21 @@ const EVERY_POD: &str = "- job_name: pods
   - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
 ";
 
-async fn nodes(command: &[String]) -> anyhow::Result<ExitCode> {
+async fn nodes(image: Option<PathBuf>, command: &[String]) -> anyhow::Result<ExitCode> {
     println!("starting two nodes (half a minute) ...");
-    let cluster = Box::pin(Cluster::start(&[Image::python()?])).await?;
+    let mut images = vec![Image::python()?];
+    images.extend(image.map(|archive| Image::of_archive(OPERATOR_IMAGE, archive)));
+    let cluster = Box::pin(Cluster::start(&images)).await?;
     cluster.start_prometheus(EVERY_POD).await?;
     cluster.start_first_workload().await?;
+    let _metrics = RealMetrics::start(&cluster).await?;
     println!(
         "# kubectl means two real nodes on this machine; all of it ends with this shell. docs/guide/install.md works here."
     );
     println!("# Images to run: localhost/busybox:1, localhost/python:1, and what you push to registry.example.com.");
-    println!("# Prometheus:    http://prometheus.monitoring.svc:9090; it scrapes every port that is called metrics.");
+    println!(
+        "# Prometheus:    http://prometheus-operated.monitoring:9090; it scrapes every port that is called metrics."
+    );
     println!("# To scale:      the Deployment web, of the README's first autoscaler; it has 145 requests a second.");
     println!("# Logs:          {}", cluster.directory().display());
     let shell = [env::var("SHELL").unwrap_or_else(|_| "/bin/sh".to_owned())];

@@ -19,12 +19,13 @@ const ADDRESS: &str = "127.0.0.1:80";
 
 /// Of this machine, as whoever runs alone sees it ([`crate::isolation`]).
 const HOSTS: &str = "/etc/hosts";
+/// Likewise; buildah and skopeo read it.
+const REGISTRIES: &str = "/etc/containers/registries.conf";
 
-/// A registry, and what tells others where it is.
+/// A running registry.
 #[derive(Debug)]
 pub(super) struct Registry {
     _component: Component,
-    directory: PathBuf,
 }
 
 impl Registry {
@@ -40,20 +41,12 @@ impl Registry {
         };
         let component = Component::spawn(spec, probe)?;
         component.wait_ready().await?;
-        Ok(Self {
-            _component: component,
-            directory,
-        })
+        Ok(Self { _component: component })
     }
 
     /// For containerd, whose `config_path` it is.
     pub(super) fn hosts_directory(directory: &Path) -> PathBuf {
         directory.join("registry/hosts")
-    }
-
-    /// For buildah, podman and skopeo, which are told by `CONTAINERS_REGISTRIES_CONF`.
-    pub(super) fn configuration(&self) -> PathBuf {
-        self.directory.join("registries.conf")
     }
 }
 
@@ -71,6 +64,15 @@ fn tell_containerd(directory: &Path) -> Result<(), NodeError> {
 async fn tell_buildah(directory: &Path) -> Result<(), NodeError> {
     let registries = format!("[[registry]]\nlocation = \"{NAME}\"\ninsecure = true\n");
     fs::write(directory.join("registries.conf"), registries)?;
+    run(
+        "mount",
+        &[
+            "--bind",
+            &directory.join("registries.conf").display().to_string(),
+            REGISTRIES,
+        ],
+    )
+    .await?;
     let hosts = directory.join("etc-hosts");
     let known = fs::read_to_string(HOSTS)?;
     fs::write(&hosts, format!("127.0.0.1 {NAME}\n{known}"))?;

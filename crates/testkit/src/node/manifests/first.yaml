@@ -1,4 +1,5 @@
 # The workload `web` of the README's first autoscaler, and what counts its requests: 145 a second, however many pods it has.
+# A few of them are really made, so that its pods use some CPU.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: default}
@@ -11,7 +12,15 @@ spec:
       containers:
       - name: web
         image: localhost/busybox:1
-        command: [httpd, -f, -p, "8080"]
+        command: [sh, -c, "mkdir -p /tmp/www && echo hello >/tmp/www/index.html && exec httpd -f -p 8080 -h /tmp/www"]
+        resources: {requests: {cpu: 10m}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web, namespace: default}
+spec:
+  selector: {app: web}
+  ports: [{port: 80, targetPort: 8080}]
 ---
 apiVersion: v1
 kind: Pod
@@ -27,6 +36,7 @@ spec:
     - |
       mkdir -p /tmp/www && cd /tmp/www
       httpd -p 8080 -h /tmp/www
+      while sleep 1; do wget -q -O /dev/null $(yes "http://$WEB_SERVICE_HOST/" | head -n 40); done &
       requests=0
       while sleep 1; do
         requests=$((requests + 145))

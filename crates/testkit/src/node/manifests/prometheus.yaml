@@ -73,3 +73,12 @@ spec:
   selector: {app: prometheus}
   ports:
   - {name: http, port: 9090, targetPort: http}
+---
+# As kube-prometheus-stack calls it.
+apiVersion: v1
+kind: Service
+metadata: {name: prometheus-operated, namespace: monitoring}
+spec:
+  selector: {app: prometheus}
+  ports:
+  - {name: http, port: 9090, targetPort: http}

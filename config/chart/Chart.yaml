@@ -1,0 +1,10 @@
+apiVersion: v2
+name: metric-autoscaler
+description: Scales any Kubernetes workload from PromQL, CPU or memory, and says why
+version: 0.1.0
+appVersion: 0.1.0
+kubeVersion: ">=1.30.0-0"
+keywords: [autoscaling, prometheus, operator]
+annotations:
+  artifacthub.io/license: Apache-2.0
+  artifacthub.io/operator: "true"

@@ -1,0 +1,27 @@
+{{/*
+The chart has no manifests of its own where config/ has them: it reads those, and changes what the values say.
+Objects keep their names whatever the release is called. config/guard knows the operator by its name, and a second
+installation for the whole cluster must fail instead of scaling everything twice.
+*/}}
+
+{{/* (list $ "rbac/lease"): a file of config/, for the namespaces of this release. */}}
+{{- define "metric-autoscaler.config" -}}
+{{- $ := first . -}}
+{{- $text := $.Files.Get (printf "config/%s.yaml" (last .)) | required (printf "config/%s.yaml is missing" (last .)) -}}
+{{- range $shipped, $own := dict "metric-autoscaler" $.Release.Namespace "monitoring" $.Values.monitoring.namespace -}}
+  {{- $text = regexReplaceAll (printf `(namespace|metadata\.name): %s` $shipped) $text (printf "$1: %q" $own) -}}
+{{- end -}}
+{{ $text }}
+{{- end -}}
+
+{{/* A value as text. Helm reads numbers as floats, and would print the tenant 1234567 with an exponent. */}}
+{{- define "metric-autoscaler.text" -}}
+{{ kindIs "string" . | ternary . (toJson .) }}
+{{- end -}}
+
+{{/* A map as the operator's variables have it: NAME=VALUE, one on each line. */}}
+{{- define "metric-autoscaler.pairs" -}}
+{{- range $name, $value := . -}}
+{{ $name }}={{ include "metric-autoscaler.text" $value }}
+{{ end -}}
+{{- end -}}

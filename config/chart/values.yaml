@@ -1,0 +1,91 @@
+# The source named "default": the one that a query goes to unless it names another.
+prometheus:
+  # Such as http://prometheus-operated.monitoring:9090. Leave it empty if you only scale on CPU, memory or adapters.
+  url: ""
+  # Sent with every query. "{namespace}" becomes the namespace of the autoscaler: {X-Scope-OrgID: "{namespace}"}
+  headers: {}
+  parameters: {}
+  # Credentials are files of `secrets` or `configMaps`, such as /etc/secrets/prometheus-login/token.
+  bearerTokenFile: ""
+  # {Authorization: /etc/secrets/prometheus-login/header}
+  headerFiles: {}
+  # Not needed for a certificate of a public authority.
+  caFile: ""
+  clientCertificateFile: ""
+  clientKeyFile: ""
+
+# Further sources. Each has the fields of `prometheus`, a name, and the namespaces that may use it:
+# - {name: default, namespaces: [platform]}    # who may use `prometheus`
+# - {name: team-a, namespaces: [shop, blog], url: "http://prometheus.team-a:9090"}
+sources: []
+
+# Names of Secrets in the operator's namespace. Each is mounted at /etc/secrets/NAME.
+secrets: []
+# The same for ConfigMaps, at /etc/configmaps/NAME.
+configMaps: []
+
+image:
+  repository: localhost/metric-autoscaler
+  # TAG, or TAG@sha256:DIGEST. Empty: the version of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Watch only the namespace of the release, and install nothing outside it (docs/guide/tenants.md).
+namespaced: false
+
+strict:
+  # Limit what the operator reaches, and let people autoscale only what they may scale.
+  enabled: false
+  # Addresses of the API server, such as 192.0.2.10/32. Without them, ports 443 and 6443 of every address are open.
+  apiServer: []
+  # Further egress rules of the NetworkPolicy. Already open: DNS, and port 9090 in monitoring.namespace.
+  egress: []
+
+monitoring:
+  # The namespace of your Prometheus. Only its pods can reach the operator's metrics.
+  namespace: monitoring
+  # A ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. Needs the Prometheus Operator.
+  enabled: false
+  # Labels of these three. kube-prometheus-stack wants {release: ITS-RELEASE}.
+  labels: {}
+  # The address at which your team reads this project, for the runbook_url of alerts.
+  runbooks: ""
+  # The label that has an autoscaler's namespace after the scrape. On OpenShift: exported_namespace.
+  namespaceLabel: namespace
+  # For the manifests of kube-prometheus (not the chart): lets Prometheus find the operator, and admits the operator.
+  kubePrometheus: false
+
+# For autoscalers with spec.membership (docs/guide/stateful.md).
+members:
+  # The namespaces that have such autoscalers. The operator gets its rights for members there.
+  namespaces: []
+  # Also let it list nodes, and remove its finalizer in a namespace that is being deleted.
+  clusterRights: false
+  # Let only the operator lower the replicas of such StatefulSets.
+  guard: false
+  # `name` is what the profile asks for, `namespace` that of the autoscaler. The Secret is in the operator's namespace.
+  # - {namespace: messaging, name: vernemq-api-key, secret: vernemq-api, key: key}
+  credentials: []
+  # The same for Secrets with ca.crt, and optionally tls.crt and tls.key.
+  # - {namespace: messaging, name: etcd-client, secret: etcd-client}
+  certificates: []
+
+# Targets other than Deployments, StatefulSets and ReplicaSets: [{group: argoproj.io, resource: rollouts}]
+otherKinds: []
+
+# Any other flag, as its variable (docs/reference/flags.md): {MAX_MODE: dryrun}
+env: {}
+
+# One leads, and the others stand by.
+replicas: 2
+# Enough for a thousand autoscalers.
+resources:
+  requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
+  limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}

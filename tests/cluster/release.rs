@@ -1,0 +1,51 @@
+//! The steps of the release workflow, against the registry on this machine; then the commands of the release's notes. A key stands in
+//! for GitHub's identity, and nothing attests.
+
+use crate::page::blocks_in;
+use crate::reader::Reader;
+use crate::scene::unchecked_scene;
+
+const WORKFLOW: &str = r#"
+export REGISTRY=registry.example.com/team GITHUB_REPOSITORY=team/metric-autoscaler COSIGN_PASSWORD=
+export HELM_FLAGS=--plain-http COSIGN_ALLOW_HTTP_REGISTRY=true
+cosign generate-key-pair
+make release publish sign 'ARCHITECTURES=$(NATIVE)' WORK="$TMPDIR/release" \
+    COSIGN_FLAGS='--key cosign.key --use-signing-config=false --tlog-upload=false'
+"#;
+
+#[tokio::test]
+async fn what_is_published_is_verified_and_installed_as_its_notes_say() {
+    unchecked_scene("release", async |scene| {
+        let maintainer = Reader::new(&scene.installation.cluster, "maintainer");
+        tokio::join!(maintainer.run(WORKFLOW), scene.installation.uninstall());
+        let notes = maintainer.run("cat dist/notes.md").await;
+        let [install, verify] = blocks_in(&notes).try_into().unwrap();
+
+        let with_the_key = |line: &str| match line.split([' ', '=']).next() {
+            Some("signer") => "signer=(--key ../cosign.pub --insecure-ignore-tlog)\n".to_owned(),
+            Some("gh") => String::new(),
+            _ => format!("{line}\n"),
+        };
+        let verify: String = verify.content.text().lines().map(with_the_key).collect();
+        assert_eq!(verify.matches("cosign verify").count(), 3);
+        let verified = maintainer
+            .run(&format!("cd dist; export COSIGN_ALLOW_HTTP_REGISTRY=true\n{verify}"))
+            .await;
+        assert_eq!(verified.matches(": OK").count(), 7, "{verified}");
+
+        maintainer
+            .run(&format!("cd /; {} --plain-http", install.content.text()))
+            .await;
+        scene.followed(2).await;
+        let image = scene.installation.leader().await.image;
+        let (name, digest) = image.split_once('@').unwrap();
+        assert!(
+            name.starts_with("registry.example.com/team/") && notes.contains(digest),
+            "{image}"
+        );
+        maintainer
+            .run("helm uninstall metric-autoscaler -n metric-autoscaler --wait --cascade foreground")
+            .await;
+    })
+    .await;
+}
