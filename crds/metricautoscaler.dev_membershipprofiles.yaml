@@ -150,7 +150,7 @@ spec:
                           minLength: 1
                           type: string
                         refusedWhen:
-                          description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: no reply counts as a refusal."
+                          description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
                           maxLength: 512
                           minLength: 1
                           type: string
@@ -385,7 +385,7 @@ spec:
                               minLength: 1
                               type: string
                             refusedWhen:
-                              description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: no reply counts as a refusal."
+                              description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
                               maxLength: 512
                               minLength: 1
                               type: string
@@ -704,7 +704,7 @@ spec:
                     minLength: 1
                     type: string
                   refusedWhen:
-                    description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: no reply counts as a refusal."
+                    description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -842,7 +842,7 @@ spec:
                 minItems: 1
                 type: array
               member:
-                description: The name of a member, and how the operator calls it.
+                description: The name of a member, and how the operator reaches it.
                 properties:
                   container:
                     description: >-

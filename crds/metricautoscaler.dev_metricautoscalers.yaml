@@ -1820,7 +1820,7 @@ spec:
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. For a query, Prometheus must have answered and scraped targets for one look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load. A 0 from an external or object metric lets the target sleep only with Zero, because adapters also answer 0 when they have no data.
+                        Zero: there is no load. For a query, Prometheus must have answered and scraped targets for one look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and object metrics need whenMissing: Zero to let the target sleep.
 
                         Ignore: the decision is made without this metric.
                       type: string

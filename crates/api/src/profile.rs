@@ -64,7 +64,7 @@ use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_S
 )]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipProfileSpec {
-    /// The name of a member, and how the operator calls it.
+    /// The name of a member, and how the operator reaches it.
     pub member: MemberAccess,
 
     /// Which members belong to the cluster, and whether it is healthy. The operator asks every member, because an
@@ -126,7 +126,7 @@ pub struct MembershipProfileSpec {
     pub times: Option<ProfileTimes>,
 }
 
-/// The name of a member, and how the operator calls it.
+/// The name of a member, and how the operator reaches it.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberAccess {

@@ -96,7 +96,7 @@ pub struct Act {
     pub ok_when: Option<String>,
 
     /// Whether the reply says that the request was certainly not carried out: an expression that reads json and status.
-    /// The operation is then taken back, if that is still possible. Default: no reply counts as a refusal.
+    /// The operation is then taken back, if that is still possible. Default: replies are never refusals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_EXPRESSION))]
     pub refused_when: Option<String>,

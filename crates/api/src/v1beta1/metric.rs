@@ -124,8 +124,8 @@ pub struct Metric {
     /// Zero: there is no load. For a query, Prometheus must have answered and scraped targets for one look-back (see
     /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a
     /// scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir,
-    /// Thanos): a scraper that stops looks like no load. A 0 from an external or object metric lets the target sleep
-    /// only with Zero, because adapters also answer 0 when they have no data.
+    /// Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and
+    /// object metrics need whenMissing: Zero to let the target sleep.
     ///
     /// Ignore: the decision is made without this metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -195,8 +195,8 @@ pub(super) const TOPICS: &[Topic] = &[
             ),
             row(
                 "D6.cross",
-                "scaleUp 10 pods in 1 s, scaleDown 4 pods in 60 s; grown to 14 half a minute ago and to 17 five seconds \
-                 ago, the metrics ask for 2",
+                "policies: up 10 pods per 1 s, down 4 per 60 s. The target grew to 14 (30 s ago), \
+                 then to 17 (5 s ago). The metrics ask for 2",
                 10,
                 6,
             ),

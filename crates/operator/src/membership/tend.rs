@@ -156,6 +156,7 @@ async fn turn(context: &Context, subject: &mut Subject, now: Timestamp) -> Told 
     let looked = look::look(context, subject, &reference, known, &intent).await;
     let look = match looked {
         Ok(look) => look,
+        // While the autoscaler stays, a missing target is waited for: one that is replaced (`--cascade=orphan`) is missing for a moment.
         Err(Obstacle::NoTarget(_)) if subject.snapshot.terminating && subject.membership.is_busy() && !must_wait => {
             return ending::end_without_target(context, subject, now).await;
         }

@@ -113,6 +113,8 @@ fn explained(error: &serde_saphyr::Error, text: &str) -> String {
         .unwrap_or_default();
     let advice = if !text.contains("sources") {
         "; begin the file with sources:"
+    } else if text.contains('\u{a0}') {
+        "; replace the no-break spaces with plain ones"
     } else if line.contains(&format!(" {NAMESPACE}")) {
         r#"; write "{namespace}" in quotes"#
     } else if line.trim_start().starts_with("namespaces") || line.trim() == "- *" {

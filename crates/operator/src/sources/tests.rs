@@ -126,6 +126,7 @@ fn the_file_is_read_as_editors_save_it() {
 #[case("[platform]", "platform, shop", "write namespaces: [shop, blog]")]
 #[case(r#"["*"]"#, "[*]", r#"["*"] for all"#)]
 #[case("[platform]", "[team-*]", "list whole names")]
+#[case("name: ", "name:\u{a0}", "no-break spaces")]
 #[case("team-a", "Team_A", "source 2 needs a name")]
 #[case("team-a", "mimir", "two sources have the name mimir")]
 #[case("headers", "header", "unknown field `header`")]

@@ -97,7 +97,8 @@ impl Leaving<'_> {
 
     /// It has left, and the target is to have a pod of that name: somebody raised the replicas, or the pod was made anew before
     /// they were lowered. It is let in again as far as the operation has shut it out. Either it comes back by itself, or a person
-    /// has to see to it; in neither case has anything shrunk.
+    /// has to see to it; in neither case has anything shrunk. There is no deadline: no other operation could begin here, and the
+    /// message that says what to do would be lost.
     fn stays(self) -> Step {
         let Self { operation, world, .. } = self;
         let left = self
