@@ -19,7 +19,7 @@ async fn what_is_published_is_verified_and_installed_as_its_notes_say() {
         let maintainer = Reader::new(&scene.installation.cluster, "maintainer");
         tokio::join!(maintainer.run(WORKFLOW), scene.installation.uninstall());
         let notes = maintainer.run("cat dist/notes.md").await;
-        let [install, verify] = blocks_in(&notes).try_into().unwrap();
+        let [verify, install] = blocks_in(&notes).try_into().unwrap();
 
         let with_the_key = |line: &str| match line.split([' ', '=']).next() {
             Some("signer") => "signer=(--key ../cosign.pub --insecure-ignore-tlog)\n".to_owned(),
