@@ -16,7 +16,7 @@ impl Leaving<'_> {
         )
     }
 
-    pub(super) fn aborting(self, left: usize, cause: AbortCause) -> Step {
+    pub(super) fn await_undone(self, left: usize, cause: AbortCause) -> Step {
         let Self { operation, now, .. } = self;
         let Some(index) = left.checked_sub(1) else {
             return self.aborted(cause);
