@@ -26,17 +26,17 @@
 //! A word that this version does not know is an error: an operator that was rolled back holds what it does not understand
 //! (M9).
 
-mod read;
-mod words;
-
 use std::fmt::Write as _;
 
 use jiff::Timestamp;
 
-use super::operation::{Attempt, Looks, Member, Operation, Plan, Progress};
+use super::operation::{AbortCause, Attempt, Join, Leave, Looks, Member, Operation, Plan, Progress, Reply, Work};
 use super::profile::{DrainStep, Undo};
+use crate::Replicas;
 
 const VERSION: &str = "1";
+/// What came back.
+const REPLIES: [Reply; 3] = [Reply::Expected, Reply::Refused, Reply::Unclear];
 
 /// A stored operation that this version cannot read: it is held, never guessed at (M9).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -71,7 +71,7 @@ impl Operation {
         } = self;
         let mut text = format!(
             "{VERSION} {} id={} epoch={epoch} target={} size={from}>{to}>{goal} floor={floor} member={}",
-            words::work(*work),
+            encoded_work(*work),
             escaped(id),
             escaped(target),
             encoded_member(member)
@@ -84,10 +84,10 @@ impl Operation {
         for step in steps {
             word(&mut text, "step", &encoded_step(step));
         }
-        word(&mut text, "began", &time(*started));
-        word(&mut text, "since", &time(*since));
+        word(&mut text, "began", &encoded_time(*started));
+        word(&mut text, "since", &encoded_time(*since));
         let more = [
-            ("sent", sent.map(time)),
+            ("sent", sent.map(encoded_time)),
             ("attempt", attempt.map(encoded_attempt)),
             ("progress", progress.map(encoded_progress)),
         ];
@@ -101,19 +101,188 @@ impl Operation {
 
     /// Reads a stored text back.
     pub fn decode(text: &str) -> Result<Self, DecodeOperationError> {
-        read::operation(text).map_err(|word| DecodeOperationError {
+        decoded_operation(text).map_err(|word| DecodeOperationError {
             word: word.chars().take(64).collect(),
         })
     }
+}
+
+/// Reads all of it. Whatever is missing, comes twice or makes no sense is refused with the word.
+fn decoded_operation(text: &str) -> Result<Operation, &str> {
+    let mut words = text.split_ascii_whitespace();
+    match words.next() {
+        Some(VERSION) => {}
+        other => return Err(other.unwrap_or_default()),
+    }
+    let first = words.next().unwrap_or_default();
+    let work = decoded_work(first).ok_or(first)?;
+    let mut parts = Parts::default();
+    for word in words {
+        parts.take(word).ok_or(word)?;
+    }
+    parts.finish(work).ok_or(text)
+}
+
+/// The words read so far.
+#[derive(Default)]
+struct Parts {
+    id: Option<String>,
+    epoch: Option<u64>,
+    target: Option<String>,
+    size: Option<(Replicas, Replicas, Replicas)>,
+    floor: Option<Replicas>,
+    member: Option<Member>,
+    survivors: Vec<String>,
+    reached: Option<usize>,
+    digest: Option<String>,
+    steps: Vec<DrainStep>,
+    started: Option<Timestamp>,
+    since: Option<Timestamp>,
+    sent: Option<Timestamp>,
+    attempt: Option<Attempt>,
+    progress: Option<Progress>,
+    turned: Option<u8>,
+    undone: Option<Timestamp>,
+    drained: Option<Timestamp>,
+}
+
+impl Parts {
+    fn take(&mut self, word: &str) -> Option<()> {
+        let (key, value) = word.split_once('=')?;
+        match key {
+            "id" => once(&mut self.id, unescaped(value)?),
+            "epoch" => once(&mut self.epoch, value.parse().ok()?),
+            "target" => once(&mut self.target, unescaped(value)?),
+            "size" => once(&mut self.size, decoded_size(value)?),
+            "floor" => once(&mut self.floor, decoded_count(value)?),
+            "member" => once(&mut self.member, decoded_member(value)?),
+            "with" => {
+                self.survivors.push(unescaped(value)?);
+                Some(())
+            }
+            "reached" => once(&mut self.reached, value.parse().ok()?),
+            "digest" => once(&mut self.digest, unescaped(value)?),
+            "step" => {
+                self.steps.push(decoded_step(value)?);
+                Some(())
+            }
+            "began" => once(&mut self.started, decoded_time(value)?),
+            "since" => once(&mut self.since, decoded_time(value)?),
+            "sent" => once(&mut self.sent, decoded_time(value)?),
+            "attempt" => once(&mut self.attempt, decoded_attempt(value)?),
+            "progress" => once(&mut self.progress, decoded_progress(value)?),
+            "turned" => once(&mut self.turned, value.parse().ok()?),
+            "undone" => once(&mut self.undone, decoded_time(value)?),
+            "drained" => once(&mut self.drained, decoded_time(value)?),
+            _ => None,
+        }
+    }
+
+    fn finish(self, work: Work) -> Option<Operation> {
+        let (from, to, goal) = self.size?;
+        Some(Operation {
+            id: self.id?,
+            epoch: self.epoch?,
+            target: self.target?,
+            goal,
+            from,
+            to,
+            floor: self.floor?,
+            member: self.member?,
+            survivors: self.survivors,
+            reached: self.reached?,
+            plan: Plan {
+                digest: self.digest?,
+                steps: self.steps,
+            },
+            work,
+            started: self.started?,
+            since: self.since?,
+            sent: self.sent,
+            attempt: self.attempt,
+            progress: self.progress,
+            looks: Looks {
+                turned: self.turned.unwrap_or_default(),
+                undone: self.undone,
+                drained: self.drained,
+            },
+        })
+    }
+}
+
+fn once<T>(place: &mut Option<T>, value: T) -> Option<()> {
+    place.replace(value).is_none().then_some(())
 }
 
 fn word(text: &mut String, key: &str, value: &str) {
     write!(text, " {key}={value}").expect("writing to a String cannot fail");
 }
 
+fn encoded_work(work: Work) -> String {
+    let committed = |committed: bool| if committed { ":committed" } else { "" };
+    match work {
+        Work::Leave(Leave::Gating) => "leave:gating".to_owned(),
+        Work::Leave(Leave::Draining { step, committed: is }) => format!("leave:draining:{step}{}", committed(is)),
+        Work::Leave(Leave::Drained { committed: is }) => format!("leave:drained{}", committed(is)),
+        Work::Leave(Leave::Patched) => "leave:patched".to_owned(),
+        Work::Leave(Leave::Gone) => "leave:gone".to_owned(),
+        Work::Leave(Leave::Verifying) => "leave:verifying".to_owned(),
+        Work::Leave(Leave::Aborting { left, cause }) => format!("leave:aborting:{left}:{}", cause.as_str()),
+        Work::Join(Join::Gating) => "join:gating".to_owned(),
+        Work::Join(Join::Patched) => "join:patched".to_owned(),
+        Work::Join(Join::Settling) => "join:settling".to_owned(),
+        Work::Join(Join::Withdrawing) => "join:withdrawing".to_owned(),
+        Work::Forget => "forget".to_owned(),
+    }
+}
+
+fn decoded_work(word: &str) -> Option<Work> {
+    let parts: Vec<&str> = word.split(':').collect();
+    Some(match *parts {
+        ["leave", "gating"] => Work::Leave(Leave::Gating),
+        ["leave", "draining", step] => Work::Leave(Leave::Draining {
+            step: step.parse().ok()?,
+            committed: false,
+        }),
+        ["leave", "draining", step, "committed"] => Work::Leave(Leave::Draining {
+            step: step.parse().ok()?,
+            committed: true,
+        }),
+        ["leave", "drained"] => Work::Leave(Leave::Drained { committed: false }),
+        ["leave", "drained", "committed"] => Work::Leave(Leave::Drained { committed: true }),
+        ["leave", "patched"] => Work::Leave(Leave::Patched),
+        ["leave", "gone"] => Work::Leave(Leave::Gone),
+        ["leave", "verifying"] => Work::Leave(Leave::Verifying),
+        ["leave", "aborting", left, cause] => Work::Leave(Leave::Aborting {
+            left: left.parse().ok()?,
+            cause: AbortCause::ALL.into_iter().find(|known| known.as_str() == cause)?,
+        }),
+        ["join", "gating"] => Work::Join(Join::Gating),
+        ["join", "patched"] => Work::Join(Join::Patched),
+        ["join", "settling"] => Work::Join(Join::Settling),
+        ["join", "withdrawing"] => Work::Join(Join::Withdrawing),
+        ["forget"] => Work::Forget,
+        _ => return None,
+    })
+}
+
 fn encoded_member(Member { ordinal, uid, name }: &Member) -> String {
     let uid = uid.as_deref().map(escaped).unwrap_or_default();
     format!("{ordinal}/{uid}/{}", escaped(name))
+}
+
+fn decoded_member(value: &str) -> Option<Member> {
+    let (ordinal, rest) = value.split_once('/')?;
+    let (uid, called) = rest.split_once('/')?;
+    let uid = (!uid.is_empty()).then_some(uid);
+    Some(Member {
+        ordinal: ordinal.parse().ok()?,
+        uid: match uid {
+            Some(uid) => Some(unescaped(uid)?),
+            None => None,
+        },
+        name: unescaped(called)?,
+    })
 }
 
 fn encoded_step(step: &DrainStep) -> String {
@@ -137,15 +306,64 @@ fn encoded_step(step: &DrainStep) -> String {
     format!("{}/{flags}", escaped(name))
 }
 
+fn decoded_step(value: &str) -> Option<DrainStep> {
+    let (called, flags) = value.split_once('/')?;
+    let has = |flag| flags.contains(flag);
+    if flags.chars().any(|flag| !"crup".contains(flag)) || (has('p') && !has('u')) {
+        return None;
+    }
+    Some(DrainStep {
+        name: unescaped(called)?,
+        commits: has('c'),
+        is_repeatable: has('r'),
+        undo: has('u').then_some(Undo {
+            ends_with_pod: has('p'),
+        }),
+    })
+}
+
 fn encoded_attempt(Attempt { number, at, reply }: Attempt) -> String {
     let reply = reply
-        .map(|reply| format!("={}", words::reply(reply)))
+        .map(|reply| format!("={}", encoded_reply(reply)))
         .unwrap_or_default();
-    format!("{number}@{}{reply}", time(at))
+    format!("{number}@{}{reply}", encoded_time(at))
+}
+
+fn decoded_attempt(value: &str) -> Option<Attempt> {
+    let (number, rest) = value.split_once('@')?;
+    let (at, reply) = match rest.split_once('=') {
+        Some((at, word)) => (at, Some(decoded_reply(word)?)),
+        None => (rest, None),
+    };
+    Some(Attempt {
+        number: number.parse().ok()?,
+        at: decoded_time(at)?,
+        reply,
+    })
+}
+
+fn encoded_reply(reply: Reply) -> &'static str {
+    match reply {
+        Reply::Expected => "expected",
+        Reply::Refused => "refused",
+        Reply::Unclear => "unclear",
+    }
+}
+
+fn decoded_reply(word: &str) -> Option<Reply> {
+    REPLIES.into_iter().find(|known| encoded_reply(*known) == word)
 }
 
 fn encoded_progress(Progress { value, since }: Progress) -> String {
-    format!("{value}@{}", time(since))
+    format!("{value}@{}", encoded_time(since))
+}
+
+fn decoded_progress(value: &str) -> Option<Progress> {
+    let (value, since) = value.split_once('@')?;
+    Some(Progress {
+        value: value.parse().ok()?,
+        since: decoded_time(since)?,
+    })
 }
 
 fn encoded_looks(looks: Looks) -> [(&'static str, Option<String>); 3] {
@@ -156,13 +374,27 @@ fn encoded_looks(looks: Looks) -> [(&'static str, Option<String>); 3] {
     } = looks;
     [
         ("turned", (turned > 0).then(|| turned.to_string())),
-        ("undone", undone.map(time)),
-        ("drained", drained.map(time)),
+        ("undone", undone.map(encoded_time)),
+        ("drained", drained.map(encoded_time)),
     ]
 }
 
-fn time(at: Timestamp) -> String {
+fn decoded_size(value: &str) -> Option<(Replicas, Replicas, Replicas)> {
+    let mut counts = value.split('>').map(decoded_count);
+    let size = (counts.next()??, counts.next()??, counts.next()??);
+    counts.next().is_none().then_some(size)
+}
+
+fn decoded_count(text: &str) -> Option<Replicas> {
+    text.parse::<i32>().ok().filter(|count| *count >= 0).map(Replicas::from)
+}
+
+fn encoded_time(at: Timestamp) -> String {
     at.as_millisecond().to_string()
+}
+
+fn decoded_time(text: &str) -> Option<Timestamp> {
+    Timestamp::from_millisecond(text.parse().ok()?).ok()
 }
 
 /// A name without blanks and without any character that parts words.
@@ -176,6 +408,22 @@ fn escaped(name: &str) -> String {
         }
     }
     text
+}
+
+/// The reverse of the percent-encoding.
+fn unescaped(text: &str) -> Option<String> {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.bytes();
+    while let Some(byte) = rest.next() {
+        if byte != b'%' {
+            bytes.push(byte);
+            continue;
+        }
+        let mut digit = || char::from(rest.next()?).to_digit(16);
+        let value = digit()? * 16 + digit()?;
+        bytes.push(u8::try_from(value).ok()?);
+    }
+    String::from_utf8(bytes).ok()
 }
 
 #[cfg(test)]

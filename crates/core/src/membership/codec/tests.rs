@@ -3,8 +3,6 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::Replicas;
-use crate::membership::operation::{AbortCause, Join, Leave, Reply, Work};
 
 fn any_time() -> impl Strategy<Value = Timestamp> {
     (-1_000_i64..4_000_000_000_000).prop_map(|at| Timestamp::from_millisecond(at).unwrap())
