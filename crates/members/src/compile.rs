@@ -1,24 +1,18 @@
 //! From a spec to a profile that can be used, or to every fault of it, each with its field. Nothing is asked of anybody.
 
-mod digest;
 mod machine;
-mod position;
-mod request;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::limits::{MAX_ACT_SECONDS, MAX_STEPS};
+use autoscaler_api::limits::{MAX_ACT_SECONDS, MAX_QUERY, MAX_STEPS, MAX_TEMPLATE};
 use autoscaler_api::profile::{
-    Act, Asked, CredentialRule, ForEach, GateAt, MemberAccess, ProfileGate, ProfileStep, Question, StepUndo,
-    SubjectQuestions, TlsRule,
+    Act, Asked, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileStep, Question,
+    StepUndo, SubjectQuestions, TlsRule,
 };
 use autoscaler_api::{MembershipProfileSpec, SpecError};
 use autoscaler_core::membership::GateTime;
-
-use position::{Position, readable};
-use request::{OF_A_POD, OF_THE_TARGET};
 
 use crate::expression::{Expression, Use};
 use crate::profile::{ActPart, Ask, Compiled, GatePart, Parts, Request, Source, StepPart, UndoPart};
@@ -29,6 +23,20 @@ use crate::tls::is_server_name;
 const ACT_SECONDS: i32 = 10;
 /// The name that a pod of a `StatefulSet` has in the cluster's DNS.
 const SERVER_NAME: &str = "$(pod).$(service).$(namespace).svc.$(domain)";
+
+/// Variables of every template.
+const OF_THE_TARGET: [&str; 4] = ["namespace", "target", "service", "domain"];
+/// Of the name of a member, besides.
+const OF_A_POD: [&str; 2] = ["pod", "ordinal"];
+/// Of a request, besides: the member that is asked, and the one that leaves.
+const OF_MEMBERS: [&str; 6] = [
+    "member.name",
+    "member.pod",
+    "member.ordinal",
+    "leaving.name",
+    "leaving.pod",
+    "leaving.ordinal",
+];
 
 impl Compiled {
     /// Compiles a profile, or tells every fault of it.
@@ -344,6 +352,166 @@ impl Faults {
         let items = self.note(&format!("{field}.expr"), Expression::compile(&each.expr, purpose));
         Some((request?, items?))
     }
+}
+
+/// Requests and queries: their templates, and that what stands in them is a path, a query and JSON.
+impl Faults {
+    fn promql(&mut self, field: &str, query: &str) -> Option<Source> {
+        if query.chars().count() > MAX_QUERY {
+            self.fault(field, &format!("has more than {MAX_QUERY} characters"));
+            return None;
+        }
+        // It is asked once, not of a member: only the one that leaves is known.
+        let of_leaving = &OF_MEMBERS[3..];
+        self.compiled(field, query, &[&OF_THE_TARGET, of_leaving], false)
+            .map(Source::PromQl)
+    }
+
+    fn request(&mut self, field: &str, request: &HttpRequest, has_leaving: bool, has_item: bool) -> Option<Request> {
+        let of_members = if has_leaving { &OF_MEMBERS[..] } else { &OF_MEMBERS[..3] };
+        let variables = [&OF_THE_TARGET[..], of_members];
+        let path_field = format!("{field}.path");
+        let path = self.template(&path_field, &request.path, &variables, has_item);
+        if !request.path.starts_with('/') || request.path.starts_with("//") {
+            self.fault(&path_field, "must begin with one '/'");
+        }
+        let may_stand = |character: char| character.is_ascii_graphic() && !"?#\"<>\\^`{|}".contains(character);
+        if let Some(path) = &path
+            && !path.literals().all(|literal| literal.chars().all(may_stand))
+        {
+            self.fault(
+                &path_field,
+                "must be the path of a URL: what stands behind the '?' belongs to query",
+            );
+        }
+        let query = self.query(&format!("{field}.query"), request, &variables, has_item);
+        let body = self.optional(request.body.as_ref(), |faults, body| {
+            faults.body(&format!("{field}.body"), body, &variables, has_item)
+        });
+        Some(Request {
+            method: request.method.unwrap_or_default(),
+            path: path?,
+            query: query?,
+            body: body?,
+        })
+    }
+
+    fn query(
+        &mut self,
+        field: &str,
+        request: &HttpRequest,
+        variables: &[&[&str]],
+        has_item: bool,
+    ) -> Option<Vec<(Template, Option<Template>)>> {
+        self.each(request.query.as_deref().unwrap_or_default(), |faults, at, part| {
+            let name = faults.template(&format!("{field}[{at}].name"), &part.name, variables, has_item);
+            let value = faults.optional(part.value.as_ref(), |faults, value| {
+                faults.template(&format!("{field}[{at}].value"), value, variables, has_item)
+            });
+            Some((name?, value?))
+        })
+    }
+
+    fn body(&mut self, field: &str, body: &str, variables: &[&[&str]], has_item: bool) -> Option<Template> {
+        let template = self.template(field, body, variables, has_item)?;
+        let sample = template.render(Place::Json, |_| Some("x".to_owned()));
+        let is_json = sample.is_some_and(|sample| serde_json::from_str::<serde_json::Value>(&sample).is_ok());
+        if !is_json {
+            self.fault(field, "must be JSON, with its variables inside of texts");
+        }
+        Some(template)
+    }
+
+    fn template(&mut self, field: &str, text: &str, variables: &[&[&str]], has_item: bool) -> Option<Template> {
+        if text.chars().count() > MAX_TEMPLATE {
+            self.fault(field, &format!("has more than {MAX_TEMPLATE} characters"));
+            return None;
+        }
+        self.compiled(field, text, variables, has_item)
+    }
+
+    fn compiled(&mut self, field: &str, text: &str, variables: &[&[&str]], has_item: bool) -> Option<Template> {
+        let is_known = |name: &str| {
+            let of_item = has_item && (name == "item" || name.strip_prefix("item.").is_some_and(is_word));
+            of_item || variables.iter().any(|names| names.contains(&name))
+        };
+        self.note(field, Template::compile(text, is_known))
+    }
+}
+
+/// A field of an item.
+fn is_word(name: &str) -> bool {
+    !name.is_empty()
+        && name
+            .chars()
+            .all(|character| character.is_ascii_alphanumeric() || "_-".contains(character))
+}
+
+/// Where a question stands: what it may ask and read, and what it is for.
+#[derive(Debug, Clone, Copy)]
+struct Position {
+    /// Who is asked; none if the question may say so itself.
+    of: Option<Asked>,
+    /// Who is asked if the question does not say so.
+    default_of: Asked,
+    /// There is a member that leaves.
+    has_leaving: bool,
+    may_ask_prometheus: bool,
+    is_proof: bool,
+}
+
+impl Position {
+    const fn of(asked: Asked) -> Self {
+        Self {
+            of: Some(asked),
+            default_of: asked,
+            has_leaving: true,
+            may_ask_prometheus: false,
+            is_proof: false,
+        }
+    }
+
+    const fn chosen(default_of: Asked) -> Self {
+        Self {
+            of: None,
+            default_of,
+            ..Self::of(default_of)
+        }
+    }
+
+    const fn proof(self) -> Self {
+        Self { is_proof: true, ..self }
+    }
+
+    const fn before_anybody_leaves(self) -> Self {
+        Self {
+            has_leaving: false,
+            ..self
+        }
+    }
+
+    const fn or_prometheus(self) -> Self {
+        Self {
+            may_ask_prometheus: true,
+            ..self
+        }
+    }
+}
+
+/// What the expression of a question may read.
+fn readable(question: &Question, position: Position) -> Vec<&'static str> {
+    if question.promql.is_some() {
+        return vec!["value"];
+    }
+    let mut variables = Vec::new();
+    if question.http.is_some() {
+        variables.extend(["json", "status"]);
+    }
+    if position.has_leaving {
+        variables.extend(["members", "leaving"]);
+    }
+    variables.push("member");
+    variables
 }
 
 #[cfg(test)]

@@ -1,18 +1,21 @@
-//! What the machine of the core has to know of a profile: its steps without their requests, sizes, quorum and times.
+//! What the machine of the core has to know of a profile: its steps without their requests, sizes, quorum, times and digest.
+
+use std::fmt::Write as _;
 
 use autoscaler_api::MembershipProfileSpec;
 use autoscaler_api::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 use autoscaler_api::profile::{AllowedSizes, ProfileStep, QuorumRule, SizeRule};
 use autoscaler_core::membership::{DrainStep, Profile, Quorum, Sizes, Times, Undo};
 use autoscaler_core::{Replicas, Seconds};
+use ring::digest::{SHA256, digest};
 
-use super::{ACT_SECONDS, Faults, digest};
+use super::{ACT_SECONDS, Faults};
 
 pub(super) fn profile(faults: &mut Faults, spec: &MembershipProfileSpec) -> Option<Profile> {
     let sizes = sizes(faults, spec.sizes.as_ref());
     let times = times(faults, spec);
     Some(Profile {
-        digest: digest::of(spec),
+        digest: digest_of(spec),
         drain: spec.drain.iter().flatten().map(step).collect(),
         can_forget: spec.forget.is_some(),
         has_progress: spec.progress.is_some(),
@@ -113,4 +116,20 @@ fn longest_reply(spec: &MembershipProfileSpec) -> i32 {
     acts.map(|act| act.timeout_seconds.unwrap_or(ACT_SECONDS))
         .max()
         .unwrap_or(0)
+}
+
+/// What the same spec means to this version of the operator: raised when it comes to mean something else.
+const LANGUAGE: &str = "1";
+/// 128 bits in hexadecimal.
+const DIGEST_LENGTH: usize = 16;
+
+/// The same for the same spec, whatever wrote it; another one for every change. An operation keeps that of its profile (M9).
+fn digest_of(spec: &MembershipProfileSpec) -> String {
+    let text = serde_json::to_string(spec).expect("a spec has only texts, numbers and lists");
+    let sum = digest(&SHA256, format!("{LANGUAGE}\n{text}").as_bytes());
+    let mut text = String::new();
+    for byte in sum.as_ref().iter().take(DIGEST_LENGTH) {
+        write!(text, "{byte:02x}").expect("a String takes everything");
+    }
+    text
 }
