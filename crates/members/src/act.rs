@@ -12,7 +12,7 @@ use crate::expression::Expression;
 use crate::expression::values::{as_bool, as_texts};
 use crate::look::ask_member;
 use crate::profile::{ActPart, Compiled, Source};
-use crate::scene::{Rendered, Scene};
+use crate::request_context::{Rendered, RequestContext};
 
 /// Most items that an act is sent for.
 const MAX_ITEMS: usize = 32;
@@ -26,15 +26,15 @@ pub(crate) async fn act(
     may_send: impl Fn(Duration) -> bool + Send + Sync,
 ) -> Reply {
     let member = &operation.member;
-    let scene = Scene::new(&profile.0, cluster, Some(member.ordinal), Some(&member.name));
+    let context = RequestContext::new(&profile.0, cluster, Some(member.ordinal), Some(&member.name));
     let Some(act) = part(profile, operation, effect) else {
         return Reply::Unclear;
     };
     let may_be_unlisted = operation.is_repeated() || profile.outliving().is_undone_by(operation, effect);
-    let Some(recipient) = recipient(client, &scene, operation, act.to, may_be_unlisted).await else {
+    let Some(recipient) = recipient(client, &context, operation, act.to, may_be_unlisted).await else {
         return Reply::Unclear;
     };
-    let Some(requests) = requests(client, &scene, act, recipient).await else {
+    let Some(requests) = requests(client, &context, act, recipient).await else {
         return Reply::Unclear;
     };
     let mut replies = Vec::new();
@@ -42,7 +42,7 @@ pub(crate) async fn act(
         if !may_send(act.timeout) {
             return Reply::Unclear;
         }
-        let reply = send(client, &scene, act, recipient, request).await;
+        let reply = send(client, &context, act, recipient, request).await;
         if reply == Reply::Refused && replies.is_empty() {
             return Reply::Refused;
         }
@@ -69,7 +69,7 @@ fn part<'a>(profile: &'a Compiled, operation: &Operation, effect: Effect) -> Opt
 /// with `Done`.
 async fn recipient<'a>(
     client: &Client,
-    scene: &Scene<'a>,
+    context: &RequestContext<'a>,
     operation: &Operation,
     to: Recipient,
     may_be_unlisted: bool,
@@ -77,16 +77,16 @@ async fn recipient<'a>(
     let member = &operation.member;
     match to {
         Recipient::Leaving => {
-            let pod = scene.cluster.pod(member.ordinal)?;
+            let pod = context.cluster.pod(member.ordinal)?;
             (member.uid.as_ref() == Some(&pod.uid)).then_some(pod)
         }
         Recipient::AnySurvivor => {
-            let mut survivors: Vec<&Pod> = scene.cluster.pods.iter().collect();
+            let mut survivors: Vec<&Pod> = context.cluster.pods.iter().collect();
             survivors.retain(|pod| pod.ordinal != member.ordinal);
             survivors.sort_by_key(|pod| pod.ordinal);
             let mut answered = None;
             for pod in survivors {
-                match lists(client, scene, pod).await {
+                match lists(client, context, pod).await {
                     Some(lists) if lists.contains(&member.name) => return Some(pod),
                     Some(_) => answered = answered.or(Some(pod)),
                     None => {}
@@ -98,24 +98,24 @@ async fn recipient<'a>(
 }
 
 /// The members that a pod lists at this moment.
-async fn lists(client: &Client, scene: &Scene<'_>, pod: &Pod) -> Option<Vec<String>> {
-    let members = &scene.profile.members;
+async fn lists(client: &Client, context: &RequestContext<'_>, pod: &Pod) -> Option<Vec<String>> {
+    let members = &context.profile.members;
     let Source::Http(request) = &members.source else {
         return None;
     };
-    let answer = ask(client, scene, pod, &scene.request(request, pod, None)?).await?;
-    let mut variables = scene.variables(pod);
+    let answer = ask(client, context, pod, &context.request(request, pod, None)?).await?;
+    let mut variables = context.variables(pod);
     variables.extend(answer.variables());
     as_texts(&members.expression.evaluate(&variables)?)
 }
 
 /// What is to be sent, in order: one request, or one for each item that the recipient tells of at this moment.
-async fn requests(client: &Client, scene: &Scene<'_>, act: &ActPart, to: &Pod) -> Option<Vec<Rendered>> {
+async fn requests(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod) -> Option<Vec<Rendered>> {
     let Some((question, items)) = &act.for_each else {
-        return Some(vec![scene.request(&act.request, to, None)?]);
+        return Some(vec![context.request(&act.request, to, None)?]);
     };
-    let answer = ask(client, scene, to, &scene.request(question, to, None)?).await?;
-    let mut variables = scene.variables(to);
+    let answer = ask(client, context, to, &context.request(question, to, None)?).await?;
+    let mut variables = context.variables(to);
     variables.extend(answer.variables());
     let Value::List(items) = items.evaluate(&variables)? else {
         return None;
@@ -125,20 +125,20 @@ async fn requests(client: &Client, scene: &Scene<'_>, act: &ActPart, to: &Pod) -
     }
     items
         .iter()
-        .map(|item| scene.request(&act.request, to, Some(item)))
+        .map(|item| context.request(&act.request, to, Some(item)))
         .collect()
 }
 
-async fn send(client: &Client, scene: &Scene<'_>, act: &ActPart, to: &Pod, request: &Rendered) -> Reply {
-    match client.send(scene, to, request, act.timeout).await {
-        Ok(answer) => classify(scene, act, to, &answer),
+async fn send(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod, request: &Rendered) -> Reply {
+    match client.send(context, to, request, act.timeout).await {
+        Ok(answer) => classify(context, act, to, &answer),
         // It was not sent, or whatever came of it, nobody told.
         Err(_) => Reply::Unclear,
     }
 }
 
-fn classify(scene: &Scene<'_>, act: &ActPart, to: &Pod, answer: &Answer) -> Reply {
-    let mut variables = scene.variables(to);
+fn classify(context: &RequestContext<'_>, act: &ActPart, to: &Pod, answer: &Answer) -> Reply {
+    let mut variables = context.variables(to);
     variables.extend(answer.variables());
     let holds = |expression: &Expression| expression.evaluate(&variables).as_ref().and_then(as_bool) == Some(true);
     if act.refused.as_ref().is_some_and(holds) {
@@ -149,7 +149,7 @@ fn classify(scene: &Scene<'_>, act: &ActPart, to: &Pod, answer: &Answer) -> Repl
 }
 
 /// The answer of one pod to one question that is not part of a look; what is no success is none.
-async fn ask(client: &Client, scene: &Scene<'_>, pod: &Pod, request: &Rendered) -> Option<Answer> {
-    let answer = ask_member(client, scene, pod.ordinal, request).await.ok()?;
+async fn ask(client: &Client, context: &RequestContext<'_>, pod: &Pod, request: &Rendered) -> Option<Answer> {
+    let answer = ask_member(client, context, pod.ordinal, request).await.ok()?;
     is_success(answer.status).then_some(answer)
 }

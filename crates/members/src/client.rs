@@ -18,9 +18,9 @@ use rustls::crypto::{CryptoProvider, ring};
 
 use crate::cluster::Pod;
 use crate::expression::values::of_json;
-use crate::scene::{Rendered, Scene, of_a_pod};
+use crate::request_context::{Rendered, RequestContext, of_a_pod};
 use crate::template::Template;
-use crate::tls::{Mistrust, is_server_name};
+use crate::tls::{HandshakeFailure, is_server_name};
 
 /// Longest answer in bytes.
 pub(crate) const MAX_BODY: usize = 256 << 10;
@@ -54,7 +54,7 @@ pub(crate) fn is_success(status: u16) -> bool {
 
 /// Why there is no answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Silence {
+pub(crate) enum NoAnswer {
     /// The pod has no IP yet.
     NoAddress,
     /// The pod is on the network of its node.
@@ -64,7 +64,7 @@ pub(crate) enum Silence {
     /// Nobody listens there.
     Refused,
     /// It and we do not agree on who is who.
-    Mistrust(Mistrust),
+    Tls(HandshakeFailure),
     /// Nobody could be reached, or the connection broke.
     Unreachable,
     /// It took too long.
@@ -73,10 +73,10 @@ pub(crate) enum Silence {
     TooLarge,
 }
 
-impl fmt::Display for Silence {
+impl fmt::Display for NoAnswer {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Self::Mistrust(mistrust) => return mistrust.fmt(formatter),
+            Self::Tls(failure) => return failure.fmt(formatter),
             Self::NoAddress => "has no IP",
             Self::HostNetwork => "is on the network of its node, so it is not asked",
             Self::CredentialMissing => "is not asked, for the credential is missing",
@@ -104,15 +104,15 @@ impl Client {
     /// Sends a request to a pod, if it can be asked at all, with the secret that the profile wants.
     pub(crate) async fn send(
         &self,
-        scene: &Scene<'_>,
+        context: &RequestContext<'_>,
         pod: &Pod,
         request: &Rendered,
         timeout: Duration,
-    ) -> Result<Answer, Silence> {
-        let credential = credential(scene)?;
-        let to = address(pod, scene.profile.port)?;
-        let (client, origin) = match &scene.profile.server_name {
-            Some(name) => encrypted(scene, pod, name, to)?,
+    ) -> Result<Answer, NoAnswer> {
+        let credential = credential(context)?;
+        let to = address(pod, context.profile.port)?;
+        let (client, origin) = match &context.profile.server_name {
+            Some(name) => encrypted(context, pod, name, to)?,
             None => (self.0.clone(), format!("http://{to}")),
         };
         let url = format!("{origin}{}", request.path_and_query);
@@ -123,7 +123,7 @@ impl Client {
         if let Some(body) = &request.body {
             builder = builder.header(CONTENT_TYPE, "application/json").body(body.clone());
         }
-        let response = builder.send().await.map_err(|error| silence(&error))?;
+        let response = builder.send().await.map_err(|error| no_answer(&error))?;
         let status = response.status().as_u16();
         let body = bounded(response).await?;
         let json = serde_json::from_slice(&body).ok().and_then(|json| of_json(&json));
@@ -144,75 +144,75 @@ fn builder() -> ClientBuilder {
 }
 
 /// Whether a pod can be asked at all; where, if so.
-fn address(pod: &Pod, port: u16) -> Result<SocketAddr, Silence> {
+fn address(pod: &Pod, port: u16) -> Result<SocketAddr, NoAnswer> {
     if pod.host_network {
-        return Err(Silence::HostNetwork);
+        return Err(NoAnswer::HostNetwork);
     }
-    pod.ip.map(|ip| SocketAddr::new(ip, port)).ok_or(Silence::NoAddress)
+    pod.ip.map(|ip| SocketAddr::new(ip, port)).ok_or(NoAnswer::NoAddress)
 }
 
 /// The secret for a cluster, in the header that the profile names.
-fn credential(scene: &Scene<'_>) -> Result<Option<(HeaderName, HeaderValue)>, Silence> {
-    let Some(rule) = &scene.profile.spec.member.credential else {
+fn credential(context: &RequestContext<'_>) -> Result<Option<(HeaderName, HeaderValue)>, NoAnswer> {
+    let Some(rule) = &context.profile.spec.member.credential else {
         return Ok(None);
     };
-    let Some(credential) = &scene.cluster.credential else {
+    let Some(credential) = &context.cluster.credential else {
         let is_optional = rule.optional.unwrap_or(false);
         return if is_optional {
             Ok(None)
         } else {
-            Err(Silence::CredentialMissing)
+            Err(NoAnswer::CredentialMissing)
         };
     };
     let name = HeaderName::from_bytes(rule.header.as_bytes());
-    let name = name.map_err(|_| Silence::CredentialMissing)?;
+    let name = name.map_err(|_| NoAnswer::CredentialMissing)?;
     Ok(Some((name, credential.value())))
 }
 
 /// A client for which the name that the certificate must be for is at the address of the pod, so that nobody looks it up.
 fn encrypted(
-    scene: &Scene<'_>,
+    context: &RequestContext<'_>,
     pod: &Pod,
     name: &Template,
     to: SocketAddr,
-) -> Result<(reqwest::Client, String), Silence> {
-    let tls = scene.cluster.tls.as_ref().ok_or(Silence::CredentialMissing)?;
-    let name = of_a_pod(name, scene.cluster, pod.ordinal);
+) -> Result<(reqwest::Client, String), NoAnswer> {
+    let tls = context.cluster.tls.as_ref().ok_or(NoAnswer::CredentialMissing)?;
+    let name = of_a_pod(name, context.cluster, pod.ordinal);
     if !is_server_name(&name) {
-        return Err(Silence::Mistrust(Mistrust::Nameless));
+        return Err(NoAnswer::Tls(HandshakeFailure::Nameless));
     }
     let client = builder().tls_backend_preconfigured(tls.config()).resolve(&name, to);
-    let client = client.build().map_err(|error| silence(&error))?;
+    let client = client.build().map_err(|error| no_answer(&error))?;
     Ok((client, format!("https://{name}:{}", to.port())))
 }
 
-async fn bounded(mut response: reqwest::Response) -> Result<Vec<u8>, Silence> {
+async fn bounded(mut response: reqwest::Response) -> Result<Vec<u8>, NoAnswer> {
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| silence(&error))? {
+    while let Some(chunk) = response.chunk().await.map_err(|error| no_answer(&error))? {
         if body.len() + chunk.len() > MAX_BODY {
-            return Err(Silence::TooLarge);
+            return Err(NoAnswer::TooLarge);
         }
         body.extend_from_slice(&chunk);
     }
     Ok(body)
 }
 
-fn silence(error: &reqwest::Error) -> Silence {
+fn no_answer(error: &reqwest::Error) -> NoAnswer {
     let is = |kind| {
         let mut errors = causes(error).filter_map(|cause| cause.downcast_ref::<io::Error>());
         error.is_connect() && errors.any(|error| error.kind() == kind)
     };
     if error.is_timeout() {
-        Silence::Timeout
+        NoAnswer::Timeout
     } else if let Some(error) = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>()) {
-        Silence::Mistrust(error.into())
+        NoAnswer::Tls(error.into())
     } else if is(io::ErrorKind::ConnectionRefused) {
-        Silence::Refused
+        NoAnswer::Refused
     } else if is(io::ErrorKind::UnexpectedEof) {
         // It was reached, and hung up on a handshake.
-        Silence::Mistrust(Mistrust::NoTls)
+        NoAnswer::Tls(HandshakeFailure::NoTls)
     } else {
-        Silence::Unreachable
+        NoAnswer::Unreachable
     }
 }
 

@@ -15,7 +15,7 @@ mod compile;
 mod expression;
 mod look;
 mod profile;
-mod scene;
+mod request_context;
 mod shipped;
 mod template;
 mod tls;
@@ -44,7 +44,7 @@ impl Members {
 
     /// What a cluster calls the member of an ordinal, there or not.
     pub fn name(profile: &Compiled, cluster: &Cluster, ordinal: u32) -> String {
-        scene::who(&profile.0, cluster, ordinal).name
+        request_context::member_ref(&profile.0, cluster, ordinal).name
     }
 
     /// One look. `about` is the ordinal of the member that an operation is about, or that may be left over from one; with an

@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::profile::Compiled;
-use crate::scene::Scene;
+use crate::request_context::RequestContext;
 
 use answers::Answers;
 pub(crate) use answers::ask_member;
@@ -78,9 +78,9 @@ pub(crate) async fn look(
 ) -> Found {
     let named = operation.filter(|operation| Some(operation.member.ordinal) == about);
     let name = named.map(|operation| operation.member.name.as_str());
-    let scene = Scene::new(&profile.0, cluster, about, name);
-    let answers = Answers::collect(client, &scene, questions, Limits::of(operation)).await;
-    read::found(&scene, &answers, profile, operation)
+    let context = RequestContext::new(&profile.0, cluster, about, name);
+    let answers = Answers::collect(client, &context, questions, Limits::of(operation)).await;
+    read::found(&context, &answers, profile, operation)
 }
 
 /// How long the answers of one look may take.

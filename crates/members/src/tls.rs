@@ -77,7 +77,7 @@ pub(crate) fn is_server_name(name: &str) -> bool {
 
 /// Why a member is not believed, or does not believe us.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Mistrust {
+pub(crate) enum HandshakeFailure {
     /// The template gives no name that a certificate can be for.
     Nameless,
     /// Its certificate is of an authority that is not trusted.
@@ -96,7 +96,7 @@ pub(crate) enum Mistrust {
     NoTls,
 }
 
-impl fmt::Display for Mistrust {
+impl fmt::Display for HandshakeFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let flaw = match self {
             Self::Nameless => return formatter.write_str("is not asked, for what tls.serverName gives is no DNS name"),
@@ -112,7 +112,7 @@ impl fmt::Display for Mistrust {
     }
 }
 
-impl From<&rustls::Error> for Mistrust {
+impl From<&rustls::Error> for HandshakeFailure {
     fn from(error: &rustls::Error) -> Self {
         match error {
             rustls::Error::InvalidCertificate(flaw) => match flaw {

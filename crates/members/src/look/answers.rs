@@ -7,9 +7,9 @@ use futures::stream::iter;
 use tokio::time::{Instant, timeout_at};
 
 use super::{ANSWER_TIMEOUT, Limits, Questions};
-use crate::client::{Answer, Client, Silence};
+use crate::client::{Answer, Client, NoAnswer};
 use crate::profile::{Ask, Source};
-use crate::scene::{Rendered, Scene, requests};
+use crate::request_context::{Rendered, RequestContext, requests};
 
 /// So many requests are under way at once.
 const CONCURRENCY: usize = 64;
@@ -17,19 +17,24 @@ const CONCURRENCY: usize = 64;
 /// All answers of one look.
 #[derive(Debug, Default)]
 pub(super) struct Answers {
-    pub(super) of_members: BTreeMap<(u32, Rendered), Result<Answer, Silence>>,
+    pub(super) of_members: BTreeMap<(u32, Rendered), Result<Answer, NoAnswer>>,
     pub(super) of_prometheus: BTreeMap<String, f64>,
     pub(super) are_gates_asked: bool,
 }
 
 impl Answers {
     /// What is not answered within the limits is not known.
-    pub(super) async fn collect(client: &Client, scene: &Scene<'_>, questions: &dyn Questions, limits: Limits) -> Self {
-        let asks = asks(scene, limits.asks_gates);
+    pub(super) async fn collect(
+        client: &Client,
+        context: &RequestContext<'_>,
+        questions: &dyn Questions,
+        limits: Limits,
+    ) -> Self {
+        let asks = asks(context, limits.asks_gates);
         let now = Instant::now();
         let (of_members, of_prometheus) = futures::join!(
-            of_members(client, scene, &asks, now + limits.members),
-            of_prometheus(scene, &asks, questions, now + limits.prometheus)
+            of_members(client, context, &asks, now + limits.members),
+            of_prometheus(context, &asks, questions, now + limits.prometheus)
         );
         Self {
             of_members,
@@ -40,8 +45,8 @@ impl Answers {
 }
 
 /// Every question, wherever it stands in the profile.
-fn asks<'a>(scene: &Scene<'a>, with_gates: bool) -> Vec<&'a Ask> {
-    let profile = scene.profile;
+fn asks<'a>(context: &RequestContext<'a>, with_gates: bool) -> Vec<&'a Ask> {
+    let profile = context.profile;
     let steps = profile.steps.iter();
     let of_steps = steps.flat_map(|step| [Some(&step.done), step.undo.as_ref().map(|undo| &undo.residue)]);
     let single = [
@@ -63,14 +68,14 @@ fn asks<'a>(scene: &Scene<'a>, with_gates: bool) -> Vec<&'a Ask> {
 
 async fn of_members(
     client: &Client,
-    scene: &Scene<'_>,
+    context: &RequestContext<'_>,
     asks: &[&Ask],
     deadline: Instant,
-) -> BTreeMap<(u32, Rendered), Result<Answer, Silence>> {
-    let wanted: BTreeSet<(u32, Rendered)> = asks.iter().flat_map(|ask| requests(scene, ask)).collect();
+) -> BTreeMap<(u32, Rendered), Result<Answer, NoAnswer>> {
+    let wanted: BTreeSet<(u32, Rendered)> = asks.iter().flat_map(|ask| requests(context, ask)).collect();
     let asked = wanted.into_iter().map(|(ordinal, request)| async move {
-        let asking = ask_member(client, scene, ordinal, &request);
-        let answer = timeout_at(deadline, asking).await.unwrap_or(Err(Silence::Timeout));
+        let asking = ask_member(client, context, ordinal, &request);
+        let answer = timeout_at(deadline, asking).await.unwrap_or(Err(NoAnswer::Timeout));
         ((ordinal, request), answer)
     });
     iter(asked).buffer_unordered(CONCURRENCY).collect().await
@@ -79,22 +84,22 @@ async fn of_members(
 /// One question to one member.
 pub(crate) async fn ask_member(
     client: &Client,
-    scene: &Scene<'_>,
+    context: &RequestContext<'_>,
     ordinal: u32,
     request: &Rendered,
-) -> Result<Answer, Silence> {
-    let pod = scene.cluster.pod(ordinal).ok_or(Silence::NoAddress)?;
-    client.send(scene, pod, request, ANSWER_TIMEOUT).await
+) -> Result<Answer, NoAnswer> {
+    let pod = context.cluster.pod(ordinal).ok_or(NoAnswer::NoAddress)?;
+    client.send(context, pod, request, ANSWER_TIMEOUT).await
 }
 
 async fn of_prometheus(
-    scene: &Scene<'_>,
+    context: &RequestContext<'_>,
     asks: &[&Ask],
     questions: &dyn Questions,
     deadline: Instant,
 ) -> BTreeMap<String, f64> {
     let queries = asks.iter().filter_map(|ask| match &ask.source {
-        Source::PromQl(query) => scene.promql(query),
+        Source::PromQl(query) => context.promql(query),
         Source::Members | Source::Http(_) => None,
     });
     let queries: BTreeSet<String> = queries.collect();

@@ -6,31 +6,36 @@ use autoscaler_core::membership::{Fact, Gate, Operation, View};
 use cel::Value;
 
 use super::{Answers, Found, Subject};
-use crate::client::{Silence, is_success};
+use crate::client::{NoAnswer, is_success};
 use crate::cluster::Pod;
 use crate::expression::values::{as_bool, as_texts, as_whole, texts};
 use crate::profile::{Ask, Compiled, Source, StepPart};
-use crate::scene::Scene;
+use crate::request_context::RequestContext;
 
 /// So many sentences of trouble are told.
 const MAX_TROUBLE: usize = 16;
 
 /// What the answers say.
 struct Reading<'a> {
-    scene: &'a Scene<'a>,
+    context: &'a RequestContext<'a>,
     answers: &'a Answers,
     /// The members that each pod lists.
     lists: BTreeMap<u32, Vec<String>>,
 }
 
-pub(super) fn found(scene: &Scene<'_>, answers: &Answers, profile: &Compiled, operation: Option<&Operation>) -> Found {
+pub(super) fn found(
+    context: &RequestContext<'_>,
+    answers: &Answers,
+    profile: &Compiled,
+    operation: Option<&Operation>,
+) -> Found {
     let mut reading = Reading {
-        scene,
+        context,
         answers,
         lists: BTreeMap::new(),
     };
     reading.lists = reading.lists();
-    let parts = scene.profile;
+    let parts = context.profile;
     let steps: Vec<Option<&StepPart>> = match operation {
         Some(operation) => operation
             .plan
@@ -42,7 +47,7 @@ pub(super) fn found(scene: &Scene<'_>, answers: &Answers, profile: &Compiled, op
     };
     let done = |step: Option<&StepPart>| step.map_or(Fact::Unknown, |step| reading.fact(&step.done));
     Found {
-        views: scene.cluster.pods.iter().map(|pod| reading.view(pod)).collect(),
+        views: context.cluster.pods.iter().map(|pod| reading.view(pod)).collect(),
         subject: reading.subject(),
         gates: parts
             .gates
@@ -64,8 +69,8 @@ pub(super) fn found(scene: &Scene<'_>, answers: &Answers, profile: &Compiled, op
 impl Reading<'_> {
     /// An empty list is no answer: whoever belongs to a cluster lists itself.
     fn lists(&self) -> BTreeMap<u32, Vec<String>> {
-        let members = &self.scene.profile.members;
-        let lists = self.scene.cluster.pods.iter().filter_map(|pod| {
+        let members = &self.context.profile.members;
+        let lists = self.context.cluster.pods.iter().filter_map(|pod| {
             let list = self.value(members, pod).as_ref().and_then(as_texts)?;
             (!list.is_empty()).then_some((pod.ordinal, list))
         });
@@ -76,12 +81,12 @@ impl Reading<'_> {
         View {
             ordinal: pod.ordinal,
             lists: self.lists.get(&pod.ordinal).cloned(),
-            is_healthy: self.fact_of(&self.scene.profile.healthy, pod),
+            is_healthy: self.fact_of(&self.context.profile.healthy, pod),
         }
     }
 
     fn subject(&self) -> Subject {
-        let parts = self.scene.profile;
+        let parts = self.context.profile;
         Subject {
             is_stopped: self.is_stopped(),
             is_leaving: parts
@@ -97,28 +102,28 @@ impl Reading<'_> {
     /// Two witnesses, for each may be behind: the kubelet reports nothing that runs, and nobody listens. Whoever answers is
     /// not stopped.
     fn is_stopped(&self) -> Fact {
-        let leaving = self.scene.leaving.as_ref().map(|leaving| leaving.ordinal);
-        let Some(pod) = leaving.and_then(|ordinal| self.scene.cluster.pod(ordinal)) else {
+        let leaving = self.context.leaving.as_ref().map(|leaving| leaving.ordinal);
+        let Some(pod) = leaving.and_then(|ordinal| self.context.cluster.pod(ordinal)) else {
             return Fact::Unknown;
         };
-        let is_reported = pod.is_reported_stopped(self.scene.profile.spec.member.container.as_deref());
+        let is_reported = pod.is_reported_stopped(self.context.profile.spec.member.container.as_deref());
         let mut answers = self.answers_of(pod).peekable();
         if answers.peek().is_none() {
             return Fact::Unknown;
         }
-        let answers: BTreeSet<Option<Silence>> = answers.map(Result::err).collect();
+        let answers: BTreeSet<Option<NoAnswer>> = answers.map(Result::err).collect();
         if answers.contains(&None) {
             return Fact::No;
         }
-        let nobody_listens = answers.iter().all(|silence| match silence {
-            Some(Silence::Refused | Silence::NoAddress) => true,
+        let nobody_listens = answers.iter().all(|no_answer| match no_answer {
+            Some(NoAnswer::Refused | NoAnswer::NoAddress) => true,
             Some(
-                Silence::HostNetwork
-                | Silence::CredentialMissing
-                | Silence::Mistrust(_)
-                | Silence::Unreachable
-                | Silence::Timeout
-                | Silence::TooLarge,
+                NoAnswer::HostNetwork
+                | NoAnswer::CredentialMissing
+                | NoAnswer::Tls(_)
+                | NoAnswer::Unreachable
+                | NoAnswer::Timeout
+                | NoAnswer::TooLarge,
             )
             | None => false,
         });
@@ -129,14 +134,19 @@ impl Reading<'_> {
         }
     }
 
-    fn answers_of(&self, pod: &Pod) -> impl Iterator<Item = Result<u16, Silence>> {
+    fn answers_of(&self, pod: &Pod) -> impl Iterator<Item = Result<u16, NoAnswer>> {
         let ordinal = pod.ordinal;
         let of_pod = self
             .answers
             .of_members
             .iter()
             .filter(move |((of, _), _)| *of == ordinal);
-        of_pod.map(|(_, answer)| answer.as_ref().map(|answer| answer.status).map_err(|silence| *silence))
+        of_pod.map(|(_, answer)| {
+            answer
+                .as_ref()
+                .map(|answer| answer.status)
+                .map_err(|no_answer| *no_answer)
+        })
     }
 
     fn residue(&self, step: Option<&StepPart>) -> Fact {
@@ -152,7 +162,7 @@ impl Reading<'_> {
         if matches!(ask.source, Source::PromQl(_)) {
             return known(self.of_prometheus(ask).as_ref().and_then(as_bool));
         }
-        match self.scene.asked(ask.of) {
+        match self.context.asked(ask.of) {
             Some(pods) if !pods.is_empty() => Fact::all(pods.into_iter().map(|pod| self.fact_of(ask, pod))),
             Some(_) | None => Fact::Unknown,
         }
@@ -167,7 +177,7 @@ impl Reading<'_> {
         if matches!(ask.source, Source::PromQl(_)) {
             return as_whole(&self.of_prometheus(ask)?);
         }
-        match self.scene.asked(ask.of)?.as_slice() {
+        match self.context.asked(ask.of)?.as_slice() {
             [pod] => as_whole(&self.value(ask, pod)?),
             _ => None,
         }
@@ -177,18 +187,18 @@ impl Reading<'_> {
         let Source::PromQl(query) = &ask.source else {
             return None;
         };
-        let value = *self.answers.of_prometheus.get(&self.scene.promql(query)?)?;
+        let value = *self.answers.of_prometheus.get(&self.context.promql(query)?)?;
         ask.expression.evaluate(&vec![("value", Value::Float(value))])
     }
 
     /// What an expression makes of the answer of one member.
     fn value(&self, ask: &Ask, pod: &Pod) -> Option<Value> {
-        let mut variables = self.scene.variables(pod);
+        let mut variables = self.context.variables(pod);
         if let Some(list) = self.lists.get(&pod.ordinal) {
             variables.push(("members", texts(list)));
         }
         if let Source::Http(request) = &ask.source {
-            let request = self.scene.request(request, pod, None)?;
+            let request = self.context.request(request, pod, None)?;
             let answer = self.answers.of_members.get(&(pod.ordinal, request))?.as_ref().ok()?;
             // Whoever does not ask for the status reads only what is meant to be read.
             if !is_success(answer.status) && !ask.expression.reads("status") {
@@ -202,11 +212,11 @@ impl Reading<'_> {
     /// One sentence for each pod that does not answer, or whose answer about the membership cannot be read.
     fn trouble(&self) -> Vec<String> {
         let mut sentences = Vec::new();
-        for pod in &self.scene.cluster.pods {
-            let answers: BTreeSet<Result<u16, Silence>> = self.answers_of(pod).collect();
+        for pod in &self.context.cluster.pods {
+            let answers: BTreeSet<Result<u16, NoAnswer>> = self.answers_of(pod).collect();
             for answer in answers {
                 match answer {
-                    Err(silence) => sentences.push(format!("{} {silence}", pod.name)),
+                    Err(no_answer) => sentences.push(format!("{} {no_answer}", pod.name)),
                     Ok(status @ (401 | 403)) => {
                         sentences.push(format!("{} refuses the credential (HTTP {status})", pod.name));
                     }
@@ -218,7 +228,13 @@ impl Reading<'_> {
             }
             sentences.extend(self.unreadable(pod));
         }
-        for gate in self.scene.profile.gates.iter().filter(|_| self.answers.are_gates_asked) {
+        for gate in self
+            .context
+            .profile
+            .gates
+            .iter()
+            .filter(|_| self.answers.are_gates_asked)
+        {
             if matches!(gate.ask.source, Source::PromQl(_)) && self.of_prometheus(&gate.ask).is_none() {
                 sentences.push(format!(
                     "the query of gate {} has no one answer that can be read",
@@ -233,7 +249,7 @@ impl Reading<'_> {
     /// Who answers everything, but not in the words that the profile reads.
     fn unreadable(&self, pod: &Pod) -> Option<String> {
         let all_well = self.answers_of(pod).all(|answer| answer.is_ok_and(is_success));
-        let members = &self.scene.profile.members;
+        let members = &self.context.profile.members;
         let is_unreadable = all_well && !self.lists.contains_key(&pod.ordinal);
         is_unreadable.then(|| format!("{}: {} cannot be read from its answer", pod.name, members.field))
     }

@@ -11,9 +11,9 @@ use crate::expression::values::{as_field, field, map, text};
 use crate::profile::{Ask, Parts, Request, Source};
 use crate::template::{Place, Template, encoded};
 
-/// A member in both worlds.
+/// A member, as the cluster and as Kubernetes name it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Who {
+pub(crate) struct MemberRef {
     /// What the cluster calls it.
     pub(crate) name: String,
     /// The name of its pod.
@@ -29,23 +29,23 @@ pub(crate) struct Rendered {
     pub(crate) body: Option<String>,
 }
 
-/// Everything that has a name.
+/// What the templates and expressions of one look or act are filled from.
 #[derive(Debug, Clone)]
-pub(crate) struct Scene<'a> {
+pub(crate) struct RequestContext<'a> {
     pub(crate) profile: &'a Parts,
     pub(crate) cluster: &'a Cluster,
     /// The member that leaves, or has come.
-    pub(crate) leaving: Option<Who>,
+    pub(crate) leaving: Option<MemberRef>,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> RequestContext<'a> {
     /// `name` is what an operation calls the member: it keeps that when the profile is edited (M9).
     pub(crate) fn new(profile: &'a Parts, cluster: &'a Cluster, about: Option<u32>, name: Option<&str>) -> Self {
         let leaving = about.map(|ordinal| {
-            let who = who(profile, cluster, ordinal);
-            Who {
-                name: name.map_or(who.name, ToOwned::to_owned),
-                ..who
+            let member = member_ref(profile, cluster, ordinal);
+            MemberRef {
+                name: name.map_or(member.name, ToOwned::to_owned),
+                ..member
             }
         });
         Self {
@@ -69,7 +69,7 @@ impl<'a> Scene<'a> {
 
     /// A request to a member, if every variable in it has a value.
     pub(crate) fn request(&self, request: &Request, pod: &Pod, item: Option<&Value>) -> Option<Rendered> {
-        let asked = self.who(pod);
+        let asked = self.member_ref(pod);
         let value = |name: &str| self.text(Some(&asked), item, name);
         let mut path_and_query = request.path.render(Place::Url, value)?;
         for (at, (name, given)) in request.query.iter().enumerate() {
@@ -95,32 +95,32 @@ impl<'a> Scene<'a> {
 
     /// What every expression about a member may read.
     pub(crate) fn variables(&self, asked: &Pod) -> Variables {
-        let value = |who: &Who| {
+        let value = |member: &MemberRef| {
             map([
-                ("name", text(&who.name)),
-                ("pod", text(&who.pod)),
-                ("ordinal", Value::Int(i64::from(who.ordinal))),
+                ("name", text(&member.name)),
+                ("pod", text(&member.pod)),
+                ("ordinal", Value::Int(i64::from(member.ordinal))),
             ])
         };
-        let mut variables = vec![("member", value(&self.who(asked)))];
+        let mut variables = vec![("member", value(&self.member_ref(asked)))];
         variables.extend(self.leaving.as_ref().map(|leaving| ("leaving", value(leaving))));
         variables
     }
 
     /// A pod as a member: the one that leaves keeps the name that its operation gave it.
-    pub(crate) fn who(&self, pod: &Pod) -> Who {
+    pub(crate) fn member_ref(&self, pod: &Pod) -> MemberRef {
         let leaving = self.leaving.as_ref().filter(|leaving| leaving.ordinal == pod.ordinal);
         leaving
             .cloned()
-            .unwrap_or_else(|| who(self.profile, self.cluster, pod.ordinal))
+            .unwrap_or_else(|| member_ref(self.profile, self.cluster, pod.ordinal))
     }
 
-    fn text(&self, asked: Option<&Who>, item: Option<&Value>, variable: &str) -> Option<String> {
-        let of = |who: Option<&Who>, part: &str| {
-            who.map(|who| match part {
-                "name" => who.name.clone(),
-                "pod" => who.pod.clone(),
-                _ => who.ordinal.to_string(),
+    fn text(&self, asked: Option<&MemberRef>, item: Option<&Value>, variable: &str) -> Option<String> {
+        let of = |member: Option<&MemberRef>, part: &str| {
+            member.map(|member| match part {
+                "name" => member.name.clone(),
+                "pod" => member.pod.clone(),
+                _ => member.ordinal.to_string(),
             })
         };
         match variable.split_once('.') {
@@ -134,8 +134,8 @@ impl<'a> Scene<'a> {
 }
 
 /// What the cluster calls the member of an ordinal, there or not.
-pub(crate) fn who(profile: &Parts, cluster: &Cluster, ordinal: u32) -> Who {
-    Who {
+pub(crate) fn member_ref(profile: &Parts, cluster: &Cluster, ordinal: u32) -> MemberRef {
+    MemberRef {
         name: of_a_pod(&profile.name, cluster, ordinal),
         pod: cluster.pod_name(ordinal),
         ordinal,
@@ -165,13 +165,13 @@ fn of_the_target(cluster: &Cluster, variable: &str) -> Option<String> {
 }
 
 /// The requests of a question, by the pod that is asked.
-pub(crate) fn requests(scene: &Scene<'_>, ask: &Ask) -> BTreeMap<u32, Rendered> {
+pub(crate) fn requests(context: &RequestContext<'_>, ask: &Ask) -> BTreeMap<u32, Rendered> {
     let Source::Http(request) = &ask.source else {
         return BTreeMap::new();
     };
-    let pods = scene.asked(ask.of).unwrap_or_default();
+    let pods = context.asked(ask.of).unwrap_or_default();
     let rendered = pods
         .into_iter()
-        .map(|pod| Some((pod.ordinal, scene.request(request, pod, None)?)));
+        .map(|pod| Some((pod.ordinal, context.request(request, pod, None)?)));
     rendered.flatten().collect()
 }
