@@ -17,14 +17,30 @@ use crate::request_context::{Rendered, RequestContext};
 /// Most items that an act is sent for.
 const MAX_ITEMS: usize = 32;
 
+/// What to do.
+#[derive(Debug, Clone, Copy)]
+pub struct ActRequest<'a> {
+    /// How its members are spoken to.
+    pub profile: &'a Compiled,
+    /// The cluster.
+    pub cluster: &'a Cluster,
+    /// The operation that it is a part of.
+    pub operation: &'a Operation,
+    /// The act.
+    pub effect: Effect,
+}
+
 pub(crate) async fn act(
     client: &Client,
-    profile: &Compiled,
-    cluster: &Cluster,
-    operation: &Operation,
-    effect: Effect,
+    request: ActRequest<'_>,
     may_send: impl Fn(Duration) -> bool + Send + Sync,
 ) -> Reply {
+    let ActRequest {
+        profile,
+        cluster,
+        operation,
+        effect,
+    } = request;
     let member = &operation.member;
     let context = RequestContext::new(&profile.0, cluster, Some(member.ordinal), Some(&member.name));
     let Some(act) = part(profile, operation, effect) else {

@@ -20,16 +20,17 @@ mod shipped;
 mod template;
 mod tls;
 
+pub use act::ActRequest;
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
-pub use look::{Found, Questions, Subject};
+pub use look::{Found, LookRequest, MemberFacts, Questions};
 pub use profile::Compiled;
 pub use shipped::{BUILT_IN, built_in};
 pub use tls::{Tls, TlsError};
 
 use std::time::Duration;
 
-use autoscaler_core::membership::{Effect, Operation, Reply};
+use autoscaler_core::membership::Reply;
 use client::Client;
 
 /// Asks members and sends them acts.
@@ -47,30 +48,15 @@ impl Members {
         request_context::member_ref(&profile.0, cluster, ordinal).name
     }
 
-    /// One look. `about` is the ordinal of the member that an operation is about, or that may be left over from one; with an
-    /// operation, `done` and `residue` are about its steps, which may be those of an older profile (M9).
-    pub async fn look(
-        &self,
-        profile: &Compiled,
-        cluster: &Cluster,
-        about: Option<u32>,
-        operation: Option<&Operation>,
-        questions: &dyn Questions,
-    ) -> Found {
-        look::look(&self.0, profile, cluster, about, operation, questions).await
+    /// One look.
+    pub async fn look(&self, request: LookRequest<'_>, questions: &dyn Questions) -> Found {
+        look::look(&self.0, request, questions).await
     }
 
     /// Carries out one effect on a member: a step of the drain, its undo, or forgetting. `may_send` is asked just before each
     /// request, with the time for which its reply is waited for: whether this replica still leads, and the request cannot be under way
     /// any more when nobody waits for it (M15). What was not sent is `Unclear`, too.
-    pub async fn act(
-        &self,
-        profile: &Compiled,
-        cluster: &Cluster,
-        operation: &Operation,
-        effect: Effect,
-        may_send: impl Fn(Duration) -> bool + Send + Sync,
-    ) -> Reply {
-        act::act(&self.0, profile, cluster, operation, effect, may_send).await
+    pub async fn act(&self, request: ActRequest<'_>, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Reply {
+        act::act(&self.0, request, may_send).await
     }
 }

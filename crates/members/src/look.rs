@@ -41,7 +41,7 @@ pub struct Found {
     /// What each member believes, in the order of the pods.
     pub views: Vec<View>,
     /// What is known of the member that the look is about.
-    pub subject: Subject,
+    pub subject: MemberFacts,
     /// The gates of the profile, in its order.
     pub gates: Vec<Gate>,
     /// Of each step of the operation (of the profile, without one) whether it is done.
@@ -59,7 +59,7 @@ pub struct Found {
 
 /// The member that a look is about, as far as it can be asked itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Subject {
+pub struct MemberFacts {
     /// The kubelet reports it as not running, and its port refuses connections.
     pub is_stopped: Fact,
     /// It is in the middle of leaving, by its own account.
@@ -68,14 +68,26 @@ pub struct Subject {
     pub is_idle: Fact,
 }
 
-pub(crate) async fn look(
-    client: &Client,
-    profile: &Compiled,
-    cluster: &Cluster,
-    about: Option<u32>,
-    operation: Option<&Operation>,
-    questions: &dyn Questions,
-) -> Found {
+/// What to look at.
+#[derive(Debug, Clone, Copy)]
+pub struct LookRequest<'a> {
+    /// How its members are spoken to.
+    pub profile: &'a Compiled,
+    /// The cluster.
+    pub cluster: &'a Cluster,
+    /// The ordinal of the member that an operation is about, or that may be left over from one.
+    pub about: Option<u32>,
+    /// With one, `done` and `residue` are about its steps, which may be those of an older profile (M9).
+    pub operation: Option<&'a Operation>,
+}
+
+pub(crate) async fn look(client: &Client, request: LookRequest<'_>, questions: &dyn Questions) -> Found {
+    let LookRequest {
+        profile,
+        cluster,
+        about,
+        operation,
+    } = request;
     let named = operation.filter(|operation| Some(operation.member.ordinal) == about);
     let name = named.map(|operation| operation.member.name.as_str());
     let context = RequestContext::new(&profile.0, cluster, about, name);

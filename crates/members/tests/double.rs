@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Reply};
-use autoscaler_members::{Cluster, Found, Members, Pod};
+use autoscaler_members::{ActRequest, Cluster, Found, LookRequest, Members, Pod};
 use autoscaler_testkit::vernemq::Nodes;
 use autoscaler_testkit::wait::eventually;
 
@@ -57,16 +57,26 @@ impl Stage {
         let profile = autoscaler_members::built_in("vernemq").unwrap();
         let operation = operation(&profile, &self.cluster, 2);
         let members = Members::new().unwrap();
-        members
-            .look(&profile, &self.cluster, Some(2), Some(&operation), &Says(Some(0.0)))
-            .await
+        let request = LookRequest {
+            profile: &profile,
+            cluster: &self.cluster,
+            about: Some(2),
+            operation: Some(&operation),
+        };
+        members.look(request, &Says(Some(0.0))).await
     }
 
     async fn act(&self, effect: Effect) -> Reply {
         let profile = autoscaler_members::built_in("vernemq").unwrap();
         let operation = operation(&profile, &self.cluster, 2);
         let members = Members::new().unwrap();
-        members.act(&profile, &self.cluster, &operation, effect, |_| true).await
+        let request = ActRequest {
+            profile: &profile,
+            cluster: &self.cluster,
+            operation: &operation,
+            effect,
+        };
+        members.act(request, |_| true).await
     }
 
     async fn until(&self, what: &str, holds: impl Fn(&Found) -> bool + Copy) -> Found {

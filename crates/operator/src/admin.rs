@@ -14,7 +14,7 @@ use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 
-use crate::checks::Checks;
+use crate::health::Checks;
 use connections::Bounds;
 
 /// The content type of `OpenMetrics` 1.0.

@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use kube::Client;
 
+use crate::api_server::events::Events;
+use crate::api_server::guard::ApiGuard;
 use crate::args::MaxMode;
 use crate::clock::Clock;
-use crate::events::Events;
-use crate::gate::Gate;
-use crate::membership::{Broker, Profiles};
+use crate::member_client::MemberClient;
 use crate::metrics::Metrics;
 use crate::metrics_api::MetricsApi;
-use crate::pods::Pods;
-use crate::rivals::Rivals;
+use crate::profiles::Profiles;
 use crate::sources::Sources;
-use crate::target::Targets;
+use crate::workload::pods::Pods;
+use crate::workload::rivals::Rivals;
+use crate::workload::target::Targets;
 
 /// What the operator was told by its flags.
 #[derive(Debug, Clone)]
@@ -38,10 +39,10 @@ pub(crate) struct Settings {
 /// See the module.
 #[derive(Clone)]
 pub(crate) struct Context {
-    /// For calls to the API server; every one of them but the watches passes the gate.
+    /// For calls to the API server; every one of them but the watches passes the guard.
     pub client: Client,
-    /// See [`Gate`].
-    pub gate: Gate,
+    /// See [`ApiGuard`].
+    pub guard: ApiGuard,
     /// See [`Clock`].
     pub clock: Clock,
     /// Flags.
@@ -61,7 +62,7 @@ pub(crate) struct Context {
     /// Kubernetes events.
     pub events: Arc<Events>,
     /// The members of clusters.
-    pub members: Arc<dyn Broker>,
+    pub members: Arc<dyn MemberClient>,
     /// How they are asked.
     pub profiles: Profiles,
     /// The number of this term (M15).
@@ -76,6 +77,3 @@ impl std::fmt::Debug for Context {
             .finish_non_exhaustive()
     }
 }
-
-#[cfg(test)]
-pub(crate) mod simulated;

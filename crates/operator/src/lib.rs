@@ -1,48 +1,36 @@
 //! The operator: observe, decide, act, report.
 
+mod act;
 mod admin;
+mod api_server;
 pub mod args;
-mod attempt;
-mod checks;
-mod client;
+mod autoscaler;
 mod clock;
 mod context;
-mod definition;
-mod events;
-mod fleet;
-mod gate;
+mod evaluate;
+#[cfg(test)]
+mod fixtures;
+mod health;
 mod leader;
+mod leading;
+mod liveness;
+mod member_client;
 mod membership;
 mod metrics;
 mod metrics_api;
-mod mirror;
-mod pods;
-mod prepared;
-mod progress;
+mod profiles;
 mod reconcile;
-mod resources;
-mod rivals;
+mod report;
 mod run;
-#[cfg(test)]
-mod scripted_server;
-mod shortage;
-mod snapshot;
 mod sources;
-mod subject;
-mod target;
+mod status_store;
+mod supervisor;
 pub mod telemetry;
-mod term;
-mod watched;
 mod worker;
-mod written;
+mod workload;
 
 pub use metrics::reference::{
     METRIC_LABELS, MetricFamily, SERIES_OF_A_METRIC, SERIES_OF_AN_AUTOSCALER, SERIES_WITH_MEMBERSHIP, metric_families,
     outcomes,
 };
-pub use run::RunError;
-
-/// Runs until SIGTERM or SIGINT.
-pub async fn run(args: args::Args) -> Result<(), RunError> {
-    Box::pin(run::run(args, term::lead)).await
-}
+pub use run::{RunError, run};

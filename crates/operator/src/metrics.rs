@@ -26,7 +26,6 @@ pub(crate) use self::objects::{ConditionGauge, Gauges, ObjectName, OperationGaug
 use self::objects::{Live, Objects};
 use self::process::Process;
 use crate::clock::Clock;
-use crate::gate::CallError;
 
 /// Of every name but those that all programs have.
 const PREFIX: &str = "metric_autoscaler";
@@ -116,12 +115,9 @@ impl Metrics {
         count(&self.scale_writes, outcome.as_str());
     }
 
-    /// A status was written, or could not be.
-    pub(crate) fn status_written<T>(&self, result: &Result<T, CallError>) {
-        count(
-            &self.status_writes,
-            result.as_ref().map_or_else(CallError::category, |_| "written"),
-        );
+    /// A status was written, or could not be for an error of this category.
+    pub(crate) fn status_written(&self, failure: Option<&'static str>) {
+        count(&self.status_writes, failure.unwrap_or("written"));
     }
 
     /// There was an event to be sent.

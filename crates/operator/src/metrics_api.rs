@@ -25,7 +25,7 @@ use tokio::time::{Instant, timeout_at};
 use self::answer::Answer;
 pub(crate) use self::metric::ApiMetric;
 use self::metric::{Api, escaped};
-use crate::gate::Gate;
+use crate::api_server::guard::ApiGuard;
 
 /// Requests in flight at once to each API: one that hangs keeps nothing else waiting.
 const IN_FLIGHT: usize = 8;
@@ -40,7 +40,7 @@ const KINDS: Duration = Duration::from_hours(1);
 pub(crate) struct MetricsApi {
     client: Client,
     /// One for each [`Api`].
-    gates: [Gate; 3],
+    gates: [ApiGuard; 3],
     answers: Arc<Share<Result<Arc<Answer>, Failure>>>,
     plurals: Arc<Share<Result<String, Failure>>>,
 }
@@ -58,10 +58,10 @@ pub(crate) struct When {
 
 impl MetricsApi {
     /// Nothing has been asked.
-    pub(crate) fn new(client: Client, gate: &Gate) -> Self {
+    pub(crate) fn new(client: Client, guard: &ApiGuard) -> Self {
         Self {
             client,
-            gates: std::array::from_fn(|_| gate.with_own_places(IN_FLIGHT)),
+            gates: std::array::from_fn(|_| guard.with_own_places(IN_FLIGHT)),
             answers: Share::new(),
             plurals: Share::new(),
         }
@@ -104,7 +104,7 @@ impl MetricsApi {
 
     /// One request, unless somebody has made it no longer ago than this.
     async fn get(&self, api: Api, path: String, age: Duration) -> Result<Arc<Answer>, Failure> {
-        let (client, gate) = (self.client.clone(), self.gates[api as usize].clone());
+        let (client, guard) = (self.client.clone(), self.gates[api as usize].clone());
         let asked = self.answers.ask(
             &path.as_str().into(),
             within(age),
@@ -114,7 +114,7 @@ impl MetricsApi {
                 let request =
                     request.map_err(|_| Failure::of(FailureClass::BadQuery).because("its selector is too long"))?;
                 sent.now();
-                let text = gate.read("read a metric", client.request_text(request)).await;
+                let text = guard.read("read a metric", client.request_text(request)).await;
                 Answer::parse(&text.map_err(|error| failure::of(api, &error))?).map(Arc::new)
             },
         );
@@ -127,14 +127,14 @@ impl MetricsApi {
             // The autoscaler's own, whatever the name says: others may be other people's.
             return Ok("metrics".to_owned());
         }
-        let (client, gate) = (self.client.clone(), self.gates[Api::Custom as usize].clone());
+        let (client, guard) = (self.client.clone(), self.gates[Api::Custom as usize].clone());
         let (group, kind) = (group(object).to_owned(), object.kind.clone());
         let asked = self.plurals.ask(
             &format!("{kind}.{group}").into(),
             within(KINDS),
             Result::is_ok,
             |_| async move {
-                let found = match gate.read("discover a kind", discovery::group(&client, &group)).await {
+                let found = match guard.read("discover a kind", discovery::group(&client, &group)).await {
                     Ok(found) => found.resources_by_stability(),
                     Err(error) if error.is_unknown_kind() => Vec::new(),
                     Err(error) => return Err(Failure::of(FailureClass::Unreachable).because(error.to_string())),

@@ -1,21 +1,25 @@
-//! One evaluation of one autoscaler: observe, decide, act, report.
-//!
-//! Each step is a file, with a type between each two, so that what is reported can only come from what was done:
-//! [`observe`](observe::observe) -> `Observed` -> [`decide`](decide::decide) -> `Plan` -> [`act`](act::act) -> `Acted`
-//! -> [`report`](report::report).
+//! One turn of one autoscaler. The only place where evaluating and looking after members meet.
 
-pub(crate) mod act;
-pub(crate) mod decide;
-pub(crate) mod observe;
-pub(crate) mod report;
+use std::pin::pin;
 
-use crate::context::Context;
-use crate::membership::{self, Looking};
-use crate::metrics::EvaluationOutcome;
-use crate::subject::Subject;
-use act::Effect;
-use observe::Observed;
+use autoscaler_core::Replicas;
+use autoscaler_core::membership::Stop;
+use futures::future::{Either, select};
+use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
+
+use crate::act::{Acted, Effect, act};
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::intent::Intent;
+use crate::autoscaler::spec::EffectiveMode;
+use crate::context::Context;
+use crate::evaluate::decide::{Decided, Plan};
+use crate::evaluate::observe::{Input, observe};
+use crate::evaluate::probe::probe_metrics;
+use crate::evaluate::read::read_metrics;
+use crate::membership;
+use crate::metrics::EvaluationOutcome;
+use crate::report::{report, report_look};
 
 /// How often one evaluation may start over because the target changed under it.
 const ATTEMPTS: usize = 3;
@@ -32,14 +36,14 @@ pub(crate) enum Turn {
 /// Evaluates, or looks. Boxed by the worker.
 pub(crate) async fn take_turn(
     context: &Context,
-    subject: &mut Subject,
+    autoscaler: &mut Autoscaler,
     turn: Turn,
     stop: &CancellationToken,
 ) -> EvaluationOutcome {
     match turn {
-        Turn::Evaluate => reconcile(context, subject, stop).await,
+        Turn::Evaluate => reconcile(context, autoscaler, stop).await,
         Turn::Look => {
-            membership::look_between(context, subject).await;
+            look_between(context, autoscaler).await;
             EvaluationOutcome::Unchanged
         }
     }
@@ -47,50 +51,125 @@ pub(crate) async fn take_turn(
 
 /// Evaluates once. When the term ends before anything is written, the evaluation is abandoned; what has begun to be
 /// written is finished and reported.
-async fn reconcile(context: &Context, subject: &mut Subject, stop: &CancellationToken) -> EvaluationOutcome {
-    subject.carried_out = None;
+async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &CancellationToken) -> EvaluationOutcome {
+    autoscaler.memory.confirmed = None;
     for attempt in 1..=ATTEMPTS {
-        subject.catch_up();
-        let looking = Looking::clone(&subject.looking);
-        let planned = Box::pin(async {
-            let observed = observe::observe(context, subject, attempt > 1).await;
-            recognize(subject, &observed);
-            decide::decide(context, subject, observed).await
-        });
-        let Some(plan) = membership::unless_over(stop, &looking, planned).await else {
+        autoscaler.catch_up();
+        let Some(plan) = Box::pin(evaluate(context, autoscaler, attempt > 1, stop)).await else {
             return EvaluationOutcome::Abandoned;
         };
-        let acted = act::act(context, subject, plan).await;
+        let acted = act(context, autoscaler, plan).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
-        membership::tend(context, subject, &acted).await;
-        return report::report(context, subject, acted).await;
+        let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
+        membership::follow(context, autoscaler, intent).await;
+        return report(context, autoscaler, acted).await;
     }
     unreachable!("the last attempt is reported whatever came of it")
 }
 
-/// A change that we tried to make, and whose answer was lost, is ours if that is what is found now.
-fn recognize(subject: &mut Subject, observed: &Observed) {
-    let seen = match observed {
-        Observed::Seen(seen) => seen,
-        Observed::Blocked(blocked) => {
-            // What is found after that may be anybody's.
-            subject.attempt.take_if(|attempt| attempt.is_over(blocked.now));
-            return;
+/// Observe, read, decide; and if the size is to change, probe and decide again. None if the term ends first.
+async fn evaluate(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    is_anew: bool,
+    stop: &CancellationToken,
+) -> Option<Plan> {
+    let now = autoscaler.now(&context.clock);
+    autoscaler.choose_sources(&context.sources);
+    let input = Input {
+        snapshot: &autoscaler.snapshot,
+        spec: &autoscaler.spec,
+        outdated_crd: autoscaler.status.outdated_crd.as_ref(),
+        has_members: autoscaler.has_members(),
+        is_anew,
+        now,
+    };
+    let observed = Box::pin(observe(context, input, &mut autoscaler.memory, &mut autoscaler.pods));
+    let mut seen = match stop.run_until_cancelled(observed).await? {
+        Ok(seen) => seen,
+        Err(blocked) => {
+            return Some(Plan::blocked(
+                blocked,
+                autoscaler.spec.as_ref().ok(),
+                &mut autoscaler.memory,
+            ));
         }
     };
-    let Some(attempt) = subject.attempt.take() else {
-        return;
-    };
-    let (known, found) = (subject.history.last_replicas, seen.observation.replicas);
-    match attempt.carried_out(&seen.target.uid, known, seen.now, found) {
-        Some(change) => {
-            subject.record_change(change);
-            subject.carried_out = Some(attempt);
+
+    let (read, resized) = beside_members(context, autoscaler, stop, read_metrics(context, &seen)).await?;
+    (seen.observation.readings, seen.details) = read;
+    let seen = seen.resized(resized);
+    let found = seen.observation.replicas;
+    if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {
+        autoscaler.record_change(change);
+    }
+
+    let has_goal = autoscaler.membership.goal().is_some();
+    let mut decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
+    if decided.needs_probe() {
+        let (probed, resized) = beside_members(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
+        let seen = decided.probed(probed).resized(resized);
+        decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
+    }
+    Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
+}
+
+/// Waits for an answer about the load, and looks after the members all the while: a source that hangs must not keep a member that has
+/// left from being removed (M2, M19). Also returns the new size and the time, if that has changed the size.
+///
+/// None if the term ends first. A look that has begun may be writing, and is not broken off for that (M15).
+pub(crate) async fn beside_members<T>(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    stop: &CancellationToken,
+    answer: impl Future<Output = T>,
+) -> Option<(T, Option<(Replicas, Timestamp)>)> {
+    membership::resume(
+        context,
+        &autoscaler.snapshot,
+        &autoscaler.spec,
+        &mut autoscaler.membership,
+    );
+    let before = autoscaler.memory.history.last_replicas;
+    let mut answer = pin!(stop.run_until_cancelled(answer));
+    let answer = loop {
+        let Some(due) = autoscaler.membership.due().filter(|_| autoscaler.membership.is_busy()) else {
+            break answer.await;
+        };
+        tokio::select! {
+            biased;
+            answer = &mut answer => break answer,
+            () = context.clock.sleep_until(due) => {}
         }
-        // It may still happen.
-        None if known == Some(found) && !attempt.is_over(seen.now) => subject.attempt = Some(attempt),
-        None => {}
+        if let Either::Right((answer, look)) = select(Box::pin(look_between(context, autoscaler)), &mut answer).await {
+            look.await;
+            break answer;
+        }
+    };
+    let answer = answer.filter(|_| !stop.is_cancelled())?;
+    let resized = autoscaler
+        .memory
+        .history
+        .last_replicas
+        .filter(|size| Some(*size) != before);
+    Some((answer, resized.map(|size| (size, autoscaler.now(&context.clock)))))
+}
+
+/// Between two evaluations, or while one waits: a look at the members, and the report of it.
+pub(crate) async fn look_between(context: &Context, autoscaler: &mut Autoscaler) {
+    membership::look_after(context, autoscaler).await;
+    report_look(context, autoscaler).await;
+}
+
+/// What an evaluation asks of the members: all that they learn of it.
+fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
+    match acted {
+        Acted::Decided { decided, .. } if decided.seen.mode != EffectiveMode::Active => {
+            undecided.stopped_by(Stop::NotActive)
+        }
+        Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_ref()),
+        Acted::Blocked { blocked, .. } => undecided.blocked(blocked.reason),
     }
 }

@@ -1,7 +1,5 @@
 //! Wires the process together: log and endpoints first, then terms of leadership until it is told to end.
 
-pub(crate) mod terms;
-
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
@@ -13,12 +11,14 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin::{self, Admin};
+use crate::api_server::client;
+use crate::api_server::client::ClientError;
+use crate::api_server::guard::{ApiGuard, Fence};
 use crate::args::Args;
-use crate::checks::Checks;
-use crate::client::{self, ClientError};
 use crate::clock::Clock;
-use crate::gate::{Fence, Gate};
-use crate::leader::{self, Elector, Settings, Term, Timing, TimingError};
+use crate::health::Checks;
+use crate::leader::{self, Elector, Settings, Timing, TimingError, terms};
+use crate::leading::{Process, lead};
 use crate::metrics::Metrics;
 use crate::sources::{Sources, SourcesError};
 
@@ -60,52 +60,8 @@ pub enum RunError {
     Signals(#[source] std::io::Error),
 }
 
-/// What lasts as long as the process, for whoever leads.
-#[derive(Clone)]
-pub(crate) struct Process {
-    /// Flags.
-    pub args: Arc<Args>,
-    /// For everything but the lease.
-    pub client: Client,
-    /// See [`Clock`].
-    pub clock: Clock,
-    /// What every call to the API server passes.
-    pub gate: Gate,
-    /// See [`Metrics`].
-    pub metrics: Metrics,
-    /// Where queries go.
-    pub sources: Arc<Sources>,
-    /// For the members of clusters.
-    pub members: Arc<Members>,
-    /// Behind `/healthz`.
-    pub health: Checks,
-    /// Behind `/readyz`.
-    pub ready: Checks,
-}
-
-impl std::fmt::Debug for Process {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter
-            .debug_struct("Process")
-            .field("args", &self.args)
-            .finish_non_exhaustive()
-    }
-}
-
-/// How a term's work came to its end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Stopped {
-    /// Every write has had its answer, so the next leader need not wait.
-    pub flushed: bool,
-}
-
-/// Runs until SIGTERM or SIGINT. In each term `lead` does the work of the leader until its token is cancelled; when the
-/// lease is lost, it is dropped.
-pub(crate) async fn run<Lead, Leading>(args: Args, lead: Lead) -> Result<(), RunError>
-where
-    Lead: Fn(Process, Term, CancellationToken) -> Leading,
-    Leading: Future<Output = Stopped>,
-{
+/// Runs until SIGTERM or SIGINT.
+pub async fn run(args: Args) -> Result<(), RunError> {
     refuse_debug_overrides(std::env::vars_os().map(|(name, _)| name))?;
     let timing = Timing::new(args.lease_duration, args.api_timeout)?;
     let shutdown = on_signals().map_err(RunError::Signals)?;
@@ -117,7 +73,7 @@ where
     let args = Arc::new(args);
     let process = Process {
         client: client::connect(&config, &clock, &metrics)?,
-        gate: Gate::new(args.api_timeout, fence.clone()),
+        guard: ApiGuard::new(args.api_timeout, fence.clone()),
         clock,
         sources: Arc::new(Sources::open(Arc::clone(&args), metrics.clone())?),
         members: Arc::new(Members::new()?),
@@ -145,7 +101,7 @@ where
     );
     let served = serve(listener, admin);
     let held = terms::hold(elector, &metrics, &shutdown, |term, stop| {
-        lead(process.clone(), term, stop)
+        Box::pin(lead(process.clone(), term, stop))
     });
     tokio::select! {
         () = held => Ok(()),
@@ -195,14 +151,14 @@ async fn serve(listener: TcpListener, admin: Admin) -> std::io::Result<()> {
 fn on_signals() -> std::io::Result<CancellationToken> {
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let shutdown = CancellationToken::new();
-    let told = shutdown.clone();
+    let signalled = shutdown.clone();
     tokio::spawn(async move {
         tokio::select! {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
         tracing::info!("told to end");
-        told.cancel();
+        signalled.cancel();
     });
     Ok(shutdown)
 }

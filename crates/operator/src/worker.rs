@@ -6,20 +6,25 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
+use crate::act::Acted;
+use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::MembershipState;
+use crate::autoscaler::spec::CompiledSpec;
+use crate::autoscaler::status::StoredStatus;
 use crate::clock::BootTime;
 use crate::context::Context;
-use crate::metrics::{EvaluationOutcome, ObjectName};
-use crate::progress::Pace;
-use crate::reconcile::act::Acted;
-use crate::reconcile::observe::Blocked;
-use crate::reconcile::report::report;
+use crate::evaluate::observe::Blocked;
+use crate::liveness::Pace;
+use crate::metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
-use crate::subject::Subject;
+use crate::report::{name, report};
 
 /// Longest pause after panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
@@ -28,37 +33,35 @@ const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
 const ABSENCE: Duration = Duration::from_mins(5);
 
 /// See the module. Returns whether every write has had its answer.
-pub(crate) async fn run(context: Context, subject: Subject, pace: Arc<Pace>, stop: CancellationToken) -> bool {
-    let name = ObjectName {
-        namespace: subject.snapshot.namespace.clone(),
-        name: subject.snapshot.name.clone(),
-    };
-    let uid = subject.snapshot.uid.clone();
-    let evaluation: Evaluation = |context, subject, turn, stop| Box::pin(take_turn(context, subject, turn, stop));
-    let flushed = Box::pin(look_after(&context, subject, &pace, &stop, evaluation)).await;
+pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace>, stop: CancellationToken) -> bool {
+    let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
+    let evaluation: Evaluation = |context, autoscaler, turn, stop| Box::pin(take_turn(context, autoscaler, turn, stop));
+    let flushed = Box::pin(look_after(&context, autoscaler, &pace, &stop, evaluation)).await;
     context.metrics.forget(&name, &uid);
     flushed
 }
 
 /// What an evaluation is. Boxed, so that an autoscaler at rest costs a timer and not the state of an evaluation.
 type Evaluation =
-    for<'a> fn(&'a Context, &'a mut Subject, Turn, &'a CancellationToken) -> BoxFuture<'a, EvaluationOutcome>;
+    for<'a> fn(&'a Context, &'a mut Autoscaler, Turn, &'a CancellationToken) -> BoxFuture<'a, EvaluationOutcome>;
 
 async fn look_after(
     context: &Context,
-    mut subject: Subject,
+    mut autoscaler: Autoscaler,
     pace: &Pace,
     stop: &CancellationToken,
     evaluation: Evaluation,
 ) -> bool {
     let mut due = context.clock.boot();
     let mut earliest = due;
+    // Turns in a row that panicked.
+    let mut panics = 0;
     loop {
-        let next = next_turn(&subject, due);
+        let next = next_turn(&autoscaler.status, &autoscaler.membership, panics, due);
         tokio::select! {
             biased;
-            () = stop.cancelled() => return is_answered(context, &mut subject),
-            edited = subject.edited() => match edited {
+            () = stop.cancelled() => return is_answered(context, &mut autoscaler),
+            edited = autoscaler.edited() => match edited {
                 Some(()) => {
                     due = context.clock.boot().max(earliest);
                     continue;
@@ -68,94 +71,96 @@ async fn look_after(
             () = context.clock.sleep_until(next) => {}
         }
         if context.clock.boot() < due {
-            evaluate(context, &mut subject, Turn::Look, stop, evaluation).await;
+            evaluate(context, &mut autoscaler, &mut panics, Turn::Look, stop, evaluation).await;
             continue;
         }
         earliest = context.clock.boot().plus(context.settings.min_interval);
         let began = context.clock.boot();
         let lateness = began.since(due);
-        let outcome = evaluate(context, &mut subject, Turn::Evaluate, stop, evaluation).await;
+        let outcome = evaluate(context, &mut autoscaler, &mut panics, Turn::Evaluate, stop, evaluation).await;
         let took = context.clock.boot().since(began);
         context.metrics.evaluated(outcome, lateness, took);
-        due = next_due(context, &subject);
-        pace.due(due, subject.interval());
+        due = next_due(context, &autoscaler, panics);
+        pace.due(due, autoscaler.interval());
     }
 }
 
 /// Nothing of this term is on its way: neither a status nor a size.
-fn is_answered(context: &Context, subject: &mut Subject) -> bool {
-    let now = subject.now(&context.clock);
-    let is_over = subject.attempt.as_ref().is_none_or(|attempt| attempt.is_over(now));
-    is_over && subject.written.is_flushed()
+fn is_answered(context: &Context, autoscaler: &mut Autoscaler) -> bool {
+    let now = autoscaler.now(&context.clock);
+    let is_over = autoscaler
+        .memory
+        .unconfirmed
+        .as_ref()
+        .is_none_or(|attempt| attempt.is_over(now));
+    is_over && autoscaler.status.is_flushed()
 }
 
 /// An evaluation, or a look before it.
-fn next_turn(subject: &Subject, evaluation: BootTime) -> BootTime {
-    let look = subject
-        .membership
-        .due()
-        .filter(|_| subject.panics == 0 && !subject.gone);
+fn next_turn(stored: &StoredStatus, membership: &MembershipState, panics: u32, evaluation: BootTime) -> BootTime {
+    let look = membership.due().filter(|_| panics == 0 && !stored.is_gone);
     look.map_or(evaluation, |look| look.min(evaluation))
 }
 
 /// One evaluation, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
 async fn evaluate(
     context: &Context,
-    subject: &mut Subject,
+    autoscaler: &mut Autoscaler,
+    panics: &mut u32,
     turn: Turn,
     stop: &CancellationToken,
     evaluation: Evaluation,
 ) -> EvaluationOutcome {
-    let evaluated = AssertUnwindSafe(evaluation(context, subject, turn, stop)).catch_unwind();
+    let evaluated = AssertUnwindSafe(evaluation(context, autoscaler, turn, stop)).catch_unwind();
     let outcome = evaluated.await.unwrap_or(EvaluationOutcome::Panicked);
     if outcome == EvaluationOutcome::Panicked {
-        quarantine(context, subject).await;
+        *panics += 1;
+        quarantine(context, autoscaler, *panics).await;
     } else {
-        subject.panics = 0;
+        *panics = 0;
     }
     outcome
 }
 
 /// Says so in log and status, and makes the next evaluation wait longer.
-async fn quarantine(context: &Context, subject: &mut Subject) {
-    subject.panics += 1;
-    let (namespace, name, panics) = (&subject.snapshot.namespace, &subject.snapshot.name, subject.panics);
+async fn quarantine(context: &Context, autoscaler: &mut Autoscaler, panics: u32) {
+    let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
     tracing::error!(%namespace, %name, panics, "an evaluation panicked; the object is quarantined for a while");
     let message = "the operator failed on this object; its log has the place in the code".to_owned();
-    let now = subject.now(&context.clock);
+    let now = autoscaler.now(&context.clock);
     let blocked = Blocked::new(reason::INTERNAL_ERROR, message, now);
     // What panicked may be the report itself.
-    let report = AssertUnwindSafe(report(context, subject, Acted::blocked(blocked))).catch_unwind();
+    let report = AssertUnwindSafe(report(context, autoscaler, Acted::blocked(blocked))).catch_unwind();
     drop(report.await);
 }
 
 /// When to evaluate next: on the beat that all who ask the same question share, or later after panics.
-fn next_due(context: &Context, subject: &Subject) -> BootTime {
+fn next_due(context: &Context, autoscaler: &Autoscaler, panics: u32) -> BootTime {
     let now = context.clock.boot();
-    if subject.panics > 0 {
-        let pause = subject.interval().saturating_mul(1 << subject.panics.min(10));
-        return now.plus(pause.clamp(subject.interval(), LONGEST_QUARANTINE.max(subject.interval())));
+    if panics > 0 {
+        let pause = autoscaler.interval().saturating_mul(1 << panics.min(10));
+        return now.plus(pause.clamp(autoscaler.interval(), LONGEST_QUARANTINE.max(autoscaler.interval())));
     }
-    if subject.gone {
+    if autoscaler.status.is_gone {
         return now.plus(ABSENCE);
     }
     let wall = u64::try_from(context.clock.now().as_millisecond()).unwrap_or(0);
-    now.plus(until_beat(wall, subject.interval(), question(subject)))
+    now.plus(until_beat(
+        wall,
+        autoscaler.interval(),
+        question(&autoscaler.snapshot, &autoscaler.spec),
+    ))
 }
 
 /// Those who ask the same question are evaluated at the same instant, so that it is asked once; different questions are
 /// spread over the interval.
-fn question(subject: &Subject) -> u64 {
+fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let first = subject
-        .prepared
-        .as_ref()
-        .ok()
-        .and_then(|prepared| prepared.metrics.first());
+    let first = spec.as_ref().ok().and_then(|spec| spec.metrics.first());
     match first.map(|metric| (&metric.query, &metric.api)) {
         Some((Some(query), _)) => query.text().hash(&mut hasher),
-        Some((None, Some(_))) => subject.snapshot.namespace.hash(&mut hasher),
-        Some((None, None)) | None => subject.snapshot.uid.hash(&mut hasher),
+        Some((None, Some(_))) => snapshot.namespace.hash(&mut hasher),
+        Some((None, None)) | None => snapshot.uid.hash(&mut hasher),
     }
     hasher.finish()
 }
@@ -182,8 +187,8 @@ mod tests {
     use tokio::task::JoinSet;
 
     use super::*;
-    use crate::context::simulated::Server;
-    use crate::progress::Progress;
+    use crate::api_server::scripted::ScriptedServer;
+    use crate::liveness::Progress;
 
     #[tokio::test(start_paused = true)]
     async fn r23_a_panic_is_caught_and_told_and_rests_its_own_autoscaler_alone() {
@@ -197,18 +202,18 @@ mod tests {
             SOUND.fetch_add(1, Ordering::Relaxed);
             async { EvaluationOutcome::Unchanged }.boxed()
         };
-        let server = Server::default();
+        let server = ScriptedServer::default();
         let context = server.context();
         let progress = Progress::new(context.clock.clone());
         let stop = CancellationToken::new();
         let mut tasks = JoinSet::new();
         for (name, evaluation) in [("failing", panics), ("sound", holds)] {
-            let (subject, newest) = server.create(name, &context.clock);
-            let pace = progress.begin(subject.snapshot.key());
+            let (autoscaler, newest) = server.create(name, &context.clock);
+            let pace = progress.begin(autoscaler.snapshot.key());
             let (context, stop) = (context.clone(), stop.clone());
             tasks.spawn(async move {
                 let _newest = newest;
-                Box::pin(look_after(&context, subject, &pace, &stop, evaluation)).await
+                Box::pin(look_after(&context, autoscaler, &pace, &stop, evaluation)).await
             });
         }
         tokio::time::sleep(Duration::from_mins(10)).await;
@@ -219,8 +224,8 @@ mod tests {
         // At once, and after pauses of 30, 60, 120 and 240 s; every 15 s.
         assert_eq!(FAILING.load(Ordering::Relaxed), 5);
         assert!((39..=41).contains(&SOUND.load(Ordering::Relaxed)));
-        let told = server.object("failing")["status"]["conditions"].to_string();
-        assert!(told.contains(reason::INTERNAL_ERROR), "{told}");
+        let conditions = server.object("failing")["status"]["conditions"].to_string();
+        assert!(conditions.contains(reason::INTERNAL_ERROR), "{conditions}");
         assert!(server.object("sound")["status"].is_null());
     }
 

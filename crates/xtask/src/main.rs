@@ -1,6 +1,6 @@
 //! `xtask generate` (`make generate`) writes what is generated from the source: `crds/` and parts of `docs/reference/`.
 //! `xtask check` (`make verify`) writes nothing, shows the difference as a diff, and fails if there is one, if a rule has no
-//! test, or if the chart installs something else than `config/`.
+//! test, if an import of the operator points upwards, or if the chart installs something else than `config/`.
 
 #![expect(
     clippy::print_stdout,
@@ -10,6 +10,7 @@
 
 mod chart;
 mod generated;
+mod layers;
 mod rules;
 mod sources;
 
@@ -61,7 +62,12 @@ fn check(root: &Path) -> Result<ExitCode> {
     if !diffs.is_empty() {
         println!("{} generated file(s) are stale, run: {MEND}", diffs.len());
     }
-    let violations = [rules::violations(root)?, chart::differences(root)?].concat();
+    let violations = [
+        rules::violations(root)?,
+        layers::violations(root)?,
+        chart::differences(root)?,
+    ]
+    .concat();
     for violation in &violations {
         println!("{violation}");
     }

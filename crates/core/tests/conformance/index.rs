@@ -105,12 +105,12 @@ const TESTED_THERE: [(&str, &str, &[&str]); 19] = [
         &["J29", "J31"],
     ),
     (
-        "crates/operator/src/rivals/tests.rs",
+        "crates/operator/src/workload/rivals/tests.rs",
         "r22_e78_a_writer_of_another_target_is_no_rival",
         &["E78"],
     ),
     (
-        "crates/operator/src/reconcile/observe/tests.rs",
+        "crates/operator/src/evaluate/observe/tests.rs",
         "e83_a_scale_that_cannot_be_read_is_told_as_such",
         &["E83"],
     ),

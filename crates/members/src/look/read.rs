@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::membership::{Fact, Gate, Operation, View};
 use cel::Value;
 
-use super::{Answers, Found, Subject};
+use super::{Answers, Found, MemberFacts};
 use crate::client::{NoAnswer, is_success};
 use crate::cluster::Pod;
 use crate::expression::values::{as_bool, as_texts, as_whole, texts};
@@ -85,9 +85,9 @@ impl Reading<'_> {
         }
     }
 
-    fn subject(&self) -> Subject {
+    fn subject(&self) -> MemberFacts {
         let parts = self.context.profile;
-        Subject {
+        MemberFacts {
             is_stopped: self.is_stopped(),
             is_leaving: parts
                 .leaving

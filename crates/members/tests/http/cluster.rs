@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Operation, Reply};
-use autoscaler_members::{Cluster, Compiled, Credential, Found, Members, built_in};
+use autoscaler_members::{ActRequest, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in};
 use serde_json::Value;
 use tokio_rustls::TlsAcceptor;
 
@@ -21,6 +21,15 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
+    pub(crate) fn about<'a>(&'a self, about: Option<u32>, operation: Option<&'a Operation>) -> LookRequest<'a> {
+        LookRequest {
+            profile: &self.profile,
+            cluster: &self.cluster,
+            about,
+            operation,
+        }
+    }
+
     /// So many members of a built-in profile, on the port that is free.
     pub(crate) async fn of(profile: &str, count: u8) -> Self {
         Self::serving(profile, count, None).await
@@ -84,15 +93,13 @@ impl Stage {
     pub(crate) async fn look_with(&self, prometheus: Option<f64>) -> Found {
         let about = Some(self.operation.member.ordinal);
         let members = Members::new().unwrap();
-        members
-            .look(
-                &self.profile,
-                &self.cluster,
-                about,
-                Some(&self.operation),
-                &Says(prometheus),
-            )
-            .await
+        let request = LookRequest {
+            profile: &self.profile,
+            cluster: &self.cluster,
+            about,
+            operation: Some(&self.operation),
+        };
+        members.look(request, &Says(prometheus)).await
     }
 
     pub(crate) async fn act(&self, effect: Effect) -> Reply {
@@ -101,9 +108,13 @@ impl Stage {
 
     pub(crate) async fn act_if(&self, effect: Effect, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Reply {
         let members = Members::new().unwrap();
-        members
-            .act(&self.profile, &self.cluster, &self.operation, effect, may_send)
-            .await
+        let request = ActRequest {
+            profile: &self.profile,
+            cluster: &self.cluster,
+            operation: &self.operation,
+            effect,
+        };
+        members.act(request, may_send).await
     }
 
     /// The secret of the namespace is there.

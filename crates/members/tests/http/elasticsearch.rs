@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use autoscaler_api::MembershipProfile;
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply};
-use autoscaler_members::{Cluster, Compiled, Found, Members};
+use autoscaler_members::{ActRequest, Cluster, Compiled, Found, LookRequest, Members};
 use autoscaler_testkit::elasticsearch::{Node, NodeOptions, exclude, excluded};
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
@@ -61,9 +61,13 @@ impl Stage {
     async fn look(&self) -> Found {
         let (members, operation) = (Members::new().unwrap(), Some(&self.operation));
         let questions = Says(None);
-        members
-            .look(&self.profile, &self.cluster, Some(2), operation, &questions)
-            .await
+        let request = LookRequest {
+            profile: &self.profile,
+            cluster: &self.cluster,
+            about: Some(2),
+            operation,
+        };
+        members.look(request, &questions).await
     }
 
     async fn wait(&self, what: &str, is_so: impl Fn(&Found) -> bool) {
@@ -76,9 +80,13 @@ impl Stage {
 
     async fn act(&self, effect: Effect) -> Reply {
         let members = Members::new().unwrap();
-        members
-            .act(&self.profile, &self.cluster, &self.operation, effect, |_| true)
-            .await
+        let request = ActRequest {
+            profile: &self.profile,
+            cluster: &self.cluster,
+            operation: &self.operation,
+            effect,
+        };
+        members.act(request, |_| true).await
     }
 }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use autoscaler_core::membership::{AbortCause, Effect, Fact, Leave, Reply, Work};
-use autoscaler_members::{Compiled, Container, Found, Members, Questions};
+use autoscaler_members::{ActRequest, Compiled, Container, Found, Members, Questions};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use rstest::rstest;
@@ -230,9 +230,7 @@ async fn without_anybody_who_leaves_the_members_are_asked_all_the_same() {
     );
     stage.all_say("GET /health", &json!({"health": "true"}));
     let members = Members::new().unwrap();
-    let found = members
-        .look(&stage.profile, &stage.cluster, None, None, &Prometheus(None))
-        .await;
+    let found = members.look(stage.about(None, None), &Prometheus(None)).await;
     assert!(
         found
             .views
@@ -253,13 +251,9 @@ async fn m13_residue_is_found_without_an_operation() {
         .leaver()
         .says_json("GET /api/v1/listener/show", json!({"type": "table", "table": [row]}));
     let members = Members::new().unwrap();
-    let found = members
-        .look(&stage.profile, &stage.cluster, Some(1), None, &Prometheus(Some(0.0)))
-        .await;
+    let found = members.look(stage.about(Some(1), None), &Prometheus(Some(0.0))).await;
     assert_eq!(found.residue, [Fact::Yes, Fact::No]);
-    let found = members
-        .look(&stage.profile, &stage.cluster, Some(0), None, &Prometheus(Some(0.0)))
-        .await;
+    let found = members.look(stage.about(Some(0), None), &Prometheus(Some(0.0))).await;
     assert_eq!(found.residue, [Fact::Unknown, Fact::No], "it does not tell");
 }
 
@@ -268,13 +262,15 @@ async fn looks_and_acts_can_be_handed_to_another_thread() {
     let stage = Stage::of("vernemq", 2).await;
     let members = Members::new().unwrap();
     let (operation, prometheus) = (&stage.operation, Prometheus(None));
-    let look: BoxFuture<'_, Found> = members
-        .look(&stage.profile, &stage.cluster, Some(1), Some(operation), &prometheus)
-        .boxed();
+    let look: BoxFuture<'_, Found> = members.look(stage.about(Some(1), Some(operation)), &prometheus).boxed();
     look.await;
-    let act: BoxFuture<'_, Reply> = members
-        .act(&stage.profile, &stage.cluster, operation, HARD, |_| true)
-        .boxed();
+    let request = ActRequest {
+        profile: &stage.profile,
+        cluster: &stage.cluster,
+        operation,
+        effect: HARD,
+    };
+    let act: BoxFuture<'_, Reply> = members.act(request, |_| true).boxed();
     act.await;
 }
 
@@ -321,9 +317,7 @@ async fn m19_a_prometheus_that_hangs_does_not_make_a_proof_too_old() {
     ] {
         stage.operation.work = Work::Leave(work);
         let began = tokio::time::Instant::now();
-        members
-            .look(&stage.profile, &stage.cluster, Some(0), Some(&stage.operation), &Hangs)
-            .await;
+        members.look(stage.about(Some(0), Some(&stage.operation)), &Hangs).await;
         assert!(
             (began.elapsed().as_secs_f64() - seconds).abs() < 0.01,
             "{work:?}: {:?}",
@@ -339,9 +333,7 @@ async fn m19_gates_are_not_asked_once_nothing_can_be_taken_back() {
     stage.operation.work = Work::Leave(Leave::Drained { committed: true });
     let began = tokio::time::Instant::now();
     let members = Members::new().unwrap();
-    let found = members
-        .look(&stage.profile, &stage.cluster, Some(0), Some(&stage.operation), &Hangs)
-        .await;
+    let found = members.look(stage.about(Some(0), Some(&stage.operation)), &Hangs).await;
     assert!(began.elapsed().is_zero(), "{:?}", began.elapsed());
     assert_eq!(
         found.trouble,

@@ -5,7 +5,7 @@
 use std::net::IpAddr;
 
 use autoscaler_core::membership::{Effect, Operation, SubjectState, World};
-use autoscaler_members::{self as members, Compiled, Found, Members, Pod};
+use autoscaler_members::{self as members, ActRequest, Compiled, Found, LookRequest, Members, Pod};
 use autoscaler_testkit::hosts::new_address;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -51,9 +51,13 @@ impl Operator {
         let about = stored.unwrap_or_else(|| model.replicas.into());
         let operation = operation(&self.profile, &cluster, about);
         let says = Says(Some(0.0));
-        let look = self
-            .members
-            .look(&self.profile, &cluster, Some(about), Some(&operation), &says);
+        let request = LookRequest {
+            profile: &self.profile,
+            cluster: &cluster,
+            about: Some(about),
+            operation: Some(&operation),
+        };
+        let look = self.members.look(request, &says);
         let mut found = look.await;
         let names = found.views.iter_mut().filter_map(|view| view.lists.as_mut());
         for name in names.flatten() {
@@ -80,8 +84,14 @@ impl Operator {
         operation.member.uid = pod.and(known).map(|pod| pod.uid.clone());
         let Self { profile, members, .. } = self.clone();
         let act = async move {
+            let request = ActRequest {
+                profile: &profile,
+                cluster: &cluster,
+                operation: &operation,
+                effect,
+            };
             // A reply proves nothing.
-            members.act(&profile, &cluster, &operation, effect, |_| true).await;
+            members.act(request, |_| true).await;
         };
         act.boxed()
     }

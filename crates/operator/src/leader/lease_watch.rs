@@ -15,7 +15,7 @@ use kube::runtime::watcher::{self, watch_object};
 use tokio::time::Instant;
 
 use super::pause;
-use crate::checks::{Check, Checks};
+use crate::health::{Check, Checks};
 
 /// The watch.
 pub(super) struct LeaseWatch {

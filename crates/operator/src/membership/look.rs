@@ -5,30 +5,35 @@ use std::sync::Arc;
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::{Status, reason};
 use autoscaler_core::Replicas;
-use autoscaler_core::membership::{Event, Fact, Leave, Operation, Step, View, Work, World, step_with, undrained};
-use autoscaler_members::{Compiled, Members};
+use autoscaler_core::membership::{
+    Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
+};
+use autoscaler_members::{Compiled, Found, LookRequest, Members};
 use jiff::Timestamp;
 
-use super::credentials::{self, CredentialError};
-use super::intent::Intent;
-use super::leftovers::disregard;
-use super::profiles::{Known, ProfileError};
-use super::questions::Asking;
-use super::right::MissingBinding;
-use super::scene::{Reader, Scene, SceneError};
-use super::told::Told;
-use super::world::{Extra, world};
+use super::credentials;
+use super::credentials::CredentialError;
+use super::live_target::{ApiError, LiveTarget, Reader};
+use super::queries::ProfileQueries;
+use crate::api_server::rbac::MissingBinding;
+use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::intent::Intent;
+use crate::autoscaler::membership::leftovers::disregard;
+use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::clock::BootTime;
 use crate::context::Context;
-use crate::subject::Subject;
+use crate::profiles::{CheckedProfile, ProfileError};
 
 /// What was found.
 #[derive(Debug)]
 pub(super) struct Look {
     /// When it began: the age of what it proves.
     pub at: BootTime,
-    pub scene: Scene,
-    pub known: Arc<Known>,
+    /// The time that is decided at.
+    pub now: Timestamp,
+    pub live: LiveTarget,
+    pub profile: Arc<CheckedProfile>,
     pub world: World,
     /// The pod that it is about.
     pub about: u32,
@@ -42,9 +47,9 @@ pub(super) struct Look {
 
 impl Look {
     /// What follows from it for an operation.
-    pub(super) fn step(&self, operation: &Operation, now: Timestamp) -> Step {
-        let (profile, looked) = (&self.known.compiled, Event::Looked(Box::new(self.world.clone())));
-        step_with(operation, &looked, profile.machine(), &profile.outliving(), now)
+    pub(super) fn step(&self, operation: &Operation) -> Step {
+        let (profile, looked) = (&self.profile.compiled, Event::Looked(Box::new(self.world.clone())));
+        step_with(operation, &looked, profile.machine(), &profile.outliving(), self.now)
     }
 }
 
@@ -59,7 +64,7 @@ pub(super) enum Obstacle {
     Credential(#[from] CredentialError),
     /// The API server did not answer, or refused.
     #[error(transparent)]
-    Scene(#[from] SceneError),
+    LiveTarget(#[from] ApiError),
     /// There is no target.
     #[error("StatefulSet {0} does not exist")]
     NoTarget(String),
@@ -73,80 +78,94 @@ pub(super) enum Obstacle {
 
 impl Obstacle {
     /// The conditions.
-    pub(super) fn told(&self) -> Told {
+    pub(super) fn report(&self) -> MembershipReport {
         let message = self.to_string();
         let reason = match self {
             Self::Profile(ProfileError::NotFound { .. }) => reason::PROFILE_NOT_FOUND,
             Self::Profile(ProfileError::NotAccepted { .. }) => reason::PROFILE_NOT_ACCEPTED,
             Self::Credential(_) => reason::CREDENTIAL_MISSING,
-            Self::Scene(SceneError::Forbidden(_)) => reason::FORBIDDEN,
+            Self::LiveTarget(ApiError::Forbidden(_)) => reason::FORBIDDEN,
             Self::Profile(ProfileError::Unknown(_))
-            | Self::Scene(SceneError::Call(_))
+            | Self::LiveTarget(ApiError::Call(_))
             | Self::NoTarget(_)
             | Self::NoReference
-            | Self::Stopped => return Told::unknown(&message),
+            | Self::Stopped => return MembershipReport::unknown(&message),
         };
         let stable = (Status::Unknown, reason::NOT_PROBED, message.clone());
-        Told::new((Status::False, reason, message), stable)
+        MembershipReport::new((Status::False, reason, message), stable)
     }
 }
 
 /// Looks: about the member of the operation under way, or else about one after the other, and then the highest.
 pub(super) async fn look(
     context: &Context,
-    subject: &Subject,
+    autoscaler: &Autoscaler,
     reference: &ScaleTargetRef,
-    known: Arc<Known>,
+    profile: Arc<CheckedProfile>,
     intent: &Intent,
+    now: Timestamp,
 ) -> Result<Look, Obstacle> {
     let at = context.clock.boot();
-    let namespace = &subject.snapshot.namespace;
+    let namespace = &autoscaler.snapshot.namespace;
     let settings = &context.settings;
     let directory = settings.credentials_dir.as_deref();
-    let credential = credentials::read(directory, namespace, &known.compiled).await?;
-    let tls = credentials::read_tls(directory, namespace, &known.compiled).await?;
-    let reader = reader(context, subject, &reference.name);
-    let scene = reader.scene(&settings.cluster_domain, credential, tls).await?;
-    let scene = scene.ok_or_else(|| Obstacle::NoTarget(reference.name.clone()))?;
-    let operation = subject.membership.operation();
+    let credential = credentials::read(directory, namespace, &profile.compiled).await?;
+    let tls = credentials::read_tls(directory, namespace, &profile.compiled).await?;
+    let reader = reader(context, namespace, &reference.name);
+    let live = reader.live(&settings.cluster_domain, credential, tls).await?;
+    let live = live.ok_or_else(|| Obstacle::NoTarget(reference.name.clone()))?;
+    let operation = autoscaler.membership.operation();
     let about = match operation {
         Some(operation) => operation.member.ordinal,
-        None => (subject.membership.leftovers.next(&scene.target.ordinals())).ok_or(Obstacle::Stopped)?,
+        None => (autoscaler.membership.leftovers.next(&live.target.ordinals())).ok_or(Obstacle::Stopped)?,
     };
-    let questions = Asking::of(context, subject);
-    let asked = context
-        .members
-        .look(&known.compiled, &scene.cluster, Some(about), operation, &questions);
-    let (found, extra) = tokio::join!(asked, extra(&reader, subject, &scene, operation, about));
+    let questions = ProfileQueries::of(context, autoscaler.memory.sources.first(), namespace);
+    let request = LookRequest {
+        profile: &profile.compiled,
+        cluster: &live.cluster,
+        about: Some(about),
+        operation,
+    };
+    let asked = context.members.look(request, &questions);
+    let (found, extra) = tokio::join!(asked, extra(&reader, &autoscaler.snapshot, &live, operation, about));
     let (trouble, mut extra) = (found.trouble.clone(), extra?);
     let lacks = extra.lacks.take();
-    let in_flight = known.compiled.machine().times.in_flight;
-    extra.is_record_lost = subject.membership.is_record_lost(in_flight, at);
-    let is_new = subject.membership.is_new;
-    let wish = intent.wish(subject, operation, scene.target.replicas, is_new);
-    let mut seen = world(context.epoch, &scene, &known.compiled, found, extra, wish, about);
-    if operation.is_none() && !subject.membership.settled.is_new(about, &seen.target) {
+    let in_flight = profile.compiled.machine().times.in_flight;
+    extra.is_record_lost = autoscaler.membership.is_record_lost(in_flight, at);
+    let is_new = autoscaler.membership.is_new;
+    let wish = intent.wish(
+        &autoscaler.snapshot,
+        &autoscaler.membership,
+        operation,
+        live.target.replicas,
+        is_new,
+    );
+    let mut seen = world(context.epoch, &live, &profile.compiled, found, extra, wish, about);
+    if operation.is_none() && !autoscaler.membership.settled.is_new(about, &seen.target) {
         disregard(
             &mut seen.residue,
-            known.compiled.outliving().places(&known.compiled.machine().drain),
+            profile.compiled.outliving().places(&profile.compiled.machine().drain),
         );
     }
     // Who has left without a drain is known only now; what is left of it says whether it may be forgotten (M10).
-    let left = undrained(&seen, |ordinal| Members::name(&known.compiled, &scene.cluster, ordinal));
+    let left = undrained(&seen, |ordinal| {
+        Members::name(&profile.compiled, &live.cluster, ordinal)
+    });
     if operation.is_none()
         && let Some((ordinal, _)) = &left
     {
-        seen.subject.has_stale_claim = reader.data(&scene, *ordinal).await?;
+        seen.subject.has_stale_claim = reader.data(&live, *ordinal).await?;
     }
     if let Some(operation) = operation.filter(|operation| matches!(operation.work, Work::Join(_))) {
-        let missing = missing(subject, operation, &seen, &known.compiled, &scene);
+        let missing = missing(&autoscaler.membership, operation, &seen, &profile.compiled, &live);
         seen.views.extend(missing);
     }
     Ok(Look {
         at,
+        now,
         undrained: left.map(|(_, name)| name),
-        scene,
-        known,
+        live,
+        profile,
         world: seen,
         about,
         trouble,
@@ -155,13 +174,19 @@ pub(super) async fn look(
 }
 
 /// What members believe that are to come back: that they belong to the cluster, for nobody has drained them.
-fn missing(subject: &Subject, operation: &Operation, seen: &World, profile: &Compiled, scene: &Scene) -> Vec<View> {
+fn missing(
+    membership: &MembershipState,
+    operation: &Operation,
+    seen: &World,
+    profile: &Compiled,
+    live: &LiveTarget,
+) -> Vec<View> {
     let first = seen.target.first_ordinal;
-    let agreed = subject.membership.memory.agreed.map_or(0, Replicas::get);
+    let agreed = membership.past.agreed.map_or(0, Replicas::get);
     let members = first..first.saturating_add(agreed);
     let names = members
         .clone()
-        .map(|ordinal| Members::name(profile, &scene.cluster, ordinal));
+        .map(|ordinal| Members::name(profile, &live.cluster, ordinal));
     let names: Vec<String> = names.collect();
     let missing = members.filter(|ordinal| *ordinal >= operation.member.ordinal && seen.pod(*ordinal).is_none());
     let view = |ordinal| View {
@@ -175,44 +200,112 @@ fn missing(subject: &Subject, operation: &Operation, seen: &World, profile: &Com
 /// What only some operations need.
 async fn extra(
     reader: &Reader<'_>,
-    subject: &Subject,
-    scene: &Scene,
+    snapshot: &Snapshot,
+    live: &LiveTarget,
     operation: Option<&Operation>,
     about: u32,
-) -> Result<Extra, SceneError> {
+) -> Result<Extra, ApiError> {
     let work = operation.map(|operation| operation.work);
     let mut extra = Extra {
-        uid: reader.pod(scene, about).await?,
+        uid: reader.pod(live, about).await?,
         ..Extra::default()
     };
     match work {
-        Some(Work::Join(_)) => extra.claim = Some(reader.claim(scene, about).await?),
+        Some(Work::Join(_)) => extra.claim = Some(reader.claim(live, about).await?),
         Some(Work::Forget) => {
-            extra.claim = Some(reader.data(scene, about).await?);
+            extra.claim = Some(reader.data(live, about).await?);
             // Without the right it is not known, and the operation can still end otherwise.
             match reader.is_nothing_cut_off().await {
                 Ok(is_nothing_cut_off) => extra.is_node_lost = is_nothing_cut_off,
-                Err(SceneError::Forbidden(right)) => extra.lacks = Some(right),
+                Err(ApiError::Forbidden(right)) => extra.lacks = Some(right),
                 Err(error) => return Err(error),
             }
         }
-        Some(Work::Leave(Leave::Gating)) => extra.budgets = reader.budgets(scene).await?,
-        Some(Work::Leave(Leave::Gone)) => extra.claim = Some(reader.data(scene, about).await?),
+        Some(Work::Leave(Leave::Gating)) => extra.budgets = reader.budgets(live).await?,
+        Some(Work::Leave(Leave::Gone)) => extra.claim = Some(reader.data(live, about).await?),
         Some(Work::Leave(_)) | None => {}
     }
-    if subject.snapshot.terminating && operation.is_some() {
+    if snapshot.terminating && operation.is_some() {
         extra.is_namespace_going = reader.is_namespace_going().await?;
     }
     Ok(extra)
 }
 
-/// Reads for this autoscaler.
-pub(super) fn reader<'a>(context: &'a Context, subject: &'a Subject, name: &'a str) -> Reader<'a> {
+/// Reads a target and what belongs to it.
+pub(super) fn reader<'a>(context: &'a Context, namespace: &'a str, name: &'a str) -> Reader<'a> {
     Reader {
         client: &context.client,
-        gate: &context.gate,
-        namespace: &subject.snapshot.namespace,
+        guard: &context.guard,
+        namespace,
         name,
         is_namespaced: context.settings.namespace.is_some(),
     }
+}
+
+/// What only some operations need.
+#[derive(Debug, Clone, Default)]
+struct Extra {
+    /// UID of the pod that the look is about.
+    pub uid: Option<String>,
+    /// Whether a claim is there for its ordinal.
+    pub claim: Option<Fact>,
+    /// Disruption budgets.
+    pub budgets: Vec<Gate>,
+    /// Nothing of a pod that is gone can still run.
+    pub is_node_lost: bool,
+    /// What was sent before the status was lost may still arrive.
+    pub is_record_lost: bool,
+    /// The namespace is being deleted.
+    pub is_namespace_going: bool,
+    /// A right without which something of this is not known.
+    pub lacks: Option<MissingBinding>,
+}
+
+/// Puts everything together.
+fn world(
+    epoch: u64,
+    live: &LiveTarget,
+    profile: &Compiled,
+    found: Found,
+    extra: Extra,
+    wish: Wish,
+    about: u32,
+) -> World {
+    let pods: Vec<PodState> = pods(live, profile);
+    let is_ready = pods.iter().any(|pod| pod.ordinal == about && pod.is_ready);
+    let mut target = live.target.clone();
+    target.is_going |= extra.is_namespace_going;
+    World {
+        epoch,
+        target,
+        pods,
+        views: found.views,
+        subject: SubjectState {
+            uid: extra.uid,
+            is_ready,
+            is_stopped: found.subject.is_stopped,
+            is_leaving: found.subject.is_leaving,
+            is_idle: found.subject.is_idle,
+            is_node_lost: extra.is_node_lost,
+            has_stale_claim: extra.claim.unwrap_or(Fact::Unknown),
+        },
+        gates: found.gates.into_iter().chain(extra.budgets).collect(),
+        done: found.done,
+        residue: found.residue,
+        drained: found.drained,
+        progress: found.progress,
+        is_record_lost: extra.is_record_lost,
+        wish,
+    }
+}
+
+fn pods(live: &LiveTarget, profile: &Compiled) -> Vec<PodState> {
+    let state = |pod: &autoscaler_members::Pod| PodState {
+        ordinal: pod.ordinal,
+        uid: pod.uid.clone(),
+        member: Members::name(profile, &live.cluster, pod.ordinal),
+        is_ready: pod.is_ready,
+        is_terminating: pod.is_terminating,
+    };
+    live.cluster.pods.iter().map(state).collect()
 }

@@ -12,34 +12,32 @@
 use autoscaler_core::membership::{Effect, Leave, Operation, Then, Wait, Work};
 use jiff::Timestamp;
 
-use super::Held;
+use super::conditions;
+use super::execute::{look_soon, store_and_act};
 use super::look::Look;
-use super::profiles::Known;
-use super::steps::{look_soon, store_and_act};
-use super::told::{self, Told};
+use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
 use crate::context::Context;
-use crate::subject::Subject;
-
-/// What is known of an operation that another term has begun.
-#[derive(Debug, Default)]
-pub(super) struct Takeover {
-    /// Until then what that term has sent may arrive.
-    arrives: Option<Timestamp>,
-    /// How far the looks of this term have led: it counts from when the wait is over.
-    ahead: Option<Operation>,
-}
+use crate::profiles::CheckedProfile;
 
 /// Whether what another term has sent may still be on its way. This term's own acts do not end the wait.
-pub(super) fn must_wait(context: &Context, subject: &mut Subject, known: &Known, now: Timestamp) -> bool {
-    let keeper = &mut subject.membership;
-    let others = keeper.operation().filter(|operation| operation.epoch < context.epoch);
+pub(super) fn must_wait(
+    context: &Context,
+    membership: &mut MembershipState,
+    profile: &CheckedProfile,
+    now: Timestamp,
+) -> bool {
+    let others = membership
+        .operation()
+        .filter(|operation| operation.epoch < context.epoch);
     if let Some(sent) = others.and_then(|operation| operation.sent) {
-        let in_flight = known.compiled.machine().times.in_flight.duration();
-        keeper.takeover.arrives = sent.saturating_add(in_flight).ok();
+        let in_flight = profile.compiled.machine().times.in_flight.duration();
+        membership.takeover.arrives = sent.saturating_add(in_flight).ok();
     }
-    let must_wait = keeper.takeover.arrives.is_some_and(|arrives| now < arrives);
-    if !must_wait && let Some(ahead) = std::mem::take(&mut keeper.takeover).ahead {
-        keeper.held = Held::Operation(Box::new(ahead));
+    let must_wait = membership.takeover.arrives.is_some_and(|arrives| now < arrives);
+    if !must_wait && let Some(ahead) = std::mem::take(&mut membership.takeover).ahead {
+        membership.current = CurrentOperation::Operation(Box::new(ahead));
     }
     must_wait
 }
@@ -47,40 +45,39 @@ pub(super) fn must_wait(context: &Context, subject: &mut Subject, known: &Known,
 /// Looks where the operation would be by now, and lowers the replicas if it would; everything else waits.
 pub(super) async fn look_ahead(
     context: &Context,
-    subject: &mut Subject,
+    autoscaler: &mut Autoscaler,
     look: &Look,
-    held: &Operation,
-    now: Timestamp,
-) -> Told {
-    let mut told = waiting(subject, held);
-    told.healthy = told::healthy(&look.world, Some(held), look.undrained.as_deref(), &look.trouble);
-    let ahead = subject.membership.takeover.ahead.take();
-    let before = ahead.unwrap_or_else(|| held.clone());
-    let next = look.step(&before, now);
+    current: &Operation,
+) -> MembershipReport {
+    let mut report = waiting(&autoscaler.snapshot, current);
+    report.healthy = conditions::healthy(&look.world, Some(current), look.undrained.as_deref(), &look.trouble);
+    let ahead = autoscaler.membership.takeover.ahead.take();
+    let before = ahead.unwrap_or_else(|| current.clone());
+    let next = look.step(&before);
     let after = next.operation;
     let is_removal = after.work == Work::Leave(Leave::Patched);
     let ahead = match next.then {
         Then::Act(effect @ Effect::Lower { .. }) if is_removal => {
-            told.happenings.extend(told::advanced(held, &after));
-            store_and_act(context, subject, look, &after, effect, now, &mut told).await;
-            return told;
+            report.events.extend(conditions::advanced(current, &after));
+            store_and_act(context, autoscaler, look, &after, effect, &mut report).await;
+            return report;
         }
         Then::Look => {
-            look_soon(context, subject);
+            look_soon(context, &mut autoscaler.membership);
             after
         }
         Then::Wait(_) => after,
         Then::Act(_) | Then::End(_) => before.having_seen(&after),
     };
-    subject.membership.takeover.ahead = Some(ahead);
-    told
+    autoscaler.membership.takeover.ahead = Some(ahead);
+    report
 }
 
-fn waiting(subject: &Subject, held: &Operation) -> Told {
+fn waiting(snapshot: &Snapshot, current: &Operation) -> MembershipReport {
     let why = "another replica of the operator led until now: what it sent may still arrive";
-    let mut told = Told::unknown(why);
-    let (stable, doing) = told::under_way(held, Some(&Wait::UnderWay), &subject.snapshot.requests);
-    (told.stable, told.doing) = (stable, Some(doing));
-    told.add(why);
-    told
+    let mut report = MembershipReport::unknown(why);
+    let (stable, doing) = conditions::under_way(current, Some(&Wait::UnderWay), &snapshot.requests);
+    (report.stable, report.doing) = (stable, Some(doing));
+    report.add(why);
+    report
 }

@@ -2,12 +2,12 @@
 //! can be killed.
 
 mod brokers;
+mod cluster;
 mod guards;
 mod left_behind;
 mod races;
 mod remembered;
 mod sizes;
-mod stage;
 mod steady;
 mod takeover;
 
@@ -17,16 +17,16 @@ use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Leave, Operation, Work};
 use serde_json::{Value, json};
 
-use super::Held;
-use crate::context::simulated::Cut;
-use stage::{Stage, WOULD_COMMIT, is_act, work_of, works_at};
+use crate::api_server::scripted::Cut;
+use crate::autoscaler::membership::CurrentOperation;
+use cluster::{TestCluster, WOULD_COMMIT, is_act, work_of, works_at};
 
 #[tokio::test(start_paused = true)]
 async fn m15_what_is_intended_is_stored_before_anything_is_done() {
-    let mut stage = Stage::new(3);
-    stage.until_rest(2).await;
-    assert_eq!((stage.replicas(), stage.members()), (2, vec![0, 1]));
-    let done = stage.server.done();
+    let mut cluster = TestCluster::new(3);
+    cluster.until_rest(2).await;
+    assert_eq!((cluster.replicas(), cluster.members()), (2, vec![0, 1]));
+    let done = cluster.server.done();
     let acts: Vec<&String> = done.iter().filter(|line| is_act(line)).collect();
     assert_eq!(acts, ["act Drain(0)", "act Drain(1)", "scale 3 > 2"]);
     for (index, line) in done.iter().enumerate().filter(|(_, line)| is_act(line)) {
@@ -42,9 +42,9 @@ async fn m15_what_is_intended_is_stored_before_anything_is_done() {
 
 #[tokio::test(start_paused = true)]
 async fn m13_the_finalizer_is_held_from_before_the_first_act_until_after_the_last_status() {
-    let mut stage = Stage::new(3);
-    stage.until_rest(2).await;
-    let done = stage.server.done();
+    let mut cluster = TestCluster::new(3);
+    cluster.until_rest(2).await;
+    let done = cluster.server.done();
     let at = |wanted: &str| done.iter().position(|line| line.starts_with(wanted)).unwrap();
     assert!(at("finalizers [\"") < at("act Drain(0)"), "{done:#?}");
     let last_status = done.iter().rposition(|line| line.starts_with("status 1 ")).unwrap();
@@ -53,57 +53,57 @@ async fn m13_the_finalizer_is_held_from_before_the_first_act_until_after_the_las
 
 #[tokio::test(start_paused = true)]
 async fn m15_a_write_that_is_lost_means_that_nothing_is_done() {
-    let mut stage = Stage::new(3);
-    stage.server.refuse_writes("/status", 500);
+    let mut cluster = TestCluster::new(3);
+    cluster.server.refuse_writes("/status", 500);
     for _ in 0..20 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
     assert!(
-        !stage.server.done().iter().any(|line| is_act(line)),
+        !cluster.server.done().iter().any(|line| is_act(line)),
         "{:#?}",
-        stage.server.done()
+        cluster.server.done()
     );
-    assert_eq!((stage.replicas(), stage.members()), (3, vec![0, 1, 2]));
+    assert_eq!((cluster.replicas(), cluster.members()), (3, vec![0, 1, 2]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn m5_decisions_count_while_nothing_can_be_stored() {
-    let mut stage = Stage::new(3);
-    stage.until(2, works_at(WOULD_COMMIT)).await;
-    stage.server.refuse_writes("/status", 500);
+    let mut cluster = TestCluster::new(3);
+    cluster.until(2, works_at(WOULD_COMMIT)).await;
+    cluster.server.refuse_writes("/status", 500);
     for _ in 0..12 {
-        stage.turn(3).await;
+        cluster.turn(3).await;
     }
-    stage.server.cut(None);
-    stage.until_rest(3).await;
-    let done = stage.server.done();
+    cluster.server.cut(None);
+    cluster.until_rest(3).await;
+    let done = cluster.server.done();
     assert!(done.contains(&"act Undo(0)".to_owned()), "{done:#?}");
     assert!(!done.contains(&"act Drain(1)".to_owned()), "{done:#?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn m15_whoever_leads_no_more_does_nothing() {
-    let mut stage = Stage::new(3);
-    stage.turn(2).await;
-    stage.depose();
-    let before = stage.server.done();
+    let mut cluster = TestCluster::new(3);
+    cluster.turn(2).await;
+    cluster.depose();
+    let before = cluster.server.done();
     for _ in 0..20 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
-    assert_eq!(stage.server.done(), before);
+    assert_eq!(cluster.server.done(), before);
 }
 
 /// VerneMQ's profile says that an act is over after 90 s; here its reply is waited for at most 10 s of them.
 #[tokio::test(start_paused = true)]
 async fn m15_an_act_that_could_go_on_after_its_time_is_not_sent() {
     for (seconds, is_sent) in [(79, true), (82, false)] {
-        let mut stage = Stage::new(3);
-        stage.until(2, works_at(WOULD_COMMIT)).await;
-        stage.hesitate(Duration::from_secs(seconds));
+        let mut cluster = TestCluster::new(3);
+        cluster.until(2, works_at(WOULD_COMMIT)).await;
+        cluster.hesitate(Duration::from_secs(seconds));
         for _ in 0..85 {
-            stage.turn(2).await;
+            cluster.turn(2).await;
         }
-        let done = stage.server.done();
+        let done = cluster.server.done();
         assert_eq!(
             done.contains(&"act Drain(1)".to_owned()),
             is_sent,
@@ -114,85 +114,85 @@ async fn m15_an_act_that_could_go_on_after_its_time_is_not_sent() {
 
 #[tokio::test(start_paused = true)]
 async fn m15_an_operation_that_another_term_has_gone_on_with_is_left_to_it() {
-    let mut stage = Stage::new(3);
-    stage
+    let mut cluster = TestCluster::new(3);
+    cluster
         .until(
             2,
-            |held| matches!(held, Held::Operation(operation) if operation.work == Work::Leave(Leave::Gating)),
+            |current| matches!(current, CurrentOperation::Operation(operation) if operation.work == Work::Leave(Leave::Gating)),
         )
         .await;
-    let mut other = stage.subject.membership.operation().unwrap().clone();
+    let mut other = cluster.autoscaler.membership.operation().unwrap().clone();
     (other.epoch, other.id) = (9, "theirs".to_owned());
-    stage.server.edit("web", |object| {
+    cluster.server.edit("web", |object| {
         object["status"]["operation"]["record"] = json!(other.encode());
     });
     for _ in 0..20 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
-    assert_eq!(stage.subject.membership.operation().unwrap().id, "theirs");
+    assert_eq!(cluster.autoscaler.membership.operation().unwrap().id, "theirs");
     assert!(
-        !stage.server.done().iter().any(|line| is_act(line)),
+        !cluster.server.done().iter().any(|line| is_act(line)),
         "{:#?}",
-        stage.server.done()
+        cluster.server.done()
     );
 }
 
 /// Named by what is done there, each point is hit: the run without a cut says which there are.
 #[tokio::test(start_paused = true)]
 async fn wherever_the_operator_is_killed_it_ends_as_if_it_had_not_been() {
-    let mut whole = Stage::new(3);
+    let mut whole = TestCluster::new(3);
     whole.until_rest(2).await;
     let points = points(&whole.server.done());
     assert!(points.len() > 8, "{:#?}", whole.server.done());
     for at in points {
         for cut in [Cut::Before(at), Cut::After(at)] {
-            let mut stage = Stage::new(3);
-            stage.until_taken_over(2, cut).await;
-            stage.until_rest(2).await;
-            let done = stage.server.done();
+            let mut cluster = TestCluster::new(3);
+            cluster.until_taken_over(2, cut).await;
+            cluster.until_rest(2).await;
+            let done = cluster.server.done();
             assert_eq!(
-                (stage.replicas(), stage.members()),
+                (cluster.replicas(), cluster.members()),
                 (2, vec![0, 1]),
                 "{cut:?}: {done:#?}"
             );
             let commits = done.iter().filter(|line| *line == "act Drain(1)").count();
             assert_eq!(commits, 1, "a commit is sent once: {cut:?}: {done:#?}");
-            assert_eq!(stage.object()["metadata"]["finalizers"], json!([]), "{cut:?}");
+            assert_eq!(cluster.object()["metadata"]["finalizers"], json!([]), "{cut:?}");
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_grows_one_member_at_a_time_without_a_rest_between_them() {
-    let mut stage = Stage::new(3);
-    stage.until_rest(6).await;
-    let done = stage.server.done();
+    let mut cluster = TestCluster::new(3);
+    cluster.until_rest(6).await;
+    let done = cluster.server.done();
     let scales: Vec<&String> = done.iter().filter(|line| line.starts_with("scale")).collect();
     assert_eq!(scales, ["scale 3 > 4", "scale 4 > 5", "scale 5 > 6"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn r24_at_rest_nothing_is_written() {
-    let mut stage = Stage::new(3);
-    stage.until_rest(3).await;
-    let before = stage.server.done().len();
+    let mut cluster = TestCluster::new(3);
+    cluster.until_rest(3).await;
+    let before = cluster.server.done().len();
     for _ in 0..1_000 {
-        stage.turn(3).await;
+        cluster.turn(3).await;
     }
-    assert_eq!(stage.server.done().len(), before, "{:#?}", stage.server.done());
+    assert_eq!(cluster.server.done().len(), before, "{:#?}", cluster.server.done());
 }
 
 #[tokio::test(start_paused = true)]
 async fn m14b_members_are_asked_at_once_and_then_every_five_minutes() {
-    let mut stage = Stage::new(3);
-    stage.turn(3).await;
-    assert!(stage.looks() > 0, "not first when a member is to leave");
-    stage.until_rest(3).await;
+    let mut cluster = TestCluster::new(3);
+    cluster.turn(3).await;
+    assert!(cluster.looks() > 0, "not first when a member is to leave");
+    cluster.until_rest(3).await;
     for _ in 0..3 {
-        let before = stage.looks();
+        let before = cluster.looks();
         let mut turns = 0;
-        while stage.looks() == before {
-            stage.turn(3).await;
+        while cluster.looks() == before {
+            cluster.turn(3).await;
             turns += 1;
             assert!(turns <= 305, "nobody was asked");
         }
@@ -203,75 +203,86 @@ async fn m14b_members_are_asked_at_once_and_then_every_five_minutes() {
 
 #[tokio::test(start_paused = true)]
 async fn m14a_an_annotation_takes_back_the_operation_that_it_names_and_no_other() {
-    let mut stage = Stage::new(3);
-    stage
+    let mut cluster = TestCluster::new(3);
+    cluster
         .until(
             2,
-            |held| matches!(held, Held::Operation(operation) if operation.reached == 1),
+            |current| matches!(current, CurrentOperation::Operation(operation) if operation.reached == 1),
         )
         .await;
-    let id = stage.subject.membership.operation().unwrap().id.clone();
-    stage.annotate("abort", "another");
-    stage.turn(2).await;
-    let told = stage.subject.membership.told().unwrap().stable.2.clone();
+    let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
+    cluster.annotate("abort", "another");
+    cluster.turn(2).await;
+    let report = cluster.autoscaler.membership.report().unwrap().stable.2.clone();
     assert!(
-        told.contains("the annotation metricautoscaler.dev/abort: another is ignored"),
-        "{told}"
+        report.contains("the annotation metricautoscaler.dev/abort: another is ignored"),
+        "{report}"
     );
     // The soft step alone can be taken back: the members are slow to leave.
-    assert!(stage.subject.membership.operation().is_some_and(Operation::can_abort));
-    stage.annotate("abort", &id);
-    stage.until(2, |held| matches!(held, Held::Nothing)).await;
-    assert_eq!(stage.members(), [0, 1, 2]);
-    let (_, reason, message) = &stage.subject.membership.told().unwrap().stable;
+    assert!(
+        cluster
+            .autoscaler
+            .membership
+            .operation()
+            .is_some_and(Operation::can_abort)
+    );
+    cluster.annotate("abort", &id);
+    cluster
+        .until(2, |current| matches!(current, CurrentOperation::Nothing))
+        .await;
+    assert_eq!(cluster.members(), [0, 1, 2]);
+    let (_, reason, message) = &cluster.autoscaler.membership.report().unwrap().stable;
     assert_eq!(*reason, reason::STABLE, "{message}");
     // Not again before five minutes have passed (M6), unless asked to.
     for _ in 0..60 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
-    assert_eq!(stage.subject.membership.told().unwrap().stable.1, reason::BACKING_OFF);
-    stage.annotate("retry", &id);
-    stage.until_rest(2).await;
-    assert_eq!((stage.replicas(), stage.members()), (2, vec![0, 1]));
+    assert_eq!(
+        cluster.autoscaler.membership.report().unwrap().stable.1,
+        reason::BACKING_OFF
+    );
+    cluster.annotate("retry", &id);
+    cluster.until_rest(2).await;
+    assert_eq!((cluster.replicas(), cluster.members()), (2, vec![0, 1]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn m10_a_member_that_was_removed_without_a_drain_is_told_of_and_kept() {
-    let mut stage = Stage::new(3);
-    stage.turn(3).await;
-    stage.scale_by_hand(2);
+    let mut cluster = TestCluster::new(3);
+    cluster.turn(3).await;
+    cluster.scale_by_hand(2);
     let claim = "/api/v1/namespaces/default/persistentvolumeclaims/data-web-2";
-    stage.server.serve(claim, json!({"metadata": {"name": "data-web-2"}}));
+    cluster.server.serve(claim, json!({"metadata": {"name": "data-web-2"}}));
     for _ in 0..20 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
-    let (_, reason, message) = &stage.subject.membership.told().unwrap().healthy;
+    let (_, reason, message) = &cluster.autoscaler.membership.report().unwrap().healthy;
     assert_eq!(*reason, reason::UNDRAINED_REMOVAL);
     assert!(
         message.contains("metricautoscaler.dev/forget: VerneMQ@web-2"),
         "{message}"
     );
-    assert_eq!(stage.members(), [0, 1, 2]);
-    assert!(!stage.server.done().iter().any(|line| is_act(line)));
+    assert_eq!(cluster.members(), [0, 1, 2]);
+    assert!(!cluster.server.done().iter().any(|line| is_act(line)));
 }
 
 /// A growth that a quota stopped leaves a claim that never had a volume.
 #[tokio::test(start_paused = true)]
 async fn m16_a_claim_keeps_whoever_comes_out_only_if_something_can_be_on_it() {
-    let mut stage = Stage::new(2);
+    let mut cluster = TestCluster::new(2);
     let claim = "/api/v1/namespaces/default/persistentvolumeclaims/data-web-2";
     let found = |phase: &str, spec: Value| json!({"metadata": {"name": "data-web-2"}, "spec": spec, "status": {"phase": phase}});
     let snapshot = json!({"dataSource": {"kind": "VolumeSnapshot", "name": "monday"}});
     for holds_data in [found("Bound", json!({})), found("Pending", snapshot)] {
-        stage.server.serve(claim, holds_data);
+        cluster.server.serve(claim, holds_data);
         for _ in 0..20 {
-            stage.turn(3).await;
+            cluster.turn(3).await;
         }
-        let (_, reason, _) = &stage.subject.membership.told().unwrap().stable;
-        assert_eq!((*reason, stage.replicas()), (reason::STALE_CLAIM, 2));
+        let (_, reason, _) = &cluster.autoscaler.membership.report().unwrap().stable;
+        assert_eq!((*reason, cluster.replicas()), (reason::STALE_CLAIM, 2));
     }
-    stage.server.serve(claim, found("Pending", json!({})));
-    stage.until_rest(3).await;
+    cluster.server.serve(claim, found("Pending", json!({})));
+    cluster.until_rest(3).await;
 }
 
 /// Every act, and every status that stores another phase than the one before it.
@@ -291,21 +302,20 @@ fn points(done: &[String]) -> Vec<usize> {
 /// By a webhook, a policy or a missing right: whoever has left may serve clients alone meanwhile.
 #[tokio::test(start_paused = true)]
 async fn a_size_that_the_api_server_refuses_is_told_in_its_words_and_not_hammered() {
-    let mut stage = Stage::new(3);
-    stage.server.refuse_writes("/scale", 403);
-    let is_patched =
-        |held: &Held| matches!(held, Held::Operation(operation) if operation.work == Work::Leave(Leave::Patched));
-    stage.until(2, is_patched).await;
+    let mut cluster = TestCluster::new(3);
+    cluster.server.refuse_writes("/scale", 403);
+    let is_patched = |current: &CurrentOperation| matches!(current, CurrentOperation::Operation(operation) if operation.work == Work::Leave(Leave::Patched));
+    cluster.until(2, is_patched).await;
     for _ in 0..5 {
-        stage.turn(2).await;
+        cluster.turn(2).await;
     }
-    let told = stage.stable();
+    let report = cluster.stable();
     assert!(
-        told.ends_with("failed to write the scale of the target: HTTP 403: x"),
-        "{told}"
+        report.ends_with("failed to write the scale of the target: HTTP 403: x"),
+        "{report}"
     );
-    assert!(!stage.is_in_a_hurry());
+    assert!(!cluster.is_in_a_hurry());
     // Of which `AbleToScale` is told, and the alert.
-    let refused = stage.subject.membership.told().unwrap().refused.as_deref();
+    let refused = cluster.autoscaler.membership.report().unwrap().refused.as_deref();
     assert!(refused.is_some_and(|why| why.ends_with("HTTP 403: x")), "{refused:?}");
 }

@@ -117,7 +117,7 @@ fn exercise(metrics: &Metrics) {
     let source = metrics.of_source("default");
     source.finished(RequestKind::Query, Outcome::Answered, took);
     source.shared(RequestKind::Query);
-    metrics.status_written(&Ok(()));
+    metrics.status_written(None);
     metrics.api_request("get", "leases", Some(200), took);
     let text = |text: &str| text.to_owned();
     let object = ObjectName {

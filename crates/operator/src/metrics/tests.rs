@@ -8,6 +8,7 @@ use super::reference::{
     SERIES_OF_A_METRIC, SERIES_OF_AN_AUTOSCALER, SERIES_WITH_MEMBERSHIP, metric_families, outcomes,
 };
 use super::*;
+use crate::api_server::guard::CallError;
 
 fn samples(registry: &Registry) -> Vec<String> {
     let mut text = String::new();
@@ -151,8 +152,8 @@ fn outcomes_are_counted_under_stable_names() {
     metrics.evaluated(EvaluationOutcome::Changed, Duration::ZERO, Duration::ZERO);
     metrics.scale_write(ScaleWriteOutcome::Superseded);
     metrics.event(EventOutcome::Dropped);
-    metrics.status_written(&Ok(()));
-    metrics.status_written::<()>(&Err(CallError::NotLeader { what: "write" }));
+    metrics.status_written(None);
+    metrics.status_written(Some(CallError::NotLeader { what: "write" }.category()));
     let source = metrics.of_source("default");
     source.finished(
         RequestKind::Probe,

@@ -3,7 +3,7 @@
 use autoscaler_core::{Failure, FailureClass};
 
 use super::metric::{Api, ApiMetric};
-use crate::gate::CallError;
+use crate::api_server::guard::CallError;
 
 /// What an error says of an API.
 pub(super) fn of(api: Api, error: &CallError) -> Failure {

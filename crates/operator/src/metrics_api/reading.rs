@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::answer::{Answer, Item};
 use super::metric::ApiMetric;
-use crate::pods::OwnPod;
+use crate::workload::pods::OwnPod;
 
 impl ApiMetric {
     /// What an answer says of it; and of each of these pods, if it is about them.
@@ -41,9 +41,9 @@ impl ApiMetric {
         now: Timestamp,
     ) -> Result<(Reading, PodSamples), Failure> {
         let staying = pods.iter().filter(|own| !own.pod.terminating);
-        let told = staying.filter_map(|own| Some((own, answer.of(&own.pod.name)?)));
+        let answered = staying.filter_map(|own| Some((own, answer.of(&own.pod.name)?)));
         let mut samples = PodSamples::new();
-        for (own, item) in told.clone().filter(|(_, item)| item.age(now) <= limit) {
+        for (own, item) in answered.clone().filter(|(_, item)| item.age(now) <= limit) {
             let value = match self {
                 Self::Resource(resource) => resource.usage(own, item)?,
                 Self::Pods(_) | Self::Object(..) | Self::External(_) => item.value(),
@@ -51,7 +51,7 @@ impl ApiMetric {
             let since = item.since(now);
             samples.extend(value.map(|value| (own.pod.name.clone(), PodSample { value, since })));
         }
-        let reading = match told.map(|(_, item)| item.age(now)).min() {
+        let reading = match answered.map(|(_, item)| item.age(now)).min() {
             Some(age) if age > limit => Reading::Stale { age, limit },
             // A pod that runs has a sample: that none has one proves no idleness.
             _ if samples.is_empty() => Reading::Missing { source_proven: false },

@@ -4,7 +4,7 @@ use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{Failure, FailureClass, Quantity};
 
 use super::answer::Item;
-use crate::pods::{Container, OwnPod};
+use crate::workload::pods::{Container, OwnPod};
 
 /// CPU or memory.
 #[derive(Debug, Clone)]

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::resource::Resource;
 use super::*;
-use crate::pods::{Container, OwnPod};
+use crate::workload::pods::{Container, OwnPod};
 
 const NOW: &str = "2026-11-22T12:00:00Z";
 const LONG_AGO: &str = "2026-11-22T11:00:00Z";

@@ -8,9 +8,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::replica::settings;
 use super::server::{NAME, NAMESPACE, Network, Server};
-use crate::checks::Checks;
+use crate::api_server::guard::Fence;
 use crate::clock::Clock;
-use crate::gate::Fence;
+use crate::health::Checks;
 use crate::leader::{Elector, Term, record};
 
 /// An elector and what is around it.

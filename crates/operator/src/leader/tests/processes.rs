@@ -10,7 +10,7 @@ use super::candidate::{epoch, holder, shipped, until};
 use super::replica::{Journal, LEASE, Replica};
 use super::server::{FAST, Way};
 use crate::leader::Term;
-use crate::run::Stopped;
+use crate::leader::terms::Stopped;
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_was_stopped_past_its_lease_writes_no_more_in_that_term() {

@@ -10,12 +10,12 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::server::{NAME, NAMESPACE, Network, Server};
-use crate::checks::Checks;
+use crate::api_server::guard::Fence;
 use crate::clock::Clock;
-use crate::gate::Fence;
+use crate::health::Checks;
+use crate::leader::terms::{self, Stopped};
 use crate::leader::{Elector, Settings, Term, Timing};
 use crate::metrics::Metrics;
-use crate::run::{Stopped, terms};
 
 pub(super) const LEASE: Duration = Duration::from_secs(30);
 pub(super) const LONGEST_WRITE: Duration = Duration::from_secs(5);

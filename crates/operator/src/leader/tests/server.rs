@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use futures::{FutureExt, StreamExt, stream};
-use http::{Method, Request, Response, StatusCode};
+use http::{Method, Request, Response};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Client;
 use serde_json::{Value, json};
 use tokio::sync::{oneshot, watch};
 use tower::{BoxError, service_fn};
+
+use crate::api_server::scripted::respond;
 
 pub(super) const NAMESPACE: &str = "operator";
 pub(super) const NAME: &str = "metric-autoscaler";
@@ -147,15 +149,11 @@ impl Server {
             "LIST" => {
                 let items: Vec<_> = self.lease().into_iter().collect();
                 let version = self.version.borrow().to_string();
-                respond(
-                    StatusCode::OK,
-                    &json!({"metadata": {"resourceVersion": version}, "items": items}),
-                )
+                respond(200, &json!({"metadata": {"resourceVersion": version}, "items": items}))
             }
-            "GET" => self.lease().map_or_else(
-                || refuse(StatusCode::NOT_FOUND, "NotFound"),
-                |lease| respond(StatusCode::OK, &json!(lease)),
-            ),
+            "GET" => self
+                .lease()
+                .map_or_else(|| refuse(404, "NotFound"), |lease| respond(200, &json!(lease))),
             "POST" => self.post(serde_json::from_slice(body).unwrap()),
             "PUT" => self.put(serde_json::from_slice(body).unwrap()),
             other => panic!("{other} is not expected"),
@@ -164,20 +162,20 @@ impl Server {
 
     fn post(&self, lease: Lease) -> Response<Body> {
         if self.lease().is_some() {
-            return refuse(StatusCode::CONFLICT, "AlreadyExists");
+            return refuse(409, "AlreadyExists");
         }
-        respond(StatusCode::CREATED, &json!(self.store(lease, "ADDED")))
+        respond(201, &json!(self.store(lease, "ADDED")))
     }
 
     fn put(&self, lease: Lease) -> Response<Body> {
         let Some(present) = self.lease() else {
-            return refuse(StatusCode::NOT_FOUND, "NotFound");
+            return refuse(404, "NotFound");
         };
         let identity = |lease: &Lease| (lease.metadata.uid.clone(), lease.metadata.resource_version.clone());
         if identity(&present) != identity(&lease) {
-            return refuse(StatusCode::CONFLICT, "Conflict");
+            return refuse(409, "Conflict");
         }
-        respond(StatusCode::OK, &json!(self.store(lease, "MODIFIED")))
+        respond(200, &json!(self.store(lease, "MODIFIED")))
     }
 
     fn store(&self, mut lease: Lease, event: &str) -> Lease {
@@ -236,13 +234,7 @@ impl Server {
     }
 }
 
-fn respond(status: StatusCode, body: &Value) -> Response<Body> {
-    let response = Response::builder().status(status);
-    response.body(Body::from(body.to_string())).unwrap()
-}
-
-fn refuse(status: StatusCode, reason: &str) -> Response<Body> {
-    let body =
-        json!({"kind": "Status", "status": "Failure", "reason": reason, "message": reason, "code": status.as_u16()});
+fn refuse(status: u16, reason: &str) -> Response<Body> {
+    let body = json!({"kind": "Status", "status": "Failure", "reason": reason, "message": reason, "code": status});
     respond(status, &body)
 }

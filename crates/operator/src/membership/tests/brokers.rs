@@ -5,18 +5,18 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
-use autoscaler_members::{Cluster, Compiled, Found, Members, Questions, Subject};
+use autoscaler_members::{ActRequest, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::Value;
 
-use crate::context::simulated::{Server, stateful_set};
-use crate::membership::{Broker, MaySend};
+use crate::api_server::scripted::{ScriptedServer, stateful_set};
+use crate::member_client::{MaySend, MemberClient};
 
 /// See the module. Clones are the same members.
 #[derive(Debug, Clone)]
 pub(super) struct Brokers {
-    server: Server,
+    server: ScriptedServer,
     state: Arc<Mutex<State>>,
 }
 
@@ -40,7 +40,7 @@ struct State {
 }
 
 impl Brokers {
-    pub(super) fn new(server: &Server, count: u32) -> Self {
+    pub(super) fn new(server: &ScriptedServer, count: u32) -> Self {
         let state = State {
             members: (0..count).collect(),
             ..State::default()
@@ -158,7 +158,7 @@ impl Brokers {
         }
         let found = Found {
             views: cluster.pods.iter().map(|pod| view(pod.ordinal)).collect(),
-            subject: Subject {
+            subject: MemberFacts {
                 is_stopped: is_stopped.into(),
                 is_leaving: if is_stopped { Fact::Unknown } else { Fact::No },
                 is_idle: if is_stopped {
@@ -207,15 +207,9 @@ impl Brokers {
     }
 }
 
-impl Broker for Brokers {
-    fn look<'a>(
-        &'a self,
-        profile: &'a Compiled,
-        cluster: &'a Cluster,
-        about: Option<u32>,
-        _: Option<&'a Operation>,
-        _: &'a dyn Questions,
-    ) -> BoxFuture<'a, Found> {
+impl MemberClient for Brokers {
+    fn look<'a>(&'a self, request: LookRequest<'a>, _: &'a dyn Questions) -> BoxFuture<'a, Found> {
+        let (profile, cluster, about) = (request.profile, request.cluster, request.about);
         let steps = profile.machine().drain.len();
         let found = self.found(profile, cluster, about.unwrap_or_default(), steps);
         let answers_after = self.state.lock().unwrap().answers_after;
@@ -226,19 +220,12 @@ impl Broker for Brokers {
         .boxed()
     }
 
-    fn act<'a>(
-        &'a self,
-        _: &'a Compiled,
-        _: &'a Cluster,
-        operation: &'a Operation,
-        effect: Effect,
-        may_send: MaySend,
-    ) -> BoxFuture<'a, Reply> {
+    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Reply> {
         async move {
             let hesitates = self.state.lock().unwrap().hesitates;
             tokio::time::sleep(hesitates).await;
             if may_send(Duration::from_secs(10)) {
-                self.carry_out(operation, effect)
+                self.carry_out(request.operation, request.effect)
             } else {
                 Reply::Unclear
             }

@@ -4,8 +4,8 @@
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::stage::Stage;
-use super::stage::decisions::{load, unread};
+use super::cluster::TestCluster;
+use super::cluster::decisions::{load, unread};
 
 /// What a person may have set, and what happens.
 #[derive(Debug, Clone)]
@@ -52,8 +52,8 @@ fn story() -> impl Strategy<Value = Story> {
 
 /// The sizes since the load changed for good: the one that was there, and those that were written.
 async fn sizes(story: &Story, profile: &str, goal: u32) -> Vec<u32> {
-    let mut stage = Stage::of(profile, story.replicas);
-    stage.server.edit("web", |object| {
+    let mut cluster = TestCluster::of(profile, story.replicas);
+    cluster.server.edit("web", |object| {
         let rules = |window: u32| {
             let policy = json!({"type": "Pods", "value": story.pods_per_minute, "periodSeconds": 60});
             json!({"stabilizationWindowSeconds": window, "policies": [policy]})
@@ -63,35 +63,35 @@ async fn sizes(story: &Story, profile: &str, goal: u32) -> Vec<u32> {
         spec["cooldown"] = json!({"scaleUpSeconds": story.cooldowns.0, "scaleDownSeconds": story.cooldowns.1});
         spec["behavior"] = json!({"scaleUp": rules(story.windows.0), "scaleDown": rules(story.windows.1)});
     });
-    stage.take_over();
+    cluster.take_over();
     let (first, evaluations) = story.first;
     let changes = evaluations * story.interval;
     let mut unread_at = story.unread.iter();
     let (mut sizes, mut rests) = (vec![story.replicas], 0);
     for second in 0..7_200 {
         if second == changes {
-            sizes = vec![stage.replicas()];
+            sizes = vec![cluster.replicas()];
         }
         if story.raised.contains(&second) {
-            stage.scale_by_hand(stage.replicas() + 1);
-            sizes = vec![stage.replicas()];
+            cluster.scale_by_hand(cluster.replicas() + 1);
+            sizes = vec![cluster.replicas()];
         }
         if story.raised.iter().any(|raised| *raised < second) && second % 60 == 0 {
-            stage.delete_the_pod_that_stays();
+            cluster.delete_the_pod_that_stays();
         }
         if story.killed.contains(&second) {
-            stage.kill();
+            cluster.kill();
         }
         let wanted = if second < changes { first } else { story.then };
         let read = (second % story.interval == 0).then(|| match unread_at.next() {
             Some(true) => unread(),
             Some(false) | None => load(f64::from(wanted)),
         });
-        stage.pass(read, &mut sizes).await;
-        let is_there = stage.replicas() == goal
+        cluster.pass(read, &mut sizes).await;
+        let is_there = cluster.replicas() == goal
             && story.raised.iter().all(|raised| *raised < second)
             && second > changes
-            && !stage.subject.membership.is_busy();
+            && !cluster.autoscaler.membership.is_busy();
         rests = if is_there { rests + 1 } else { 0 };
         if rests > 3 * story.interval {
             break;

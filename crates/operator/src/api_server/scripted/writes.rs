@@ -1,0 +1,168 @@
+//! The writes that the scripted server carries out: status, finalizers, scale and events.
+
+use autoscaler_api::{GROUP, KIND, VERSION};
+use axum::body::Body;
+use http::Response;
+use serde_json::{Value, json};
+
+use super::{ScriptedServer, refusal, respond};
+
+const NAMESPACE: &str = "default";
+
+/// The path of a `StatefulSet`.
+pub(crate) fn stateful_set(name: &str) -> String {
+    format!("/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{name}")
+}
+
+/// The path of the pods.
+pub(crate) fn pods() -> String {
+    format!("/api/v1/namespaces/{NAMESPACE}/pods")
+}
+
+fn autoscaler_path(name: &str) -> String {
+    format!("/apis/{GROUP}/{VERSION}/namespaces/{NAMESPACE}/metricautoscalers/{name}")
+}
+
+impl ScriptedServer {
+    pub(super) fn write(&self, path: &str, sent: &Value) -> Response<Body> {
+        match path.strip_prefix(&autoscaler_path("")) {
+            Some(name) if name.ends_with("/status") => self.apply_status(name.trim_end_matches("/status"), sent),
+            Some(name) => self.patch_finalizers(name, sent),
+            None if path.ends_with("/scale") => self.patch_scale(path, sent),
+            None if path.ends_with("/events") => {
+                self.state().events.push(sent.clone());
+                respond(201, sent)
+            }
+            None => self.read(path, false),
+        }
+    }
+
+    /// Somebody writes to an object, and changes nothing that matters here.
+    pub(crate) fn touch(&self, path: &str) {
+        self.state().object(path).map(stamp);
+    }
+
+    /// Keeps a new autoscaler, with more in its spec.
+    pub(crate) fn put(&self, name: &str, kind: &str, more: &Value) {
+        let metric = json!({"name": "load", "prometheus": {"query": "sum(load)"}, "target": {"averageValue": 100}});
+        let mut object = json!({
+            "apiVersion": format!("{GROUP}/{VERSION}"),
+            "kind": KIND,
+            "metadata": {"name": name, "namespace": NAMESPACE, "uid": format!("uid-of-{name}"), "resourceVersion": "1"},
+            "spec": {
+                "scaleTargetRef": {"apiVersion": "apps/v1", "kind": kind, "name": name},
+                "maxReplicas": 10, "intervalSeconds": 15, "metrics": [metric],
+            },
+        });
+        for (field, value) in more.as_object().unwrap() {
+            object["spec"][field] = value.clone();
+        }
+        self.serve(&autoscaler_path(name), object);
+    }
+
+    /// An autoscaler as it is kept.
+    pub(crate) fn object(&self, name: &str) -> Value {
+        self.found(&autoscaler_path(name)).unwrap()
+    }
+
+    /// What was sent for a status, whether or not it was accepted.
+    pub(crate) fn statuses(&self) -> Vec<Value> {
+        self.state().statuses.clone()
+    }
+
+    /// Every event that was created.
+    pub(crate) fn events(&self) -> Vec<Value> {
+        self.state().events.clone()
+    }
+
+    /// Changes an autoscaler as somebody else does.
+    pub(crate) fn edit(&self, name: &str, edit: impl FnOnce(&mut Value)) {
+        let mut state = self.state();
+        let object = state.object(&autoscaler_path(name)).unwrap();
+        edit(object);
+        stamp(object);
+    }
+
+    /// As in a server-side apply by the only manager: what is left out is deleted, and a version, if one is named, has to
+    /// be the present one.
+    fn apply_status(&self, name: &str, sent: &Value) -> Response<Body> {
+        let phase = sent["status"]["operation"]["record"].as_str().unwrap_or("none");
+        let (arrives, answered) = self.arrives(&format!("status {phase}"));
+        if !arrives {
+            return refusal(503);
+        }
+        let mut state = self.state();
+        state.statuses.push(sent.clone());
+        let Some(object) = state.object(&autoscaler_path(name)) else {
+            return refusal(404);
+        };
+        let version = &sent["metadata"]["resourceVersion"];
+        if !version.is_null() && *version != object["metadata"]["resourceVersion"] {
+            return refusal(409);
+        }
+        object["status"] = sent["status"].clone();
+        stamp(object);
+        if !answered {
+            return refusal(503);
+        }
+        respond(200, object)
+    }
+
+    /// A merge patch with a version, or a JSON patch with tests.
+    fn patch_scale(&self, path: &str, sent: &Value) -> Response<Body> {
+        let of = path.trim_end_matches("/scale");
+        let Some(target) = self.found(of) else {
+            return refusal(404);
+        };
+        let wanted = match sent.as_array() {
+            Some(operations) => {
+                let holds = |test: &Value| target.pointer(test["path"].as_str().unwrap()) == Some(&test["value"]);
+                let mut tests = operations.iter().filter(|operation| operation["op"] == "test");
+                if !tests.all(holds) {
+                    return refusal(422);
+                }
+                operations.last().unwrap()["value"].clone()
+            }
+            None if sent["metadata"]["resourceVersion"] != target["metadata"]["resourceVersion"] => {
+                return refusal(409);
+            }
+            None => sent["spec"]["replicas"].clone(),
+        };
+        let (arrives, answered) = self.arrives(&format!("scale {} > {wanted}", target["spec"]["replicas"]));
+        let mut target = target;
+        if arrives {
+            target["spec"]["replicas"] = wanted.clone();
+            stamp(&mut target);
+            self.serve(of, target.clone());
+        }
+        if !answered {
+            return refusal(503);
+        }
+        let scale = json!({"metadata": target["metadata"], "spec": {"replicas": wanted}});
+        respond(200, &scale)
+    }
+
+    fn patch_finalizers(&self, name: &str, patch: &Value) -> Response<Body> {
+        let object = self.object(name);
+        if patch["metadata"]["resourceVersion"] != object["metadata"]["resourceVersion"] {
+            return refusal(409);
+        }
+        let finalizers = patch["metadata"]["finalizers"].clone();
+        let (arrives, answered) = self.arrives(&format!("finalizers {finalizers}"));
+        if arrives {
+            self.edit(name, |object| object["metadata"]["finalizers"] = finalizers);
+        }
+        if answered {
+            respond(200, &self.object(name))
+        } else {
+            refusal(503)
+        }
+    }
+}
+
+/// Another version.
+fn stamp(object: &mut Value) {
+    let version = &mut object["metadata"]["resourceVersion"];
+    let number: u64 = version.as_str().unwrap().parse().unwrap();
+    *version = json!((number + 1).to_string());
+}

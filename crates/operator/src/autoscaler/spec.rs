@@ -1,0 +1,174 @@
+//! What a spec comes down to: a policy for the core, queries for Prometheus, and what the installation allows. Pure.
+
+use std::time::Duration;
+
+use autoscaler_api::v1beta1::{Metric, MetricAutoscalerSpec, PrometheusMetric};
+use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan, v1beta1};
+use autoscaler_core::{Policy, Seconds};
+use autoscaler_promql::{PlanError, PlannedQuery, PodLabels};
+use jiff::SignedDuration;
+
+use crate::args::MaxMode;
+use crate::metrics_api::ApiMetric;
+use crate::sources::DEFAULT;
+
+/// What may be done, after the operator's own `--max-mode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EffectiveMode {
+    /// Decide and scale.
+    Active,
+    /// Decide and report.
+    DryRun,
+    /// Neither.
+    Paused,
+}
+
+impl EffectiveMode {
+    /// The more cautious of what the object and the installation allow.
+    pub(crate) fn of(mode: Mode, most: MaxMode) -> Self {
+        match (mode, most) {
+            (Mode::Paused, _) | (_, MaxMode::Paused) => Self::Paused,
+            (Mode::DryRun, _) | (_, MaxMode::DryRun) => Self::DryRun,
+            (Mode::Active, MaxMode::Active) => Self::Active,
+        }
+    }
+}
+
+/// What a spec comes down to, compiled once per generation.
+#[derive(Debug, Clone)]
+pub(crate) struct CompiledSpec {
+    /// For the core.
+    pub policy: Policy,
+    /// For Prometheus, in the order of the spec.
+    pub metrics: Vec<CompiledMetric>,
+    /// How often it is evaluated, after the operator's own minimum.
+    pub interval: Duration,
+    /// What makes a metric useless, in the words that begin the summary.
+    pub flaws: Vec<String>,
+    /// Where something else than the spec says is followed, in the words that end it.
+    pub notes: Vec<String>,
+}
+
+/// One metric, ready to be asked for.
+#[derive(Debug, Clone)]
+pub(crate) struct CompiledMetric {
+    /// Its name.
+    pub name: String,
+    /// Its PromQL query, if it has one.
+    pub query: Option<PlannedQuery>,
+    /// The name of the source that the query goes to.
+    pub source: String,
+    /// What it is in a metrics API. A metric with neither this nor a query is of a kind that this version does not know.
+    pub api: Option<ApiMetric>,
+    /// The largest age of a sample.
+    pub max_sample_age: SignedDuration,
+    /// The labels that tell pods apart, if it answers with one series for each.
+    pub per_pod: Option<PodLabels>,
+}
+
+impl CompiledSpec {
+    /// Compiles a spec.
+    pub(crate) fn of(spec: &MetricAutoscalerSpec, min_interval: Duration) -> Result<Self, SpecError> {
+        let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(CompiledMetric::of).collect();
+        let look_back = |name: &str| {
+            let metric = metrics.iter().find(|metric| metric.name == name);
+            let query = metric.and_then(|metric| metric.query.as_ref());
+            query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
+        };
+        let mut policy = v1beta1::policy(spec, look_back)?;
+        let wanted = Duration::from_secs(u64::from(policy.interval.get()));
+        let interval = wanted.max(min_interval);
+        policy.interval = Seconds::new(u32::try_from(interval.as_secs().max(1)).unwrap_or(u32::MAX));
+        let clamped = (interval > wanted).then(|| {
+            let seconds = interval.as_secs_f32();
+            format!("intervalSeconds is below the operator's minimum: evaluated every {seconds} s")
+        });
+        Ok(Self {
+            flaws: metrics.iter().filter_map(only_grows).collect(),
+            policy,
+            metrics,
+            interval,
+            notes: clamped.into_iter().collect(),
+        })
+    }
+
+    /// The name of the source of each query.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
+        let queries = self.metrics.iter().filter(|metric| metric.query.is_some());
+        queries.map(|metric| metric.source.as_str())
+    }
+
+    /// Whether the pods of the target have to be known.
+    pub(crate) fn needs_pods(&self) -> bool {
+        // Whoever is to sleep has to know whether others than its own pods would tell of work.
+        let sleeps = self.policy.bounds.sleeps_after().is_some();
+        self.metrics
+            .iter()
+            .any(|metric| metric.is_of_pods() || sleeps && metric.query.is_some())
+    }
+
+    /// Whether a query could not be planned for a reason that passes, such as a limit on threads: it is to be compiled
+    /// again, for how far it looks back is not known either.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        let mut queries = self.metrics.iter().filter_map(|metric| metric.query.as_ref());
+        queries.any(|query| query.plan().is_err_and(PlanError::is_passing))
+    }
+}
+
+/// That a metric can never ask for fewer replicas.
+fn only_grows(metric: &CompiledMetric) -> Option<String> {
+    let counter = metric.query.as_ref()?.plan().ok()?.counter.as_ref()?;
+    let name = &metric.name;
+    Some(format!(
+        "the query of metric {name} reads a counter, {counter}, which only grows: read rate({counter}[5m]) instead"
+    ))
+}
+
+impl CompiledMetric {
+    /// Whether it has one number for each pod.
+    pub(crate) fn is_of_pods(&self) -> bool {
+        self.per_pod.is_some() || self.api.as_ref().is_some_and(ApiMetric::is_of_pods)
+    }
+
+    fn of((name, metric): &(String, Metric)) -> Self {
+        let Some(PrometheusMetric {
+            query: prometheus,
+            source,
+        }) = &metric.prometheus
+        else {
+            let api = metric.hpa_sources().next().map(ApiMetric::from);
+            let given = metric
+                .max_sample_age_seconds
+                .map(|age| SignedDuration::from_secs(age.into()));
+            return Self {
+                name: name.clone(),
+                query: None,
+                source: DEFAULT.to_owned(),
+                max_sample_age: given
+                    .or(api.as_ref().map(ApiMetric::max_sample_age))
+                    .unwrap_or_default(),
+                api,
+                per_pod: None,
+            };
+        };
+        let planned = PlannedQuery::new(&prometheus.query, prometheus.look_back());
+        let wants_proof = metric.when_missing == Some(WhenMissing::Zero) || metric.when_nan == Some(WhenNan::Zero);
+        let query = if wants_proof {
+            planned.with_proof_of_absence()
+        } else {
+            planned
+        };
+        let max_sample_age = prometheus.max_sample_age(query.look_back_seconds()).duration();
+        Self {
+            name: name.clone(),
+            query: Some(query),
+            source: source.as_deref().unwrap_or(DEFAULT).to_owned(),
+            api: None,
+            max_sample_age,
+            per_pod: prometheus.per_pod.as_ref().map(|labels| PodLabels {
+                pod: labels.pod_label().to_owned(),
+                namespace: labels.namespace_label().to_owned(),
+            }),
+        }
+    }
+}

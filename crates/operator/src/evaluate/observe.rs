@@ -1,0 +1,361 @@
+//! Step 1: what the target looks like, and whether it is ours to scale. Reads the watches, and the API server only where a watch cannot
+//! tell.
+
+mod sole_writer;
+
+use autoscaler_api::conditions::reason;
+use autoscaler_api::{ScaleTargetRef, SpecError};
+use autoscaler_core::history::{Readiness, Restoration, Sleep};
+use autoscaler_core::observation::allowed_skew;
+use autoscaler_core::{Details, Observation, Replicas, Rollout, Standing, Target, TargetKind};
+use autoscaler_promql::PodNames;
+use jiff::{SignedDuration, Timestamp};
+
+use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::outdated_crd::OutdatedCrd;
+use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::context::Context;
+use crate::sources::Chosen;
+use crate::workload::pods::{OwnPod, PodsError, TargetPods};
+use crate::workload::rivals::{Contender, Rivalry};
+use crate::workload::shortage;
+use crate::workload::target::{KindError, TargetError, TargetView, deadline_of, last_progress};
+
+pub(super) use sole_writer::contended;
+use sole_writer::sole_writer;
+
+/// What an evaluation reads of its autoscaler.
+pub(crate) struct Input<'a> {
+    pub snapshot: &'a Snapshot,
+    pub spec: &'a Result<CompiledSpec, SpecError>,
+    pub outdated_crd: Option<&'a OutdatedCrd>,
+    pub has_members: bool,
+    /// A write has just found another target than the watch had told of, which may still be behind.
+    pub is_anew: bool,
+    pub now: Timestamp,
+}
+
+/// Everything that a decision needs.
+#[derive(Debug)]
+pub(crate) struct Seen {
+    /// For the core.
+    pub observation: Observation,
+    /// Likewise.
+    pub details: Details,
+    /// The target's own pods, if they had to be known.
+    pub pods: Result<Option<Vec<OwnPod>>, PodsError>,
+    /// Where the queries went.
+    pub sources: Chosen,
+    /// The target as found.
+    pub target: TargetView,
+    /// What the target is called.
+    pub reference: ScaleTargetRef,
+    /// Where it is.
+    pub namespace: String,
+    /// What is compiled of the spec.
+    pub spec: CompiledSpec,
+    /// What may be done.
+    pub mode: EffectiveMode,
+    /// When.
+    pub now: Timestamp,
+}
+
+impl Seen {
+    /// While something was asked, an operation on a member may have changed the size: that is a change of ours.
+    pub(crate) fn resized(mut self, resized: Option<(Replicas, Timestamp)>) -> Self {
+        if let Some((replicas, now)) = resized {
+            (self.target.replicas, self.observation.replicas, self.now) = (Some(replicas), replicas, now);
+        }
+        self
+    }
+}
+
+/// Why nothing can be decided.
+#[derive(Debug, Clone)]
+pub(crate) struct Blocked {
+    /// A reason of the table.
+    pub reason: &'static str,
+    /// With names and numbers.
+    pub message: String,
+    /// The target, if it was found.
+    pub target: Option<TargetView>,
+    /// It may be over at the next evaluation, without anybody doing anything.
+    pub is_passing: bool,
+    /// The minimum, which is restored all the same (R22).
+    pub restoration: Option<Restoration>,
+    /// When.
+    pub now: Timestamp,
+}
+
+impl Blocked {
+    /// Without a target, until somebody does something about it.
+    pub(crate) fn new(reason: &'static str, message: String, now: Timestamp) -> Self {
+        Self {
+            reason,
+            message,
+            target: None,
+            is_passing: false,
+            restoration: None,
+            now,
+        }
+    }
+}
+
+/// Observes all but the metrics.
+pub(crate) async fn observe(
+    context: &Context,
+    input: Input<'_>,
+    memory: &mut Memory,
+    watch: &mut Option<TargetPods>,
+) -> Result<Seen, Box<Blocked>> {
+    seen(context, &input, memory, watch).await.map_err(|obstacle| {
+        let is_passing = obstacle.is_passing();
+        if !is_passing {
+            // Nothing asks about the pods any more.
+            *watch = None;
+        }
+        Box::new(Blocked {
+            target: obstacle.target.map(|target| *target),
+            is_passing,
+            restoration: obstacle.restoration,
+            ..Blocked::new(obstacle.reason, obstacle.message, input.now)
+        })
+    })
+}
+
+/// What stands in the way of any decision.
+#[derive(Debug)]
+struct Obstacle {
+    reason: &'static str,
+    message: String,
+    target: Option<Box<TargetView>>,
+    restoration: Option<Restoration>,
+}
+
+impl Obstacle {
+    fn new(reason: &'static str, message: String) -> Self {
+        Self {
+            reason,
+            message,
+            target: None,
+            restoration: None,
+        }
+    }
+
+    /// Whether it may be over at the next evaluation, without anybody doing anything.
+    fn is_passing(&self) -> bool {
+        [
+            reason::WAITING_FOR_CACHE,
+            reason::FAILED_GET_SCALE,
+            reason::RIVALS_UNKNOWN,
+        ]
+        .contains(&self.reason)
+    }
+
+    fn to(self, target: &TargetView) -> Self {
+        Self {
+            target: Some(Box::new(target.clone())),
+            ..self
+        }
+    }
+}
+
+async fn seen(
+    context: &Context,
+    input: &Input<'_>,
+    memory: &mut Memory,
+    watch: &mut Option<TargetPods>,
+) -> Result<Seen, Obstacle> {
+    let (mut spec, mode, reference) = intention(context, input)?;
+    let (namespace, now) = (input.snapshot.namespace.clone(), input.now);
+    let target = target(context, input, memory, &reference).await?;
+    memory.belongs_to(&target.uid);
+    spec.notes.extend(memory.sources.note.map(str::to_owned));
+    note_sleep(context, input, memory, &spec, &reference, &target).await;
+    // Who merely reports need not be alone.
+    if mode == EffectiveMode::Active {
+        let alone = sole_writer(context, input, memory, &mut spec, &reference, &target).await;
+        alone.map_err(|obstacle| obstacle.to(&target))?;
+    }
+    note_readiness(memory, &spec, &target, now);
+    let rollout = rollout(memory, &target, now);
+    let (named, went_on) = ((&*namespace, &*reference.name), memory.rollout_since.map(|(at, _)| at));
+    let shortage = shortage::describe(&context.targets, &mut memory.shortage, named, &target, went_on, now);
+    spec.notes.extend(shortage.await);
+    let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
+        own_pods(context, watch, &namespace, &target).await.map(Some)
+    } else {
+        *watch = None;
+        Ok(None)
+    };
+    let own = pods.as_ref().ok().and_then(Option::as_ref);
+    let observation = Observation {
+        replicas: target.replicas.unwrap_or(Replicas::ZERO),
+        ready: target.ready,
+        pods: own.map(|pods| pods.iter().map(|own| own.pod.clone()).collect()),
+        rollout,
+        readings: Vec::new(),
+        clock_skew: clock_skew(context, &spec),
+        standing: match mode {
+            EffectiveMode::Active => Standing::Acts,
+            EffectiveMode::DryRun | EffectiveMode::Paused => Standing::Reports,
+        },
+    };
+    Ok(Seen {
+        observation,
+        details: Details::default(),
+        pods,
+        sources: memory.sources.clone(),
+        target,
+        reference,
+        namespace,
+        spec,
+        mode,
+        now,
+    })
+}
+
+/// The target's own pods, watched from the first evaluation that needs them to the first that does not.
+async fn own_pods(
+    context: &Context,
+    watch: &mut Option<TargetPods>,
+    namespace: &str,
+    target: &TargetView,
+) -> Result<Vec<OwnPod>, PodsError> {
+    // They hold the watch until there are others.
+    let mut before = watch.take();
+    let selector = target.selector.as_ref().ok_or(PodsError::NoSelector)?;
+    let pods = match before.take_if(|pods| pods.are_of(&target.uid, selector)) {
+        Some(pods) => pods,
+        None => context.pods.of_target(namespace, &target.uid, selector)?,
+    };
+    drop(before);
+    let replicas = target.replicas.unwrap_or(Replicas::ZERO);
+    context.pods.owned(watch.insert(pods), replicas).await
+}
+
+/// What is wanted of us, if anything is and it makes sense.
+fn intention(context: &Context, input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
+    let spec = input.spec.clone();
+    let spec = spec.map_err(|error| Obstacle::new(reason::INVALID_SPEC, error.to_string()))?;
+    if let Some(refused) = input.outdated_crd {
+        return Err(Obstacle::new(reason::OUTDATED_DEFINITION, refused.to_string()));
+    }
+    let parsed = input.snapshot.spec().expect("what is compiled was parsed");
+    let mode = EffectiveMode::of(parsed.mode, context.settings.max_mode);
+    if mode == EffectiveMode::Paused {
+        return Err(Obstacle::new(reason::PAUSED, paused(context)));
+    }
+    Ok((spec, mode, parsed.scale_target_ref.clone()))
+}
+
+/// Whose a zero is, whether or not anything may be decided (R25): one that was there before this autoscaler, or that another one has
+/// written, is no pause. Else whoever takes a sleeping target over from KEDA would never wake it.
+async fn note_sleep(
+    context: &Context,
+    input: &Input<'_>,
+    memory: &mut Memory,
+    spec: &CompiledSpec,
+    reference: &ScaleTargetRef,
+    target: &TargetView,
+) {
+    let history = &mut memory.history;
+    if target.replicas != Some(Replicas::ZERO) {
+        history.sleep.since = None;
+        return;
+    }
+    let is_known = history.sleep.is_asleep() || history.last_replicas == target.replicas;
+    if is_known || spec.policy.bounds.sleeps_after().is_none() {
+        return;
+    }
+    let me = Contender::of(input.snapshot, reference);
+    let (rivals, namespace) = (&context.rivals, &input.snapshot.namespace);
+    let is_a_rivals =
+        async { matches!(rivals.of(namespace, &me).await, Rivalry::Rival(_)) && rivals.may_write_zero(namespace, &me) };
+    if history.last_replicas.is_none() || is_a_rivals.await {
+        history.sleep = Sleep::beginning(input.now);
+    }
+}
+
+/// Whoever was Ready once is not starting (R8). Only a `value` target asks.
+fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
+    let kinds = spec.policy.metrics.iter().filter_map(|metric| metric.target);
+    let is_asked = kinds.map(Target::kind).any(|kind| kind == TargetKind::Value);
+    let readiness = &mut memory.history.readiness;
+    match (&target.template, target.ready, target.replicas) {
+        (Some(template), Some(ready), Some(replicas)) if is_asked => readiness.observe(template, ready, replicas, now),
+        _ => *readiness = Readiness::default(),
+    }
+}
+
+fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {
+    let Some(rollout) = target.rollout else {
+        memory.rollout_since = None;
+        return None;
+    };
+    let went_on = last_progress(rollout, memory.rollout_since, now);
+    memory.rollout_since = Some(went_on);
+    Some(deadline_of(rollout, went_on.0))
+}
+
+/// The target from the watch; live if the watch contradicts what we know, for it may lag behind a write of ours.
+async fn target(
+    context: &Context,
+    input: &Input<'_>,
+    memory: &Memory,
+    reference: &ScaleTargetRef,
+) -> Result<TargetView, TargetError> {
+    let namespace = &input.snapshot.namespace;
+    if input.is_anew {
+        return context.targets.live(reference, namespace).await;
+    }
+    let watched = context.targets.watched(reference, namespace).await?;
+    let same = memory.target_uid.as_deref().is_none_or(|uid| uid == watched.uid);
+    if same
+        && memory
+            .history
+            .last_replicas
+            .is_none_or(|known| watched.replicas == Some(known))
+    {
+        return Ok(watched);
+    }
+    context.targets.live(reference, namespace).await
+}
+
+impl From<TargetError> for Obstacle {
+    fn from(error: TargetError) -> Self {
+        let reason = match &error {
+            TargetError::NotFound { .. } => reason::TARGET_NOT_FOUND,
+            TargetError::Kind(
+                KindError::Unknown { .. } | KindError::NoScale { .. } | KindError::NotNamespaced { .. },
+            ) => reason::TARGET_HAS_NO_SCALE,
+            TargetError::Forbidden(_) => reason::FORBIDDEN,
+            TargetError::NotSynced { .. } => reason::WAITING_FOR_CACHE,
+            TargetError::Kind(KindError::Undiscovered { .. })
+            | TargetError::SleepNotStored
+            | TargetError::Call(_)
+            | TargetError::Unanswered(_)
+            | TargetError::Undone { .. }
+            | TargetError::Unsettled { .. } => reason::FAILED_GET_SCALE,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+fn paused(context: &Context) -> String {
+    match context.settings.max_mode {
+        crate::args::MaxMode::Paused => "the operator runs with --max-mode=paused: nothing is measured".to_owned(),
+        crate::args::MaxMode::Active | crate::args::MaxMode::DryRun => {
+            "mode is Paused: nothing is measured or decided".to_owned()
+        }
+    }
+}
+
+fn clock_skew(context: &Context, spec: &CompiledSpec) -> Option<SignedDuration> {
+    let skew = context.clock.skew();
+    (skew.abs() > allowed_skew(spec.policy.interval)).then_some(skew)
+}
+
+#[cfg(test)]
+mod tests;

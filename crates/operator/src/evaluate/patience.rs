@@ -1,0 +1,64 @@
+//! How long an evaluation waits for answers.
+
+use std::time::Duration;
+
+use autoscaler_core::{FailureClass, Reading, explain};
+use jiff::SignedDuration;
+use tokio::time::Instant;
+
+use crate::context::Context;
+
+/// Less than the interval, so that evaluations never pile up.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Patience {
+    length: Duration,
+    /// When it ends.
+    pub deadline: Instant,
+}
+
+impl Patience {
+    /// For all questions that are asked from now on.
+    pub(super) fn begin(context: &Context, interval: Duration) -> Self {
+        let length = context.settings.query_timeout.min(interval.mul_f64(0.8));
+        Self {
+            length,
+            deadline: Instant::now() + length,
+        }
+    }
+
+    /// The same reading; one that did not come in time says how long was waited.
+    pub(super) fn explain(self, reading: Reading) -> Reading {
+        match reading {
+            // With a status it is the source that gave up.
+            Reading::Failed(failure) if failure.class == FailureClass::Timeout && failure.status.is_none() => {
+                let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
+                Reading::Failed(failure.because(format!("no answer within {}", explain::span(waited))))
+            }
+            other => other,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use autoscaler_core::Failure;
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case(Failure::of(FailureClass::Timeout), "cannot be read: no answer within 2.5 s")]
+    #[case(Failure::of(FailureClass::Timeout).with_status(503), "cannot be read: no answer in time (HTTP 503)")]
+    #[case(
+        Failure::of(FailureClass::Unreachable),
+        "cannot be read: the source cannot be reached"
+    )]
+    fn what_was_waited_for_in_vain_says_for_how_long(#[case] failure: Failure, #[case] said: &str) {
+        let patience = Patience {
+            length: Duration::from_millis(2500),
+            deadline: Instant::now(),
+        };
+        let reading = patience.explain(Reading::Failed(failure));
+        assert_eq!(explain::reading(&reading), said);
+    }
+}

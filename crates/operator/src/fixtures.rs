@@ -1,0 +1,110 @@
+//! For tests: a context and autoscalers on the scripted API server.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use autoscaler_core::Continuity;
+use autoscaler_members::Members;
+use kube::core::DynamicObject;
+use serde_json::json;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::api_server::events::Events;
+use crate::api_server::guard::{ApiGuard, Fence};
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::snapshot::Snapshot;
+use crate::args::MaxMode;
+use crate::autoscaler::Autoscaler;
+use crate::clock::Clock;
+use crate::context::{Context, Settings};
+use crate::member_client::MemberClient;
+use crate::metrics::Metrics;
+use crate::metrics_api::MetricsApi;
+use crate::profiles::Profiles;
+use crate::sources::Sources;
+use crate::workload::pods::Pods;
+use crate::workload::rivals::Rivals;
+use crate::workload::target::Targets;
+
+impl ScriptedServer {
+    /// What one replica of the operator has that leads. It must be called within a runtime.
+    pub(crate) fn context(&self) -> Context {
+        self.context_with(Arc::new(Members::new().unwrap()), 1)
+    }
+
+    /// The same in this term, with these members.
+    pub(crate) fn context_with(&self, members: Arc<dyn MemberClient>, epoch: u64) -> Context {
+        const LONG: Duration = Duration::from_hours(24);
+        let (client, clock) = (self.client(), self.clock());
+        let fence = Fence::closed(clock.clone());
+        fence.open_until(clock.boot().plus(LONG));
+        let guard = ApiGuard::new(Duration::from_secs(5), fence);
+        // Nothing is watched.
+        let watches = CancellationToken::new();
+        watches.cancel();
+        let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), None, watches.clone());
+        let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
+        Context {
+            settings: Arc::new(Settings {
+                min_interval: Duration::from_secs(5),
+                query_timeout: Duration::from_secs(5),
+                max_mode: MaxMode::Active,
+                namespace: None,
+                credentials_dir: None,
+                cluster_domain: "cluster.local".to_owned(),
+            }),
+            sources: Arc::new(
+                Sources::open(
+                    Arc::new(clap::Parser::parse_from(["operator"])),
+                    Metrics::new(&Clock::start()).0,
+                )
+                .unwrap(),
+            ),
+            metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
+            targets: Arc::new(targets),
+            pods: Arc::new(pods),
+            rivals: Rivals::watch(&client, &guard, None, &watches),
+            metrics: Arc::new(Metrics::new(&clock).0),
+            members,
+            profiles: Profiles::only_built_in(),
+            epoch,
+            events: Arc::new(Events::new(client.clone(), &guard, clock.clone(), "test".to_owned())),
+            client,
+            guard,
+            clock,
+        }
+    }
+
+    /// A new autoscaler, and what its watch comes from.
+    pub(crate) fn create(&self, name: &str, clock: &Clock) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
+        self.put(name, "Deployment", &json!({}));
+        self.take_up(name, 1, clock)
+    }
+
+    /// What a replica has that leads no more.
+    pub(crate) fn deposed(&self, members: Arc<dyn MemberClient>) -> Context {
+        let context = self.context_with(members, 1);
+        let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(context.clock.clone()));
+        Context { guard, ..context }
+    }
+
+    /// Takes an autoscaler up as it is kept, as a leader does that has just begun.
+    pub(crate) fn take_up(&self, name: &str, epoch: u64, clock: &Clock) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
+        self.take_up_after(Continuity::Unbroken, name, epoch, clock)
+    }
+
+    /// The same, after a leader that gave the lease up, or one that was killed.
+    pub(crate) fn take_up_after(
+        &self,
+        continuity: Continuity,
+        name: &str,
+        epoch: u64,
+        clock: &Clock,
+    ) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
+        let typed: DynamicObject = serde_json::from_value(self.object(name)).unwrap();
+        let (newest, receiver) = watch::channel(Arc::new(Snapshot::of(&typed).unwrap()));
+        let autoscaler = Autoscaler::resume(receiver, Duration::from_secs(5), continuity, epoch, clock);
+        (autoscaler, newest)
+    }
+}

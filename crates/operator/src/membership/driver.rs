@@ -1,0 +1,250 @@
+//! The driver: when to look, and what follows from a look. The order is the point: look, step, store, act.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use autoscaler_api::{ScaleTargetRef, SpecError};
+use autoscaler_core::membership::{Event, step};
+use jiff::Timestamp;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::look::{Look, Obstacle};
+use super::{conditions, execute, finalizer, look, takeover};
+use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::intent::Intent;
+use crate::autoscaler::membership::leftovers::Leftovers;
+use crate::autoscaler::membership::{CurrentOperation, LastLook, MembershipReport, MembershipState};
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::spec::CompiledSpec;
+use crate::context::Context;
+use crate::profiles::{CheckedProfile, ProfileError};
+
+/// Between two looks while an operation is under way.
+const PACE: Duration = Duration::from_secs(1);
+/// Between two looks at rest (M14b).
+const SELDOM: Duration = Duration::from_mins(5);
+
+/// After an evaluation: what it asks for is the wish.
+pub(crate) async fn follow(context: &Context, autoscaler: &mut Autoscaler, intent: Intent) {
+    if intent.is_stopped() && !autoscaler.membership.is_busy() {
+        // Whoever acts again has clocks that start anew (R14): no goal of before passes them by (M20).
+        autoscaler.membership.past.goal = None;
+    }
+    wish_for(&autoscaler.snapshot, &mut autoscaler.membership, intent);
+    autoscaler.membership.is_new = true;
+    let membership = &mut autoscaler.membership;
+    let requests = &autoscaler.snapshot.requests;
+    membership
+        .past
+        .let_retry(autoscaler.snapshot.generation, requests.retry.as_deref());
+    membership.past.let_forget(&requests.forget);
+    look_after(context, autoscaler).await;
+}
+
+/// While the first evaluation of a term waits: whoever the last term has made to leave for good is looked after without it.
+pub(crate) fn resume(
+    context: &Context,
+    snapshot: &Snapshot,
+    spec: &Result<CompiledSpec, SpecError>,
+    membership: &mut MembershipState,
+) {
+    let is_final = membership
+        .operation()
+        .is_some_and(|operation| !operation.can_be_called_off());
+    if membership.intent.is_none() && is_final {
+        wish_for(snapshot, membership, Intent::undecided(snapshot, spec));
+        membership.due = Some(context.clock.boot().plus(PACE));
+    }
+}
+
+fn wish_for(snapshot: &Snapshot, membership: &mut MembershipState, intent: Intent) {
+    membership.intent = Some(intent);
+    if let Some(reference) = &snapshot.parsed.reference {
+        membership.reference = Some(reference.clone());
+    }
+}
+
+/// A look, if one is due. The wish is that of the last evaluation.
+pub(crate) async fn look_after(context: &Context, autoscaler: &mut Autoscaler) {
+    let membership = &mut autoscaler.membership;
+    membership.due = None;
+    if let Some(report) = &mut membership.report {
+        report.line = None;
+    }
+    let is_wanted = autoscaler.snapshot.spec().map(|spec| spec.membership.is_some());
+    match &membership.current {
+        CurrentOperation::Nothing => {
+            if autoscaler.snapshot.has_finalizer || autoscaler.membership.has_finalizer {
+                finalizer::release(context, autoscaler).await;
+            }
+            match is_wanted {
+                Some(true) => {}
+                Some(false) => return autoscaler.membership.forget(),
+                // Nothing can be looked at, and what is remembered is kept.
+                None => return autoscaler.membership.report = None,
+            }
+        }
+        CurrentOperation::Unreadable { why, .. } => {
+            membership.report = Some(conditions::unreadable(why));
+            let now = autoscaler.now(&context.clock);
+            // Whoever can read it may be about to lead again.
+            if let Some(report) = execute::overdue(context, autoscaler, now).await {
+                autoscaler.membership.report = Some(report);
+            }
+            return;
+        }
+        CurrentOperation::Operation(_) => {}
+    }
+    let now = autoscaler.now(&context.clock);
+    autoscaler.membership.no_later_than(now);
+    take_reply(&mut autoscaler.membership, now).await;
+    if is_due(context, &autoscaler.memory, &autoscaler.membership) {
+        let report = turn(context, autoscaler, now).await;
+        let membership = &mut autoscaler.membership;
+        membership.is_new = false;
+        membership.report = Some(report);
+    }
+    if autoscaler.membership.is_busy() && autoscaler.membership.due.is_none() {
+        autoscaler.membership.due = Some(context.clock.boot().plus(PACE));
+    }
+}
+
+/// The answer to an act, if it has come: it is kept, and only looks say what came of the act.
+async fn take_reply(membership: &mut MembershipState, now: Timestamp) {
+    if !membership.flight.as_ref().is_some_and(AbortOnDropHandle::is_finished) {
+        return;
+    }
+    let Some(flight) = membership.flight.take() else { return };
+    let (Ok(reply), CurrentOperation::Operation(operation), Some(profile)) =
+        (flight.await, &membership.current, &membership.profile)
+    else {
+        return;
+    };
+    let kept = step(operation, &Event::Replied(reply), profile.compiled.machine(), now).operation;
+    membership.current = CurrentOperation::Operation(Box::new(kept));
+}
+
+/// At rest nobody is asked but every five minutes, when something is to be done, and while something is wrong.
+fn is_due(context: &Context, memory: &Memory, membership: &MembershipState) -> bool {
+    let (Some(looked), CurrentOperation::Nothing) = (&membership.looked, &membership.current) else {
+        return true;
+    };
+    let size = memory.history.last_replicas;
+    let wants = membership.intent.as_ref().filter(|intent| intent.may_begin());
+    let wanted = wants.map(|intent| intent.desired(looked.replicas, membership.past.goal));
+    !looked.is_well
+        || wants.is_some() && membership.leftovers != Leftovers::None
+        || context.clock.boot().since(looked.at) >= SELDOM
+        || size.is_some_and(|size| size != looked.replicas)
+        || wanted.is_some_and(|wanted| wanted != looked.replicas) && membership.satisfied != membership.intent
+}
+
+/// One look, and what follows from it.
+async fn turn(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) -> MembershipReport {
+    if let Some(report) = execute::overdue(context, autoscaler, now).await {
+        return report;
+    }
+    let (reference, profile, intent) = match prepare(context, &autoscaler.snapshot, &mut autoscaler.membership).await {
+        Ok(needed) => needed,
+        Err(obstacle) => return hindered(&autoscaler.snapshot, &mut autoscaler.membership, &obstacle),
+    };
+    let must_wait = takeover::must_wait(context, &mut autoscaler.membership, &profile, now);
+    let looked = look::look(context, autoscaler, &reference, profile, &intent, now).await;
+    let look = match looked {
+        Ok(look) => look,
+        // While the autoscaler stays, a missing target is waited for: one that is replaced (`--cascade=orphan`) is missing for a moment.
+        Err(Obstacle::NoTarget(_))
+            if autoscaler.snapshot.terminating && autoscaler.membership.is_busy() && !must_wait =>
+        {
+            return execute::end_without_target(context, autoscaler, now).await;
+        }
+        Err(obstacle) => return hindered(&autoscaler.snapshot, &mut autoscaler.membership, &obstacle),
+    };
+    let report = match autoscaler.membership.operation().cloned() {
+        Some(operation) if must_wait => takeover::look_ahead(context, autoscaler, &look, &operation).await,
+        Some(operation) => execute::advance(context, autoscaler, &look, operation).await,
+        None => execute::begin(
+            context,
+            &autoscaler.snapshot.requests,
+            &mut autoscaler.membership,
+            &look,
+            &intent,
+        ),
+    };
+    note(context, &mut autoscaler.membership, &look, &report);
+    report
+}
+
+/// What a look needs: whose members, by which profile, and what is wished for.
+async fn prepare(
+    context: &Context,
+    snapshot: &Snapshot,
+    membership: &mut MembershipState,
+) -> Result<(ScaleTargetRef, Arc<CheckedProfile>, Intent), Obstacle> {
+    let reference = membership.reference.clone().ok_or(Obstacle::NoReference)?;
+    let intent = membership.intent.clone().ok_or(Obstacle::NoReference)?;
+    let name = snapshot.spec().and_then(|spec| spec.membership.clone());
+    let Some(operation) = membership.operation().cloned() else {
+        let name = name.ok_or(Obstacle::NoReference)?.profile_name;
+        return Ok((reference, context.profiles.get(&name).await?, intent));
+    };
+    let profile = match (membership.own_profile(), &name) {
+        (Ok(profile), _) => profile,
+        // Whoever took the text away took nothing but the text: steps are known by their names.
+        (Err(_), Some(name)) => context.profiles.get(&name.profile_name).await?,
+        (Err(error), None) => return Err(error.into()),
+    };
+    membership.profile = Some(profile.clone());
+    // The operation goes on by the profile that it began with; that there is another one now takes it back where that is
+    // still possible (M9).
+    let present = match (name, membership.is_new) {
+        (Some(name), true) => Some(context.profiles.get(&name.profile_name).await),
+        (None, _) | (_, false) => None,
+    };
+    let is_changed = match present {
+        Some(Ok(present)) => present.compiled.machine().digest != operation.plan.digest,
+        Some(Err(ProfileError::NotFound { .. } | ProfileError::NotAccepted { .. })) => true,
+        Some(Err(ProfileError::Unknown(_))) | None => false,
+    };
+    if is_changed {
+        let changed = intent.and_profile_changed();
+        membership.intent = Some(changed.clone());
+        return Ok((reference, profile, changed));
+    }
+    Ok((reference, profile, intent))
+}
+
+/// Nothing could be seen: what is under way stays as it is.
+fn hindered(snapshot: &Snapshot, membership: &mut MembershipState, obstacle: &Obstacle) -> MembershipReport {
+    membership.looked = None;
+    let mut report = obstacle.report();
+    if let Some(operation) = membership.operation() {
+        let (stable, doing) = super::conditions::under_way(operation, None, &snapshot.requests);
+        report.stable = stable;
+        report.add(obstacle);
+        report.doing = Some(format!("{doing}; {obstacle}"));
+    }
+    report
+}
+
+fn note(context: &Context, membership: &mut MembershipState, look: &Look, report: &MembershipReport) {
+    if !membership.is_busy() && look.world.is_whole() && look.world.is_agreed().is_yes() {
+        membership.past.agreed = Some(look.world.target.replicas);
+    }
+    membership.looked = Some(LastLook {
+        at: look.at,
+        replicas: look.world.target.replicas,
+        is_well: report.healthy.0 == autoscaler_api::conditions::Status::True,
+    });
+    let was_adoptable = membership.intent.as_ref().is_some_and(Intent::may_begin);
+    if was_adoptable && !membership.is_busy() {
+        let target = &look.world.target;
+        membership.leftovers = membership.leftovers.without(look.about, target, membership.settled);
+        if membership.leftovers == Leftovers::None {
+            membership.settled = membership.settled.after(&look.world);
+        } else {
+            execute::look_soon(context, membership);
+        }
+    }
+}

@@ -1,0 +1,423 @@
+//! What the API server tells of a target and its pods: everything live, for a cache may lag behind what an operation has
+//! done (M3, M4). Reads only.
+
+use std::net::IpAddr;
+
+use autoscaler_core::Replicas;
+use autoscaler_core::membership::{Fact, Gate, GateTime, TargetState};
+use autoscaler_members::{Cluster, Container, Credential, Pod, Tls};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1;
+use k8s_openapi::api::core::v1::{Namespace, Node, PersistentVolumeClaim};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use kube::api::ListParams;
+use kube::core::{Selector, SelectorExt};
+use kube::{Api, Client, ResourceExt};
+
+use crate::api_server::guard::{ApiGuard, CallError};
+use crate::api_server::rbac::MissingBinding;
+use crate::workload::target::Revisions;
+
+/// The taint by which a person says that a node is down for good (KEP-2268).
+const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
+
+/// Why a look came to nothing.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ApiError {
+    /// A right is missing.
+    #[error("{0}")]
+    Forbidden(MissingBinding),
+    /// A call did not succeed.
+    #[error(transparent)]
+    Call(#[from] CallError),
+}
+
+/// A target as it is now.
+#[derive(Debug)]
+pub(super) struct LiveTarget {
+    /// For the machine.
+    pub target: TargetState,
+    /// The version that this is of.
+    pub resource_version: String,
+    /// For whoever asks the members.
+    pub cluster: Cluster,
+    /// Labels of its pods.
+    labels: Vec<std::collections::BTreeMap<String, String>>,
+    /// Its pods are made one after the other, each when those before it are Ready.
+    is_ordered: bool,
+    /// Names of its claim templates.
+    templates: Vec<String>,
+    /// What its pods write may outlive them elsewhere than on such a claim.
+    keeps_elsewhere: bool,
+}
+
+impl LiveTarget {
+    /// Why Kubernetes makes no pod at an ordinal that the target should have, and what to do about it.
+    pub(super) fn kept_back(&self, ordinal: u32) -> Option<String> {
+        let Cluster { pods, target, .. } = &self.cluster;
+        let is_missing = self.target.ordinals().contains(&ordinal) && pods.iter().all(|pod| pod.ordinal != ordinal);
+        let unready = pods.iter().find(|pod| pod.ordinal < ordinal && !pod.is_ready)?;
+        (self.is_ordered && is_missing).then(|| {
+            format!(
+                "Kubernetes makes its pod only when {} is Ready, because podManagementPolicy is OrderedReady; if that pod waits for \
+                 the others, delete StatefulSet {target} with --cascade=orphan, and create it with podManagementPolicy: Parallel",
+                unready.name
+            )
+        })
+    }
+}
+
+/// Who reads.
+pub(super) struct Reader<'a> {
+    pub(super) client: &'a Client,
+    pub(super) guard: &'a ApiGuard,
+    pub(super) namespace: &'a str,
+    pub(super) name: &'a str,
+    /// The operator is installed for one namespace.
+    pub(super) is_namespaced: bool,
+}
+
+impl Reader<'_> {
+    /// Everything but what only some operations need. None if there is no such target.
+    pub(super) async fn live(
+        &self,
+        domain: &str,
+        credential: Option<Credential>,
+        tls: Option<Tls>,
+    ) -> Result<Option<LiveTarget>, ApiError> {
+        let Self {
+            client,
+            guard,
+            namespace,
+            name,
+            ..
+        } = *self;
+        let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
+        let found = guard.read("read the target", api.get_opt(name)).await;
+        let Some(target) = found.map_err(|error| self.refused(error, "get", "get statefulsets"))? else {
+            return Ok(None);
+        };
+        let spec = target.spec.clone().unwrap_or_default();
+        let selector = Selector::try_from(spec.selector.clone()).unwrap_or_default();
+        let pods: Api<v1::Pod> = Api::namespaced(client.clone(), namespace);
+        let own = ListParams::default().labels_from(&selector);
+        let all = guard.read("list the pods of the target", pods.list(&own)).await;
+        let all = all.map_err(|error| self.refused(error, "list", "list pods"))?;
+        let uid = target.uid().unwrap_or_default();
+        let own: Vec<v1::Pod> = all.items.into_iter().filter(|pod| is_owned(pod, &uid)).collect();
+        let mut known: Vec<Pod> = own.iter().filter_map(|pod| member_pod(pod, name)).collect();
+        known.sort_by_key(|pod| pod.ordinal);
+        Ok(Some(LiveTarget {
+            target: state(&target),
+            resource_version: target.resource_version().unwrap_or_default(),
+            cluster: Cluster {
+                namespace: namespace.to_owned(),
+                target: name.to_owned(),
+                service: spec.service_name.clone().unwrap_or_default(),
+                domain: domain.to_owned(),
+                pods: known,
+                credential,
+                tls,
+            },
+            is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
+            labels: own.iter().map(|pod| pod.labels().clone()).collect(),
+            keeps_elsewhere: spec.template.spec.iter().any(keeps_data),
+            templates: spec
+                .volume_claim_templates
+                .unwrap_or_default()
+                .iter()
+                .map(ResourceExt::name_any)
+                .collect(),
+        }))
+    }
+
+    /// UID of the pod at an ordinal: of one that no list tells it is asked by name (M4).
+    pub(super) async fn pod(&self, live: &LiveTarget, ordinal: u32) -> Result<Option<String>, ApiError> {
+        if let Some(pod) = live.cluster.pods.iter().find(|pod| pod.ordinal == ordinal) {
+            return Ok(Some(pod.uid.clone()));
+        }
+        let pod = self.live_pod(&format!("{}-{ordinal}", self.name)).await?;
+        Ok(pod.and_then(|pod| pod.metadata.uid))
+    }
+
+    /// A pod as it is now.
+    pub(super) async fn live_pod(&self, name: &str) -> Result<Option<v1::Pod>, ApiError> {
+        let api: Api<v1::Pod> = Api::namespaced(self.client.clone(), self.namespace);
+        let found = self.guard.read("read the pod", api.get_opt(name)).await;
+        found.map_err(|error| self.refused(error, "get", "get pods"))
+    }
+
+    /// Whether there is a claim for an ordinal on which an earlier pod may have left something (M16); not known while it is going.
+    pub(super) async fn claim(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
+        let claims = self.claims(live, ordinal).await?;
+        Ok(claims.iter().map(stays_with_data).max().unwrap_or(Fact::No))
+    }
+
+    /// Whether data of a member without a pod is there still: on its claim, or where nobody can tell (M10).
+    pub(super) async fn data(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
+        let claims = self.claims(live, ordinal).await?;
+        let elsewhere = if live.keeps_elsewhere { Fact::Unknown } else { Fact::No };
+        Ok(elsewhere.max((!claims.is_empty()).into()))
+    }
+
+    async fn claims(&self, live: &LiveTarget, ordinal: u32) -> Result<Vec<PersistentVolumeClaim>, ApiError> {
+        let api: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), self.namespace);
+        let mut claims = Vec::new();
+        for template in &live.templates {
+            let name = format!("{template}-{}-{ordinal}", self.name);
+            let found = self.guard.read("read the claim", api.get_opt(&name)).await;
+            claims.extend(found.map_err(|error| self.refused(error, "get", "get persistentvolumeclaims"))?);
+        }
+        Ok(claims)
+    }
+
+    /// The disruption budgets of the pods, as gates before the first act: a soft leave itself uses a disruption up.
+    pub(super) async fn budgets(&self, live: &LiveTarget) -> Result<Vec<Gate>, ApiError> {
+        let api: Api<PodDisruptionBudget> = Api::namespaced(self.client.clone(), self.namespace);
+        let all = self
+            .guard
+            .read("list disruption budgets", api.list(&ListParams::default()))
+            .await;
+        let all = all.map_err(|error| self.refused(error, "list", "list poddisruptionbudgets"))?;
+        let covers = |budget: &PodDisruptionBudget| {
+            let selector = budget.spec.as_ref().and_then(|spec| spec.selector.clone());
+            let selector = selector.and_then(|selector| Selector::try_from(selector).ok());
+            selector.is_some_and(|selector| live.labels.iter().any(|labels| selector.matches(labels)))
+        };
+        Ok(all.items.iter().filter(|budget| covers(budget)).map(room).collect())
+    }
+
+    /// Whether nothing of a pod that the API server does not know any more can still run: every node answers, so its
+    /// kubelet has ended what is not there any more, or a person has said that the node is down for good (M4).
+    pub(super) async fn is_nothing_cut_off(&self) -> Result<bool, ApiError> {
+        let api: Api<Node> = Api::all(self.client.clone());
+        let nodes = self.guard.read("list nodes", api.list(&ListParams::default())).await;
+        let nodes = nodes.map_err(|error| match MissingBinding::to_nodes(&error) {
+            Some(right) => ApiError::Forbidden(right),
+            None => ApiError::Call(error),
+        })?;
+        Ok(nodes.items.iter().all(|node| is_ready(node) || is_out_of_service(node)))
+    }
+
+    /// Whether the namespace is being deleted (M13).
+    pub(super) async fn is_namespace_going(&self) -> Result<bool, ApiError> {
+        let api: Api<Namespace> = Api::all(self.client.clone());
+        let found = self.guard.read("read the namespace", api.get_opt(self.namespace)).await;
+        let found = found.map_err(|error| self.refused(error, "get", "get namespaces"))?;
+        Ok(found.is_none_or(|found| found.metadata.deletion_timestamp.is_some()))
+    }
+
+    fn refused(&self, error: CallError, verb: &str, what: &'static str) -> ApiError {
+        match MissingBinding::of(&error, (verb, what), self.namespace, self.is_namespaced) {
+            Some(right) => ApiError::Forbidden(right),
+            None => ApiError::Call(error),
+        }
+    }
+}
+
+fn state(target: &StatefulSet) -> TargetState {
+    let spec = target.spec.clone().unwrap_or_default();
+    let status = target.status.clone().unwrap_or_default();
+    let start = spec.ordinals.and_then(|ordinals| ordinals.start).unwrap_or(0);
+    let is_going = target.metadata.deletion_timestamp.is_some();
+    // With `--cascade=orphan`, as one does to make it anew (M14).
+    let leaves_pods = target.finalizers().iter().any(|finalizer| finalizer == "orphan");
+    TargetState {
+        uid: target.uid().unwrap_or_default(),
+        replicas: Replicas::from(spec.replicas.unwrap_or(1)),
+        first_ordinal: u32::try_from(start).unwrap_or(0),
+        is_settled: !is_going && status.observed_generation == target.metadata.generation && !revisions(target).roll(),
+        is_going: is_going && !leaves_pods,
+    }
+}
+
+fn revisions(target: &StatefulSet) -> Revisions {
+    let (spec, status) = (target.spec.as_ref(), target.status.as_ref());
+    let strategy = spec.and_then(|spec| spec.update_strategy.as_ref());
+    let rolling = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
+    Revisions {
+        differ: status.is_some_and(|status| status.current_revision != status.update_revision),
+        on_delete: strategy.is_some_and(|strategy| strategy.type_.as_deref() == Some("OnDelete")),
+        partition: rolling.and_then(|rolling| rolling.partition).unwrap_or(0).into(),
+        wanted: spec.and_then(|spec| spec.replicas).unwrap_or(1).into(),
+        present: status.map_or(0, |status| status.replicas).into(),
+        updated: status.and_then(|status| status.updated_replicas).unwrap_or(0).into(),
+    }
+}
+
+/// Whether data is there, and stays: a claim that goes with its pod (`whenScaled: Delete`) belongs to it.
+fn stays_with_data(claim: &PersistentVolumeClaim) -> Fact {
+    let mut owners = claim.metadata.owner_references.iter().flatten();
+    let is_going = claim.metadata.deletion_timestamp.is_some() || owners.any(|owner| owner.kind == "Pod");
+    match may_hold_data(claim) {
+        true if is_going => Fact::Unknown,
+        may_hold_data => may_hold_data.into(),
+    }
+}
+
+/// Nothing is on a claim that never had a volume, and is to have an empty one: its pod was never started, for want of room or of quota.
+fn may_hold_data(claim: &PersistentVolumeClaim) -> bool {
+    let phase = claim.status.as_ref().and_then(|status| status.phase.as_deref());
+    let is_filled = claim
+        .spec
+        .as_ref()
+        .is_some_and(|spec| spec.volume_name.is_some() || spec.data_source.is_some() || spec.data_source_ref.is_some());
+    phase != Some("Pending") || is_filled
+}
+
+/// Whether a pod writes to a volume that outlives it, claims of templates aside.
+fn keeps_data(pod: &v1::PodSpec) -> bool {
+    let goes_with_pod = |volume: &v1::Volume| {
+        volume.empty_dir.is_some()
+            || volume.ephemeral.is_some()
+            || volume.config_map.is_some()
+            || volume.secret.is_some()
+            || volume.projected.is_some()
+            || volume.downward_api.is_some()
+            || volume.image.is_some()
+    };
+    !pod.volumes.iter().flatten().all(goes_with_pod)
+}
+
+fn is_owned(pod: &v1::Pod, uid: &str) -> bool {
+    pod.owner_references()
+        .iter()
+        .any(|owner| owner.controller == Some(true) && owner.uid == uid)
+}
+
+fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
+    let name = pod.metadata.name.clone()?;
+    let ordinal = name.strip_prefix(target)?.strip_prefix('-')?.parse().ok()?;
+    let (spec, status) = (pod.spec.as_ref()?, pod.status.clone().unwrap_or_default());
+    let is_terminating = pod.metadata.deletion_timestamp.is_some();
+    // The address of a pod that has ended may be somebody else's by now (kubernetes/kubernetes issue 109414).
+    let has_ended = matches!(status.phase.as_deref(), Some("Failed" | "Succeeded"));
+    let ip = status.pod_ip.as_deref().filter(|_| !has_ended);
+    let ip: Option<IpAddr> = ip.and_then(|ip| ip.parse().ok());
+    let conditions = status.conditions.unwrap_or_default();
+    let is_ready = conditions
+        .iter()
+        .any(|found| found.type_ == "Ready" && found.status == "True");
+    Some(Pod {
+        name,
+        ordinal,
+        uid: pod.metadata.uid.clone()?,
+        ip,
+        host_network: spec.host_network.unwrap_or(false),
+        is_ready: is_ready && !is_terminating,
+        is_terminating,
+        containers: status
+            .container_statuses
+            .unwrap_or_default()
+            .iter()
+            .map(container)
+            .collect(),
+    })
+}
+
+fn container(status: &v1::ContainerStatus) -> Container {
+    let state = status.state.as_ref();
+    Container {
+        name: status.name.clone(),
+        is_running: state.is_some_and(|state| state.running.is_some()),
+    }
+}
+
+fn room(budget: &PodDisruptionBudget) -> Gate {
+    let status = budget.status.clone().unwrap_or_default();
+    let is_current = status.observed_generation == budget.metadata.generation;
+    let is_open = if is_current {
+        Fact::from(status.disruptions_allowed.is_some_and(|allowed| allowed >= 1))
+    } else {
+        Fact::Unknown
+    };
+    Gate {
+        name: format!("PodDisruptionBudget {}", budget.name_any()),
+        time: GateTime::Start,
+        is_open,
+    }
+}
+
+fn is_ready(node: &Node) -> bool {
+    let conditions = node.status.as_ref().and_then(|status| status.conditions.as_ref());
+    let mut conditions = conditions.into_iter().flatten();
+    conditions.any(|found| found.type_ == "Ready" && found.status == "True")
+}
+
+fn is_out_of_service(node: &Node) -> bool {
+    let taints = node.spec.as_ref().and_then(|spec| spec.taints.as_ref());
+    taints.into_iter().flatten().any(|taint| taint.key == OUT_OF_SERVICE)
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn m14_a_set_that_leaves_its_pods_to_the_next_is_not_going_as_they_would() {
+        let seen = |finalizers: &[&str]| {
+            let metadata = json!({"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": finalizers});
+            let state = state(&serde_json::from_value(json!({"metadata": metadata})).unwrap());
+            (state.is_going, state.is_settled)
+        };
+        assert_eq!(seen(&["foregroundDeletion"]), (true, false));
+        assert_eq!(seen(&["orphan"]), (false, false));
+    }
+
+    #[rstest]
+    #[case::kept(json!({}), Fact::Yes)]
+    #[case::goes_with_its_pod(
+        json!({"ownerReferences": [{"apiVersion": "v1", "kind": "Pod", "name": "broker-1", "uid": "u"}]}),
+        Fact::Unknown
+    )]
+    #[case::is_going(json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), Fact::Unknown)]
+    fn m10_a_claim_that_goes_brings_nobody_back(#[case] metadata: serde_json::Value, #[case] expected: Fact) {
+        let claim = serde_json::from_value(json!({"metadata": metadata, "status": {"phase": "Bound"}})).unwrap();
+        assert_eq!(stays_with_data(&claim), expected);
+    }
+
+    #[test]
+    fn m10_whom_kubernetes_keeps_back_is_told_with_the_pod_that_it_waits_for() {
+        let pod = |ordinal: u32, is_ready: bool| Pod {
+            name: format!("broker-{ordinal}"),
+            ordinal,
+            uid: String::new(),
+            ip: None,
+            host_network: false,
+            is_ready,
+            is_terminating: false,
+            containers: Vec::new(),
+        };
+        let live = |is_ordered: bool, is_ready: bool| LiveTarget {
+            target: TargetState {
+                replicas: Replicas::new(2),
+                ..state(&StatefulSet::default())
+            },
+            resource_version: String::new(),
+            cluster: Cluster {
+                namespace: String::new(),
+                target: "broker".to_owned(),
+                service: String::new(),
+                domain: String::new(),
+                pods: vec![pod(0, is_ready)],
+                credential: None,
+                tls: None,
+            },
+            labels: Vec::new(),
+            is_ordered,
+            templates: Vec::new(),
+            keeps_elsewhere: false,
+        };
+        let why = live(true, false).kept_back(1).unwrap();
+        assert!(
+            why.starts_with("Kubernetes makes its pod only when broker-0 is Ready"),
+            "{why}"
+        );
+        assert_eq!(live(false, false).kept_back(1), None);
+        assert_eq!(live(true, true).kept_back(1), None);
+        assert_eq!(live(true, false).kept_back(0), None);
+    }
+}

@@ -1,0 +1,267 @@
+//! From what was done to the status that a user reads. Pure: what to write, and whether it is worth a write.
+
+mod change;
+mod conditions;
+
+use autoscaler_api::conditions::{ConditionType, clip, reason};
+use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS};
+use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_core::decision::{MetricStep, Part, Rescale};
+use autoscaler_core::history::Readiness;
+use autoscaler_core::{Reading, Replicas, TargetKind, explain};
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+
+use crate::act::{Acted, Effect};
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::status::StoredStatus;
+use crate::evaluate::decide::Decided;
+use crate::evaluate::observe::{Blocked, Seen};
+pub(crate) use change::is_worth_writing;
+pub(crate) use conditions::ConditionChange;
+
+/// The status after an evaluation.
+pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
+    let mut status = match acted {
+        Acted::Blocked { blocked, effect } => blocked_status(&autoscaler.status, blocked, effect),
+        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &autoscaler.status, decided, effect),
+    };
+    conditions::judge(&mut status.conditions, autoscaler, acted, now);
+    of_membership(&mut status, autoscaler, now);
+    status.observed_generation = Some(autoscaler.snapshot.generation);
+    status.observed_at = Some(time(now));
+    remember(&mut status, &autoscaler.memory);
+    status.target_uid.clone_from(&autoscaler.memory.target_uid);
+    status
+}
+
+/// The status after a look at the members between two evaluations: nothing else is new.
+pub(crate) fn after_look(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
+    let mut status = autoscaler.status.newest().clone();
+    of_membership(&mut status, autoscaler, now);
+    remember(&mut status, &autoscaler.memory);
+    status
+}
+
+/// What the next leader goes on with.
+fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
+    let history = &memory.history;
+    status.history = Some(history.encode());
+    // A write that had no answer may still take the last replica.
+    let unanswered = memory
+        .unconfirmed
+        .as_ref()
+        .filter(|attempt| attempt.to == Replicas::ZERO);
+    status.asleep_since = history.sleep.since.or(unanswered.map(|attempt| attempt.at)).map(time);
+    status.idle_since = history.sleep.idle_since.map(time);
+    status.sources.clone_from(&memory.sources.identities);
+    status.last_replicas = history.last_replicas.map(Replicas::as_i32);
+    status.readiness = (history.readiness != Readiness::default()).then(|| history.readiness.encode());
+}
+
+/// What concerns the members of a cluster.
+fn of_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
+    conditions::judge_membership(
+        &mut status.conditions,
+        &autoscaler.snapshot,
+        &autoscaler.membership,
+        now,
+    );
+    status.operation = autoscaler.membership.operation_status();
+    status.membership = autoscaler.membership.memory_status();
+    if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {
+        status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
+        status.last_scale_time = Some(time(now));
+        status.current_replicas = autoscaler.memory.history.last_replicas.map(Replicas::as_i32);
+    }
+    status.summary = status.summary.take().map(|summary| with_members(&summary, status));
+}
+
+/// The summary, and where to look if it is the members that keep a change from being made: they come and go one by one, and only
+/// while they can be asked. The one before may have said so too.
+fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
+    const FIRST: &str = "; its members come first: see ";
+    let summary = summary.split(FIRST).next().unwrap_or_default();
+    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
+    let is_carried_out = condition(ConditionType::ScalingActive).is_some_and(|active| active.status == "True");
+    let is_wanted = is_carried_out && status.desired_replicas != status.current_replicas;
+    let of_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
+    let mut held = of_members.into_iter().filter_map(condition);
+    let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
+    match held.find(is_held).filter(|_| is_wanted) {
+        Some(held) => clip(format!("{summary}{FIRST}{} ({})", held.type_, held.reason), MAX_SUMMARY),
+        None => summary.to_owned(),
+    }
+}
+
+fn decided_status(
+    memory: &Memory,
+    stored: &StoredStatus,
+    decided: &Decided,
+    effect: &Effect,
+) -> MetricAutoscalerStatus {
+    let decision = &decided.decision;
+    let scaled = matches!(effect, Effect::Scaled { .. }) || memory.confirmed.is_some();
+    MetricAutoscalerStatus {
+        conditions: stored.newest().conditions.clone(),
+        current_metrics: decision.metrics().map(|step| metric(decided, step)).collect(),
+        current_replicas: Some(decision.current.as_i32()),
+        decisions: decisions(memory, stored, decided, effect),
+        desired_replicas: Some(decision.desired.as_i32()),
+        last_scale_time: if scaled {
+            Some(time(decision.at))
+        } else {
+            stored.newest().last_scale_time.clone()
+        },
+        next_change_time: decision.next_change.map(time),
+        not_ready_since: memory
+            .shortage
+            .as_ref()
+            .and_then(|short| short.lasting(decision.at))
+            .map(time),
+        summary: Some(clip(summary(decided), MAX_SUMMARY)),
+        targets: Some(clip(explain::targets(decision), MAX_TARGETS)),
+        ..MetricAutoscalerStatus::default()
+    }
+}
+
+/// What stands in the way of a decision; and of the minimum, where that was to be restored meanwhile.
+fn obstacle(blocked: &Blocked, effect: &Effect) -> String {
+    match effect {
+        Effect::Failed(error) => format!("{}; {error}", blocked.message),
+        _ => blocked.message.clone(),
+    }
+}
+
+/// Nothing was decided: of the target and its past what was known stays, under a summary that says why nothing new is.
+fn blocked_status(stored: &StoredStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
+    let stored = stored.newest();
+    let mut status = MetricAutoscalerStatus {
+        current_metrics: Vec::new(),
+        desired_replicas: None,
+        next_change_time: None,
+        not_ready_since: None,
+        summary: Some(clip(obstacle(blocked, effect), MAX_SUMMARY)),
+        targets: None,
+        ..stored.clone()
+    };
+    let mut replicas = blocked.target.as_ref().and_then(|target| target.replicas);
+    if let (Effect::Scaled { from, to }, Some(due)) = (effect, blocked.restoration) {
+        let change = Rescale { from: *from, to: *to };
+        let line = explain::line(change, blocked.now, "", &explain::corrected(due.change));
+        status.decisions = newest(stored.decisions.iter().cloned().chain([line]).collect());
+        status.last_scale_time = Some(time(blocked.now));
+        replicas = Some(*to);
+    }
+    if let Some(replicas) = replicas {
+        status.current_replicas = Some(replicas.as_i32());
+    }
+    status
+}
+
+/// The one sentence, with what is particular to this installation.
+pub(crate) fn summary(decided: &Decided) -> String {
+    let text = match decided.seen.mode {
+        EffectiveMode::DryRun => explain::dry_run(&decided.decision),
+        EffectiveMode::Active | EffectiveMode::Paused => explain::summary(&decided.decision),
+    };
+    let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
+    let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
+    parts.join("; ")
+}
+
+fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
+    let (words, since) = match step.part {
+        Part::Counts => (None, None),
+        Part::AssumedZero | Part::Ignored => (Some(explain::metric_of(decision, step)), None),
+        Part::BlocksShrink { since } => (Some(explain::reading_of(step)), Some(time(since))),
+    };
+    let notes = [unprobeable(seen, step), divided_twice(seen, step)];
+    let words: Vec<String> = words.into_iter().chain(notes.into_iter().flatten()).collect();
+    let reason = (!words.is_empty()).then(|| clip(words.join("; "), MAX_METRIC_REASON));
+    MetricStatus {
+        name: step.metric.clone(),
+        proposal: step.proposal.map(|proposal| proposal.replicas.as_i32()),
+        reading: step.reading.class().as_str().to_owned(),
+        reason,
+        since,
+        target: step.target.map(|target| explain::amount(target, target.amount())),
+        target_type: step.target.map(|target| match target.kind() {
+            TargetKind::Value => "Value".to_owned(),
+            TargetKind::AverageValue => "AverageValue".to_owned(),
+            TargetKind::Utilization => "Utilization".to_owned(),
+        }),
+        value: step
+            .target
+            .zip(step.proposal)
+            .map(|(target, proposal)| explain::amount(target, proposal.compared)),
+    }
+}
+
+/// That a target can hardly ever ask for more than a few replicas, because an average is divided by them again.
+fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
+    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
+    let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.per_pod.is_none();
+    let is_mean = metric.query.as_ref()?.plan().ok()?.is_mean;
+    let hint = "the query answers with an average or a ratio, and averageValue divides it by the replicas once more: use value";
+    (is_divided && is_mean).then(|| hint.to_owned())
+}
+
+/// Why age and coverage of a metric are never known, if so: nothing but a timed lock protects it from shrinking (R2).
+fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
+    /// The sentence may name a selector of any length.
+    const MAX_SENTENCE: usize = 256;
+    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
+    let query = metric.query.as_ref()?;
+    let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
+    match step.reading {
+        // A text that is not sent has said why.
+        Reading::Failed(_) => None,
+        Reading::Fresh { .. } => Some(format!(
+            "after a gap nothing scales down for {}, because its age and coverage cannot be checked: {why}",
+            explain::span(query.look_back())
+        )),
+        Reading::Stale { .. }
+        | Reading::Missing { .. }
+        | Reading::NotANumber { .. }
+        | Reading::TooMany { .. }
+        | Reading::Partial { .. } => Some(format!("its age and coverage cannot be checked: {why}")),
+    }
+}
+
+/// The last decisions that changed something, one line each.
+fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: &Effect) -> Vec<String> {
+    let mut lines = stored.newest().decisions.clone();
+    let decision = &decided.decision;
+    if let Some(foreign) = decision.trail.foreign_change {
+        let by = decided.seen.target.last_set_by.as_deref();
+        lines.push(explain::foreign_change(foreign, decision.at, by));
+    }
+    lines.extend(memory.confirmed.iter().map(|attempt| attempt.line.clone()));
+    let would = decided.seen.mode == EffectiveMode::DryRun
+        && decision.change().is_some()
+        && stored.newest().desired_replicas != Some(decision.desired.as_i32());
+    if would {
+        lines.push(explain::change_of_dry_run(decision));
+    }
+    if let Effect::Scaled { from: _, to } = effect {
+        lines.push(explain::change(decision, *to));
+    }
+    newest(lines)
+}
+
+/// As many lines as there is room for.
+fn newest(mut lines: Vec<String>) -> Vec<String> {
+    let surplus = lines.len().saturating_sub(MAX_DECISIONS);
+    lines.drain(..surplus);
+    lines.into_iter().map(|line| clip(line, MAX_DECISION)).collect()
+}
+
+fn time(at: Timestamp) -> Time {
+    Time(explain::whole_seconds(at))
+}
+
+#[cfg(test)]
+mod tests;

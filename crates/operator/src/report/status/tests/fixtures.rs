@@ -1,0 +1,109 @@
+//! One autoscaler, its target, and one evaluation of it.
+
+use super::*;
+
+pub(super) fn at(seconds: i64) -> Timestamp {
+    Timestamp::from_second(1_795_348_800 + seconds).unwrap()
+}
+
+/// An autoscaler with a target of 100 per replica on `load`, 1 to 10 replicas, and `more` in its spec.
+pub(super) fn autoscaler(more: &Value) -> Autoscaler {
+    let server = ScriptedServer::default();
+    server.put("web", "Deployment", more);
+    server.edit("web", |object| object["metadata"]["generation"] = json!(1));
+    let (mut autoscaler, _) = server.take_up("web", 1, &Clock::simulated(0));
+    autoscaler.memory.history.last_replicas = Some(Replicas::new(3));
+    autoscaler.memory.history.acting = true;
+    autoscaler
+}
+
+pub(super) fn fresh(value: &str) -> Reading {
+    Reading::Fresh {
+        value: value.parse::<Quantity>().unwrap(),
+        evidence: Evidence::Probed,
+    }
+}
+
+pub(super) fn target() -> TargetView {
+    TargetView {
+        shape: Shape::Deployment,
+        uid: "t-1".to_owned(),
+        resource_version: "1".to_owned(),
+        replicas: Some(Replicas::new(3)),
+        selector: None,
+        ready: Some(Replicas::new(3)),
+        rollout: None,
+        owner: None,
+        applied_by: None,
+        last_set_by: Some("kubectl".to_owned()),
+        template: Some("1".to_owned()),
+        failure: None,
+        timed_out: None,
+        terminating: false,
+    }
+}
+
+/// One evaluation of a target with three replicas.
+pub(super) fn decided(autoscaler: &mut Autoscaler, reading: Reading, now: Timestamp) -> Box<Decided> {
+    decided_on(autoscaler, [("load", reading)], now)
+}
+
+pub(super) fn decided_on<const N: usize>(
+    autoscaler: &mut Autoscaler,
+    readings: [(&str, Reading); N],
+    now: Timestamp,
+) -> Box<Decided> {
+    let spec = autoscaler.spec.clone().unwrap();
+    let mode = EffectiveMode::of(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
+    let standing = if mode == EffectiveMode::Active {
+        Standing::Acts
+    } else {
+        Standing::Reports
+    };
+    let observation = Observation {
+        replicas: Replicas::new(3),
+        ready: Some(Replicas::new(3)),
+        pods: None,
+        rollout: None,
+        readings: readings
+            .map(|(name, reading)| MetricReading::one(name, reading))
+            .to_vec(),
+        clock_skew: None,
+        standing,
+    };
+    let decision = decide(&spec.policy, &observation, &autoscaler.memory.history, now);
+    autoscaler.memory.history = decision.history.clone();
+    let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
+    let namespace = "default".to_owned();
+    let seen = Seen {
+        details: autoscaler_core::Details::default(),
+        pods: Ok(None),
+        sources: autoscaler.memory.sources.clone(),
+        observation,
+        target: target(),
+        reference,
+        namespace,
+        spec,
+        mode,
+        now,
+    };
+    Box::new(Decided {
+        decision,
+        free: None,
+        seen,
+    })
+}
+
+pub(super) fn held(decided: Box<Decided>) -> Acted {
+    let effect = Effect::Held;
+    Acted::Decided { decided, effect }
+}
+
+pub(super) fn reason_of(status: &MetricAutoscalerStatus, condition: &str) -> (String, String) {
+    let found = status.conditions.iter().find(|found| found.type_ == condition).unwrap();
+    (found.status.clone(), found.reason.clone())
+}
+
+pub(super) fn pair(status: &str, reason: &str) -> (String, String) {
+    (status.to_owned(), reason.to_owned())
+}

@@ -1,0 +1,94 @@
+//! Whether the top modules of the operator import only downwards, and only what they are allowed to.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use crate::sources;
+
+const OPERATOR: &str = "crates/operator/src";
+
+/// From the top down: each module, and those below it that it may import.
+const LAYERS: &str = "
+    run: leading sources leader admin api_server health metrics args clock
+    leading: supervisor context profiles sources metrics_api workload liveness leader api_server health metrics args clock
+    supervisor: worker autoscaler context workload liveness leader api_server
+    worker: reconcile report act evaluate autoscaler context liveness api_server metrics clock
+    reconcile: report act evaluate membership autoscaler context metrics
+    report: act evaluate status_store autoscaler context workload api_server metrics
+    act: evaluate status_store autoscaler context workload metrics
+    evaluate: autoscaler context sources metrics_api workload api_server args
+    membership: status_store autoscaler context profiles workload api_server metrics clock
+    status_store: autoscaler context api_server
+    autoscaler: profiles sources metrics_api workload api_server args clock
+    context: profiles member_client sources metrics_api workload api_server metrics args clock
+    profiles: api_server clock
+    member_client:
+    sources: metrics args
+    metrics_api: workload api_server
+    workload: api_server clock
+    liveness: api_server clock
+    leader: api_server health metrics clock
+    admin: health
+    api_server: metrics clock
+    health: clock
+    metrics: clock
+    telemetry: args
+    args:
+    clock:
+";
+
+fn layers() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    let rows = LAYERS.lines().filter_map(|line| line.split_once(':'));
+    rows.map(|(module, allowed)| (module.trim(), allowed.split_whitespace().collect()))
+}
+
+/// One line for each import that is not allowed. Tests may import anything.
+pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
+    let (folder, mut found) = (root.join(OPERATOR), Vec::new());
+    for file in sources::files(&folder)? {
+        let path = file.strip_prefix(&folder)?.to_string_lossy();
+        if !path.contains("tests") && path != "fixtures.rs" {
+            let source = sources::read(&file)?;
+            let told = |other| format!("{OPERATOR}/{path} may not import `{other}`: see crates/xtask/src/layers.rs");
+            found.extend(forbidden(&path, &source).into_iter().map(told));
+        }
+    }
+    Ok(found)
+}
+
+fn forbidden<'a>(path: &str, source: &'a str) -> Vec<&'a str> {
+    let own = path.split(['/', '.']).next().unwrap_or_default();
+    let (_, allowed) = layers().find(|(module, _)| *module == own).unwrap_or_default();
+    let lines = source.lines().take_while(|line| *line != "mod tests {");
+    let code = lines.filter(|line| !line.trim_start().starts_with("//"));
+    let paths = code.flat_map(|line| line.split("crate::").skip(1));
+    // `crate::{a, b}` is no module's name, and is refused too.
+    let modules = paths.filter_map(|path| path.split([':', ';']).next());
+    modules
+        .filter(|module| *module != own && !allowed.contains(module))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_arrow_that_is_allowed_points_down() {
+        let modules: Vec<_> = layers().map(|(module, _)| module).collect();
+        for (place, (module, allowed)) in layers().enumerate() {
+            assert!(
+                allowed.iter().all(|other| modules[place + 1..].contains(other)),
+                "{module}"
+            );
+        }
+    }
+
+    #[test]
+    fn evaluating_and_members_know_nothing_of_each_other() {
+        let source = "//! crate::run\nuse crate::evaluate::read;\nuse crate::membership;\nmod tests {\nuse crate::run;";
+        assert_eq!(forbidden("evaluate/observe.rs", source), ["membership"]);
+        assert_eq!(forbidden("membership.rs", source), ["evaluate"]);
+    }
+}
