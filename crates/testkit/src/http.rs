@@ -15,8 +15,8 @@ pub(crate) fn client(authority: Option<&[u8]>) -> Client {
     keeping(0, authority)
 }
 
-/// One that does keep connections, for a process with one runtime. It speaks plain HTTP.
-pub(crate) fn client_of_a_process() -> Client {
+/// A client that keeps connections, for a process with one runtime. It speaks plain HTTP.
+pub fn client_of_a_process() -> Client {
     keeping(usize::MAX, None)
 }
 
@@ -38,7 +38,7 @@ pub fn install_crypto_provider() {
 }
 
 /// The body of a good answer, else what came instead.
-pub(crate) async fn answer(request: RequestBuilder) -> Result<String, String> {
+pub async fn answer(request: RequestBuilder) -> Result<String, String> {
     let answer = request.send().await.map_err(|error| error.to_string())?;
     let status = answer.status();
     let body = answer.text().await.map_err(|error| error.to_string())?;

@@ -20,12 +20,15 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::listener::Listener;
 
-pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
-pub(crate) type Body = UnsyncBoxBody<Bytes, BoxError>;
+/// Why a body broke off.
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+/// The body of an answer.
+pub type Body = UnsyncBoxBody<Bytes, BoxError>;
 
 /// What a handler does with a request.
 #[derive(Debug)]
-pub(crate) enum Reply {
+pub enum Reply {
+    /// Answers.
     Send(Response<Body>),
     /// Ends the connection without a word.
     HangUp,
@@ -44,8 +47,8 @@ where
     Listener::start(move |stream| Box::pin(converse(stream, Arc::clone(&handler))))
 }
 
-/// The same on an address that somebody else chose.
-pub(crate) fn serve_on<H>(address: SocketAddr, handler: H) -> io::Result<Listener>
+/// Starts a server on an address that somebody else chose.
+pub fn serve_on<H>(address: SocketAddr, handler: H) -> io::Result<Listener>
 where
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
 {
@@ -105,7 +108,7 @@ where
 }
 
 /// A complete answer.
-pub(crate) fn respond(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -> Reply {
+pub fn respond(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -> Reply {
     let response = Response::builder().status(status).header("content-type", content_type);
     Reply::Send(
         response
@@ -114,7 +117,8 @@ pub(crate) fn respond(status: StatusCode, content_type: &str, body: impl Into<By
     )
 }
 
-pub(crate) fn full(body: impl Into<Bytes>) -> Body {
+/// A body in one piece.
+pub fn full(body: impl Into<Bytes>) -> Body {
     Full::new(body.into())
         .map_err(|never: Infallible| match never {})
         .boxed_unsync()

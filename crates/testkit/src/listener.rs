@@ -25,7 +25,7 @@ enum Order {
 }
 
 /// A server on a loopback port that can be closed, opened again, and have its connections cut.
-pub(crate) struct Listener {
+pub struct Listener {
     address: SocketAddr,
     handler: Arc<Handler>,
     orders: Mutex<Option<UnboundedSender<Order>>>,

@@ -5,7 +5,7 @@ use serde_json::Value;
 /// Whether a body has this shape: an object has at least these keys; `<text>`, `<number>`, `<boolean>` and `<any>` stand for
 /// whatever is of that kind; `{<each>: shape}` is a list that is not empty and all of whose elements fit, `{<some>: shape}` one
 /// of which at least one fits, `{<none>: shape}` one of which none does; `{<begins>: text}` is the beginning of a text.
-pub(crate) fn fits(shape: &Value, value: &Value) -> bool {
+pub fn fits(shape: &Value, value: &Value) -> bool {
     if let Some((kind, of)) = quantified(shape) {
         let elements = || value.as_array().map(Vec::as_slice);
         return match kind {

@@ -7,7 +7,6 @@
 
 use std::env;
 use std::io;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -18,7 +17,6 @@ use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
-use autoscaler_testkit::vernemq::contract;
 use clap::Parser;
 use tokio::sync::oneshot;
 
@@ -48,16 +46,6 @@ enum Command {
         #[arg(trailing_var_arg = true)]
         command: Vec<String>,
     },
-    /// Check a real VerneMQ, given only its address, against the contract of our double of it. Only reads; rows that would need
-    /// more than an address are listed with what they need.
-    VernemqContract {
-        /// Of its HTTP API, such as 127.0.0.1:8888.
-        #[arg(long)]
-        address: SocketAddr,
-        /// A key with scope mgmt.
-        #[arg(long)]
-        key: Option<String>,
-    },
     /// Start a control plane whose pods become Ready, and a Prometheus, and stay until Ctrl-C or the end of standard input.
     Up,
 }
@@ -70,9 +58,6 @@ fn main() -> anyhow::Result<ExitCode> {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
             return runtime.block_on(nodes(image, &command));
         }
-        Command::VernemqContract { address, key } => tokio::runtime::Runtime::new()
-            .context("failed to start threads")?
-            .block_on(check_real(address, key.as_deref()))?,
         Command::Up => tokio::runtime::Runtime::new()
             .context("failed to start threads")?
             .block_on(up())?,
@@ -130,25 +115,6 @@ async fn nodes(image: Option<PathBuf>, command: &[String]) -> anyhow::Result<Exi
     let status = status.with_context(|| format!("failed to run {}", command[0]))?;
     let code = status.code().and_then(|code| u8::try_from(code).ok());
     Ok(code.map_or(ExitCode::FAILURE, ExitCode::from))
-}
-
-async fn check_real(address: SocketAddr, key: Option<&str>) -> anyhow::Result<()> {
-    let mut broken = 0;
-    for row in contract::rows() {
-        if let Some(needs) = row.needs() {
-            println!("not run  {}: needs {needs}", row.name);
-            continue;
-        }
-        match contract::check_real(&row, address, key).await {
-            Ok(()) => println!("holds    {}", row.name),
-            Err(error) => {
-                broken += 1;
-                println!("BROKEN   {}: {error} ({})", row.name, row.source.join(", "));
-            }
-        }
-    }
-    anyhow::ensure!(broken == 0, "{broken} rows do not hold");
-    Ok(())
 }
 
 async fn up() -> anyhow::Result<()> {

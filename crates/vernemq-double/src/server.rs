@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use autoscaler_testkit::http_server::{Reply, full, respond};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode};
@@ -9,22 +10,21 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::clients;
-use super::command::Command;
-use super::commands::{Known, Outcome, text};
-use super::leave::{spawn, suspend_here};
-use super::membership::hear;
-use super::node::Node;
-use super::options::AuthMode;
-use super::peers::{Letter, Message};
-use super::status;
-use crate::http_server::{Reply, full, respond};
+use crate::clients;
+use crate::command::Command;
+use crate::commands::{Known, Outcome, text};
+use crate::leave::{spawn, suspend_here};
+use crate::membership::hear;
+use crate::node::Node;
+use crate::options::AuthMode;
+use crate::peers::{Letter, Message};
+use crate::status;
 
 const JSON: &str = "application/json";
 const API: &str = "/api/v1/";
 
 /// The API, as the world sees it: replies that take too long, or that are to be lost, never come.
-pub(super) async fn api(node: Arc<Node>, request: Request<Incoming>) -> Reply {
+pub(crate) async fn api(node: Arc<Node>, request: Request<Incoming>) -> Reply {
     let patience = {
         let seconds = node.state().knobs.reply_cut_seconds;
         node.options.scaled(seconds)
@@ -118,7 +118,7 @@ fn empty(status: StatusCode) -> Reply {
 }
 
 /// The port between the nodes: `/peer` for them, `/admin` for the command line, the rest for tests.
-pub(super) async fn inside(node: Arc<Node>, request: Request<Incoming>) -> Reply {
+pub(crate) async fn inside(node: Arc<Node>, request: Request<Incoming>) -> Reply {
     let path = request.uri().path().to_owned();
     let body = match request.into_body().collect().await {
         Ok(body) => body.to_bytes(),

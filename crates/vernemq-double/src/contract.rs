@@ -8,14 +8,12 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use autoscaler_testkit::shape::fits;
+use autoscaler_testkit::vernemq::{Answer, Broker, Nodes, NodesError};
+use autoscaler_testkit::wait::within;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Map, Value};
-
-use super::nodes::{Nodes, NodesError};
-use super::{Answer, Broker};
-use crate::shape::fits;
-use crate::wait::within;
 
 const TABLE: &str = include_str!("contract.yaml");
 const SOON: Duration = Duration::from_mins(1);

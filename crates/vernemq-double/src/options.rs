@@ -63,16 +63,16 @@ pub enum AuthMode {
 }
 
 impl NodeOptions {
-    pub(super) fn api_address(&self) -> SocketAddr {
+    pub(crate) fn api_address(&self) -> SocketAddr {
         (self.address, self.api_port).into()
     }
 
-    pub(super) fn peer_address(&self) -> SocketAddr {
+    pub(crate) fn peer_address(&self) -> SocketAddr {
         (self.address, self.peer_port).into()
     }
 
     /// A time of VerneMQ's as long as it is here.
-    pub(super) fn scaled(&self, seconds: f64) -> Duration {
+    pub(crate) fn scaled(&self, seconds: f64) -> Duration {
         Duration::try_from_secs_f64(seconds * self.time_scale).unwrap_or(Duration::MAX)
     }
 }
@@ -130,7 +130,7 @@ impl Knobs {
     }
 
     /// The same with what `change` says otherwise.
-    pub(super) fn changed(&self, change: Value) -> Result<Self, serde_json::Error> {
+    pub(crate) fn changed(&self, change: Value) -> Result<Self, serde_json::Error> {
         let mut all = serde_json::to_value(self)?;
         if let (Some(all), Value::Object(change)) = (all.as_object_mut(), change) {
             all.extend(change);

@@ -7,12 +7,12 @@ use futures::future::join_all;
 use hyper::StatusCode;
 use serde_json::{Map, Value, json};
 
-use super::node::Node;
-use super::peers::Message;
-use super::state::State;
+use crate::node::Node;
+use crate::peers::Message;
+use crate::state::State;
 
 /// `vmq_health_http.erl:31-71`. `None` for a path that is not one of these.
-pub(super) fn health(node: &Node, path: &str) -> Option<(StatusCode, Value)> {
+pub(crate) fn health(node: &Node, path: &str) -> Option<(StatusCode, Value)> {
     let state = node.state();
     let listeners = listeners_concern(&state);
     let concerns: Vec<String> = match path {
@@ -59,7 +59,7 @@ fn listeners_concern(state: &State) -> Option<String> {
 }
 
 /// Of this node and of all that it is connected to (`vmq_status_http.erl:67-77`), members or not.
-pub(super) async fn status_json(node: &Arc<Node>) -> Value {
+pub(crate) async fn status_json(node: &Arc<Node>) -> Value {
     let others = node.members().into_iter().filter(|name| name != node.name());
     let asked = others.map(|name| async move {
         let status = node.ask(&name, &Message::Status).await.ok();
@@ -71,7 +71,7 @@ pub(super) async fn status_json(node: &Arc<Node>) -> Value {
 }
 
 /// What this node says of itself.
-pub(super) fn own_status(node: &Node) -> Value {
+pub(crate) fn own_status(node: &Node) -> Value {
     let state = node.state();
     let mut status: Map<String, Value> = Map::from_iter(node_status(&state));
     let members: Map<String, Value> = state
@@ -89,7 +89,7 @@ pub(super) fn own_status(node: &Node) -> Value {
 }
 
 /// `vmq_info.erl:46-83`.
-pub(super) fn node_status(state: &State) -> Vec<(String, Value)> {
+pub(crate) fn node_status(state: &State) -> Vec<(String, Value)> {
     let (online, counters) = (state.online(), &state.counters);
     let offline = state.queues.len() - online;
     let numbers = [
@@ -114,7 +114,7 @@ pub(super) fn node_status(state: &State) -> Vec<(String, Value)> {
 }
 
 /// `vmq_metrics_http.erl:112-150`: the namespace before each name, the node first among the labels.
-pub(super) fn metrics(node: &Node) -> String {
+pub(crate) fn metrics(node: &Node) -> String {
     let state = node.state();
     let counters = &state.counters;
     let subscriptions = state.metadata.subscribers.keys().len() as u64;

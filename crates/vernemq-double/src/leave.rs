@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tokio::sync::oneshot;
 
-use super::membership::{Removal, any, remove};
-use super::node::Node;
-use super::peers::Message;
+use crate::membership::{Removal, any, remove};
+use crate::node::Node;
+use crate::peers::Message;
 
 /// Of a queue whose target does not answer.
 const TRY_AGAIN: f64 = 1.0;
@@ -21,10 +21,10 @@ const ASK_AGAIN: f64 = 1.0;
 
 /// The flags, with their defaults.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Flags {
-    pub(super) kill: bool,
-    pub(super) interval_seconds: u64,
-    pub(super) timeout_seconds: u64,
+pub(crate) struct Flags {
+    pub(crate) kill: bool,
+    pub(crate) interval_seconds: u64,
+    pub(crate) timeout_seconds: u64,
 }
 
 impl Default for Flags {
@@ -40,10 +40,10 @@ impl Default for Flags {
 /// The process that carries the command out has crashed: of HTTP a 500, of the command line a stack trace.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("crashed: {0}")]
-pub(super) struct Crash(pub(super) &'static str);
+pub(crate) struct Crash(pub(crate) &'static str);
 
 /// What it answers. Dropping this future gives up what runs in the process that was asked, and leaves alone what was spawned.
-pub(super) async fn leave(node: &Arc<Node>, name: &str, flags: Flags) -> Result<String, Crash> {
+pub(crate) async fn leave(node: &Arc<Node>, name: &str, flags: Flags) -> Result<String, Crash> {
     let mut targets = node.members();
     targets.retain(|target| target != name);
     if !node.pings(name).await {
@@ -111,7 +111,7 @@ async fn suspend(node: &Arc<Node>, name: &str) {
     }
 }
 
-pub(super) fn suspend_here(node: &Node) {
+pub(crate) fn suspend_here(node: &Node) {
     let mut state = node.state();
     for row in state.listeners.iter_mut().filter(|row| row.is_mqtt()) {
         row.is_running = false;
@@ -139,7 +139,7 @@ async fn until_consistent(node: &Arc<Node>, targets: &[String]) -> Result<(), Cr
 }
 
 /// `LeaveFun` (:395-421), on the leaving node itself and linked to nobody.
-pub(super) fn spawn(node: &Arc<Node>, order: Message) -> oneshot::Receiver<String> {
+pub(crate) fn spawn(node: &Arc<Node>, order: Message) -> oneshot::Receiver<String> {
     let (sender, done) = oneshot::channel();
     let node = Arc::clone(node);
     tokio::spawn(async move {

@@ -9,18 +9,18 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use autoscaler_testkit::hosts::Hosts;
 use reqwest::Client;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::options::NodeOptions;
-use super::state::Metadata;
-use super::versioned::Members;
-use crate::hosts::Hosts;
+use crate::options::NodeOptions;
+use crate::state::Metadata;
+use crate::versioned::Members;
 
 /// What one node says to another.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) enum Message {
+pub(crate) enum Message {
     /// Are you there?
     Ping,
     /// Are you ready (`vmq_cluster:is_ready`)?
@@ -53,21 +53,21 @@ pub(super) enum Message {
 
 /// The envelope: a node that is cut off from another does not hear it either.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Letter {
-    pub(super) from: String,
-    pub(super) message: Message,
+pub(crate) struct Letter {
+    pub(crate) from: String,
+    pub(crate) message: Message,
 }
 
 /// A node does not answer.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to reach {name}: {reason}")]
-pub(super) struct Unreachable {
+pub(crate) struct Unreachable {
     name: String,
     reason: String,
 }
 
 impl Unreachable {
-    pub(super) fn cut_off(name: &str) -> Self {
+    pub(crate) fn cut_off(name: &str) -> Self {
         Self {
             name: name.to_owned(),
             reason: "cut off".to_owned(),
@@ -77,7 +77,7 @@ impl Unreachable {
 
 /// The other nodes.
 #[derive(Debug)]
-pub(super) struct Peers {
+pub(crate) struct Peers {
     name: String,
     hosts: Hosts,
     port: u16,
@@ -88,11 +88,11 @@ pub(super) struct Peers {
 
 impl Peers {
     /// Whether nobody did before.
-    pub(super) fn watches(&self, name: &str) -> bool {
+    pub(crate) fn watches(&self, name: &str) -> bool {
         self.watched().insert(name.to_owned())
     }
 
-    pub(super) fn watches_no_more(&self, name: &str) {
+    pub(crate) fn watches_no_more(&self, name: &str) {
         self.watched().remove(name);
     }
 
@@ -100,20 +100,20 @@ impl Peers {
         self.watched.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn new(options: &NodeOptions) -> io::Result<Self> {
+    pub(crate) fn new(options: &NodeOptions) -> io::Result<Self> {
         Ok(Self {
             name: options.name.clone(),
             hosts: Hosts::open(&options.hosts)?,
             port: options.peer_port,
             // `erpc:multicall` waits 5 s for each; never less than a busy machine needs.
             patience: options.scaled(5.0).max(Duration::from_secs(10)),
-            client: crate::http::client_of_a_process(),
+            client: autoscaler_testkit::http::client_of_a_process(),
             watched: Mutex::default(),
         })
     }
 
     /// Where this node is, if its host has an address.
-    pub(super) fn address(&self, name: &str) -> Option<SocketAddr> {
+    pub(crate) fn address(&self, name: &str) -> Option<SocketAddr> {
         let host = name.split_once('@').map_or(name, |(_, host)| host);
         // A name comes from a request, and must not lead out of the directory.
         let is_plain = !host.is_empty() && !host.contains('/') && !host.starts_with('.');
@@ -122,12 +122,12 @@ impl Peers {
     }
 
     /// The hosts of the same Service, in order: what the image gets by listing pods.
-    pub(super) fn neighbours(&self) -> Vec<String> {
+    pub(crate) fn neighbours(&self) -> Vec<String> {
         let own = self.name.split_once('@').map_or("", |(_, host)| host);
         self.hosts.neighbours(own)
     }
 
-    pub(super) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
+    pub(crate) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
         let failed = |reason: String| Unreachable {
             name: name.to_owned(),
             reason,
@@ -144,7 +144,7 @@ impl Peers {
             .post(format!("http://{address}/peer"))
             .json(&letter)
             .timeout(self.patience(message));
-        let body = crate::http::answer(request).await.map_err(failed)?;
+        let body = autoscaler_testkit::http::answer(request).await.map_err(failed)?;
         serde_json::from_str(&body).map_err(|error| failed(error.to_string()))
     }
 

@@ -11,25 +11,25 @@ use futures::future::join_all;
 use serde_json::Value;
 use tokio::sync::Notify;
 
-use super::options::NodeOptions;
-use super::peers::{Message, Peers, Unreachable};
-use super::state::{Metadata, State};
-use super::store::{Kept, Store};
+use crate::options::NodeOptions;
+use crate::peers::{Message, Peers, Unreachable};
+use crate::state::{Metadata, State};
+use crate::store::{Kept, Store};
 
 /// What all handlers and tasks of one node share.
 #[derive(Debug)]
-pub(super) struct Node {
-    pub(super) options: NodeOptions,
-    pub(super) peers: Peers,
+pub(crate) struct Node {
+    pub(crate) options: NodeOptions,
+    pub(crate) peers: Peers,
     state: Mutex<State>,
     store: Store,
     /// Notified when the process is to end.
-    pub(super) stop: Notify,
+    pub(crate) stop: Notify,
 }
 
 impl Node {
     /// As the data directory left it.
-    pub(super) fn open(options: NodeOptions) -> io::Result<Arc<Self>> {
+    pub(crate) fn open(options: NodeOptions) -> io::Result<Arc<Self>> {
         let store = Store::open(&options.data_directory)?;
         let mut state = State::new(&options);
         match store.members()? {
@@ -49,31 +49,31 @@ impl Node {
         }))
     }
 
-    pub(super) fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.options.name
     }
 
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A time of VerneMQ's, as long as it is here.
-    pub(super) async fn sleep(&self, seconds: f64) {
+    pub(crate) async fn sleep(&self, seconds: f64) {
         tokio::time::sleep(self.options.scaled(seconds)).await;
     }
 
     /// Between two rounds of what a node does for as long as it lives: many nodes share a machine, and none may do nothing else.
-    pub(super) async fn rest(&self, seconds: f64) {
+    pub(crate) async fn rest(&self, seconds: f64) {
         const LEAST: Duration = Duration::from_millis(400);
         tokio::time::sleep(self.options.scaled(seconds).max(LEAST)).await;
     }
 
-    pub(super) fn members(&self) -> Vec<String> {
+    pub(crate) fn members(&self) -> Vec<String> {
         self.state().members.keys()
     }
 
     /// Whether that node answers. A node always answers itself.
-    pub(super) async fn pings(&self, name: &str) -> bool {
+    pub(crate) async fn pings(&self, name: &str) -> bool {
         name == self.name() || self.ask(name, &Message::Ping).await.is_ok()
     }
 
@@ -86,7 +86,7 @@ impl Node {
     }
 
     /// Asks another node.
-    pub(super) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
+    pub(crate) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
         let cut_off = self.state().knobs.unreachable.contains(name);
         if cut_off {
             return Err(Unreachable::cut_off(name));
@@ -95,13 +95,13 @@ impl Node {
     }
 
     /// Tells others, and does not care whether they hear it.
-    pub(super) async fn tell(&self, names: &[String], message: &Message) {
+    pub(crate) async fn tell(&self, names: &[String], message: &Message) {
         let others = names.iter().filter(|name| *name != self.name());
         join_all(others.map(|name| self.ask(name, message))).await;
     }
 
     /// Changes the membership list, and what is on disk of it.
-    pub(super) fn change_members<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+    pub(crate) fn change_members<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state();
         let changed = change(&mut state);
         self.kept(self.store.keep_members(&state.members));
@@ -109,12 +109,12 @@ impl Node {
     }
 
     /// The next start is that of a lone node; this run still knows its members.
-    pub(super) fn forget_members_on_disk(&self) {
+    pub(crate) fn forget_members_on_disk(&self) {
         self.kept(self.store.forget_members());
     }
 
     /// Something of our own is written into the metadata and told to everybody.
-    pub(super) async fn write_metadata(&self, change: impl FnOnce(&mut Metadata) -> Metadata) {
+    pub(crate) async fn write_metadata(&self, change: impl FnOnce(&mut Metadata) -> Metadata) {
         let (news, members) = {
             let mut state = self.state();
             state.has_history = true;
@@ -126,7 +126,7 @@ impl Node {
     }
 
     /// Which node has the queue of this client from now on.
-    pub(super) async fn remap(&self, client: &str, to: Option<&str>) {
+    pub(crate) async fn remap(&self, client: &str, to: Option<&str>) {
         self.write_metadata(|metadata| {
             match to {
                 Some(node) => metadata.subscribers.put(client, node.to_owned()),
@@ -141,7 +141,7 @@ impl Node {
     }
 
     /// Hears what somebody else has written.
-    pub(super) fn hear_metadata(&self, news: Metadata) {
+    pub(crate) fn hear_metadata(&self, news: Metadata) {
         let mut state = self.state();
         state.metadata.merge(news);
         state.has_history = true;
@@ -149,7 +149,7 @@ impl Node {
     }
 
     /// Changes the queue of one client, and what is on disk of it.
-    pub(super) fn change_queue<T>(&self, client: &str, change: impl FnOnce(&mut State) -> T) -> T {
+    pub(crate) fn change_queue<T>(&self, client: &str, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state();
         let changed = change(&mut state);
         self.kept(self.store.keep_queue(client, state.queues.get(client)));
@@ -157,7 +157,7 @@ impl Node {
     }
 
     /// The look of `vmq_cluster:check_ready`: every member is asked whether it runs.
-    pub(super) async fn check_ready(&self) {
+    pub(crate) async fn check_ready(&self) {
         let members = self.members();
         let found = members.into_iter().map(|name| async move {
             let runs = self.runs(&name).await;
@@ -189,7 +189,7 @@ impl Node {
     }
 
     /// Ends this process after the time that an orderly stop takes.
-    pub(super) fn begin_stop(self: &Arc<Self>) {
+    pub(crate) fn begin_stop(self: &Arc<Self>) {
         let node = Arc::clone(self);
         let seconds = {
             let mut state = node.state();

@@ -15,11 +15,11 @@ struct Word<T> {
 }
 
 /// Who belongs to the cluster. JSON cannot tell `Some(())` from `None`, so members are `true`.
-pub(super) type Members = Versioned<bool>;
+pub(crate) type Members = Versioned<bool>;
 
 /// A map that every node has a copy of.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Versioned<T> {
+pub(crate) struct Versioned<T> {
     words: BTreeMap<String, Word<T>>,
 }
 
@@ -30,34 +30,34 @@ impl<T> Default for Versioned<T> {
 }
 
 impl<T: Ord + Clone> Versioned<T> {
-    pub(super) fn put(&mut self, key: &str, value: T) {
+    pub(crate) fn put(&mut self, key: &str, value: T) {
         self.say(key, Some(value));
     }
 
-    pub(super) fn remove(&mut self, key: &str) {
+    pub(crate) fn remove(&mut self, key: &str) {
         self.say(key, None);
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<&T> {
+    pub(crate) fn get(&self, key: &str) -> Option<&T> {
         self.words.get(key)?.value.as_ref()
     }
 
-    pub(super) fn contains(&self, key: &str) -> bool {
+    pub(crate) fn contains(&self, key: &str) -> bool {
         self.get(key).is_some()
     }
 
-    pub(super) fn keys(&self) -> Vec<String> {
+    pub(crate) fn keys(&self) -> Vec<String> {
         self.iter().map(|(key, _)| key.clone()).collect()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &T)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &T)> {
         self.words
             .iter()
             .filter_map(|(key, word)| Some((key, word.value.as_ref()?)))
     }
 
     /// Whether that changed anything. Of two words of one version the one that says more counts.
-    pub(super) fn merge(&mut self, other: Self) -> bool {
+    pub(crate) fn merge(&mut self, other: Self) -> bool {
         let mut changed = false;
         for (key, heard) in other.words {
             let known = self.words.get(&key);
@@ -70,7 +70,7 @@ impl<T: Ord + Clone> Versioned<T> {
     }
 
     /// The word on one key, to be told to others.
-    pub(super) fn word_on(&self, key: &str) -> Self {
+    pub(crate) fn word_on(&self, key: &str) -> Self {
         let word = self.words.get(key).map(|word| (key.to_owned(), word.clone()));
         Self {
             words: word.into_iter().collect(),

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use autoscaler_testkit::vernemq::{Nodes, contract};
+use autoscaler_testkit::vernemq::Nodes;
 use futures::StreamExt;
+use vernemq_double::contract;
 
 /// Each row forms a cluster of its own: a few at once.
 const AT_ONCE: usize = 4;
@@ -37,8 +38,8 @@ async fn a_broker_of_which_only_the_address_is_known_is_checked_against_what_it_
     nodes.form(1).await.unwrap();
     let address = format!("{}:8888", nodes.address("a").unwrap());
     let check = |address: &str| {
-        let mut check = tokio::process::Command::new(env!("CARGO_BIN_EXE_testkit"));
-        check.args(["vernemq-contract", "--address", address]);
+        let mut check = tokio::process::Command::new(program());
+        check.args(["contract", "--address", address]);
         check
     };
     let said = check(&address).output().await.unwrap();

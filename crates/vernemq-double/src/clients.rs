@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::node::Node;
-use super::peers::Message;
+use crate::node::Node;
+use crate::peers::Message;
 
 /// Why a broker did not take something.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum Refusal {
 }
 
 /// Connects a client here. Its queue comes from wherever it was. Whether there was one is told.
-pub(super) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> Result<bool, Refusal> {
+pub(crate) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> Result<bool, Refusal> {
     let holder = {
         let mut state = node.state();
         let listens = state.listeners.iter().any(|row| row.kind == "mqtt" && row.is_running);
@@ -60,7 +60,7 @@ pub(super) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> R
 }
 
 /// Ends its connection.
-pub(super) async fn disconnect(node: &Arc<Node>, client: &str) {
+pub(crate) async fn disconnect(node: &Arc<Node>, client: &str) {
     let is_gone = node.change_queue(client, |state| {
         state.disconnect(client) && !state.queues.contains_key(client)
     });
@@ -71,7 +71,7 @@ pub(super) async fn disconnect(node: &Arc<Node>, client: &str) {
 
 /// Somebody connected here publishes for a subscriber, wherever that one is. An acknowledgement says that the broker took it,
 /// not that there is anybody at the place where the subscription points.
-pub(super) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String>) -> Result<(), Refusal> {
+pub(crate) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String>) -> Result<(), Refusal> {
     let holder = {
         let mut state = node.state();
         if !state.is_ready() && !state.knobs.allow_during_netsplit {
@@ -103,7 +103,7 @@ pub(super) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String
 }
 
 /// The client reads and acknowledges all that waits for it.
-pub(super) fn receive(node: &Node, client: &str) -> Result<Vec<String>, Refusal> {
+pub(crate) fn receive(node: &Node, client: &str) -> Result<Vec<String>, Refusal> {
     node.change_queue(client, |state| {
         let queue = state.queues.get_mut(client).filter(|queue| queue.is_online);
         let messages = std::mem::take(&mut queue.ok_or(Refusal::NotConnected)?.messages);

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
-use super::node::Node;
-use super::peers::Message;
-use super::state::Metadata;
-use super::versioned::Members;
+use crate::node::Node;
+use crate::peers::Message;
+use crate::state::Metadata;
+use crate::versioned::Members;
 
 /// `vmq_swc_peer_service_gossip.erl:27`.
 const GOSSIP: f64 = 15.0;
@@ -26,7 +26,7 @@ const MULTICAST: f64 = 1.0;
 
 /// Why a node did not join (`vmq_swc_peer_service.erl:47-79`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum JoinError {
+pub(crate) enum JoinError {
     #[error("self_join")]
     SelfJoin,
     #[error("non_empty_node")]
@@ -37,13 +37,13 @@ pub(super) enum JoinError {
 
 /// Whoever removed a member, or was told that there is none of that name (`vmq_swc_plugin.erl:76`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Removal {
+pub(crate) enum Removal {
     Removed,
     NotPresent,
 }
 
 /// Merges the other's state into everybody's. What comes of it is not waited for.
-pub(super) async fn join(node: &Arc<Node>, discovery: &str) -> Result<(), JoinError> {
+pub(crate) async fn join(node: &Arc<Node>, discovery: &str) -> Result<(), JoinError> {
     if discovery == node.name() {
         return Err(JoinError::SelfJoin);
     }
@@ -77,7 +77,7 @@ async fn told<T: serde::de::DeserializeOwned>(node: &Node, name: &str, message: 
 
 /// `vmq_swc_plugin.erl:72-91`: told to everybody, a second's sleep, and then the state file of *this* node is deleted,
 /// whoever it was that left.
-pub(super) async fn remove(node: &Arc<Node>, name: &str) -> Removal {
+pub(crate) async fn remove(node: &Arc<Node>, name: &str) -> Removal {
     let (everybody, members) = {
         let state = node.state();
         if !state.members.contains(name) {
@@ -96,7 +96,7 @@ pub(super) async fn remove(node: &Arc<Node>, name: &str) -> Removal {
 }
 
 /// Merges what another node says of the membership, as late as this node hears of it.
-pub(super) async fn hear(node: &Arc<Node>, members: Members) {
+pub(crate) async fn hear(node: &Arc<Node>, members: Members) {
     let late = node.state().knobs.hears_after_seconds;
     if late > 0.0 {
         let node = Arc::clone(node);
@@ -126,7 +126,7 @@ async fn hear_now(node: &Arc<Node>, members: Members) {
 }
 
 /// The tasks that a node runs for as long as it lives.
-pub(super) fn run(node: &Arc<Node>) {
+pub(crate) fn run(node: &Arc<Node>) {
     watch_members(node);
     tokio::spawn(gossip(Arc::clone(node)));
     tokio::spawn(recheck(Arc::clone(node)));
@@ -198,7 +198,7 @@ async fn watch(node: Arc<Node>, name: String) {
 }
 
 /// One of them, at random.
-pub(super) fn any<T>(of: &[T]) -> Option<&T> {
+pub(crate) fn any<T>(of: &[T]) -> Option<&T> {
     let length = u64::try_from(of.len()).ok().filter(|length| *length > 0)?;
     let drawn = RandomState::new().hash_one(0) % length;
     of.get(usize::try_from(drawn).ok()?)

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::command::{Command, Malformed};
-use super::leave::{Crash, Flags, leave};
-use super::membership::{JoinError, join};
-use super::node::Node;
-use super::state::{ListenerRow, Metadata};
+use crate::command::{Command, Malformed};
+use crate::leave::{Crash, Flags, leave};
+use crate::membership::{JoinError, join};
+use crate::node::Node;
+use crate::state::{ListenerRow, Metadata};
 
 /// What a command came to.
 #[derive(Debug, PartialEq)]
-pub(super) enum Outcome {
+pub(crate) enum Outcome {
     Said(Value),
     /// Whoever carried it out has crashed.
     Crashed,
@@ -27,7 +27,7 @@ impl From<Crash> for Outcome {
 /// A command that exists and was called with what it knows, but not carried out yet: a caller without a key learns from a 400
 /// that there is no such command, and only then that it needs a key.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Known {
+pub(crate) enum Known {
     ClusterShow,
     ClusterLeave {
         node: Vec<String>,
@@ -57,7 +57,7 @@ pub(super) enum Known {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verb {
+pub(crate) enum Verb {
     Start,
     Stop,
     Restart,
@@ -68,7 +68,7 @@ const LEAVE: [(&str, char); 3] = [("kill_sessions", 'k'), ("summary-interval", '
 const NONE: char = '\0';
 
 impl Known {
-    pub(super) fn read(command: &Command) -> Result<Self, Malformed> {
+    pub(crate) fn read(command: &Command) -> Result<Self, Malformed> {
         let plain = |known| command.only(&[], &[]).map(|()| known);
         let all = |key: &str| {
             let values = command.arguments.iter().filter(|(name, _)| name == key);
@@ -109,13 +109,13 @@ impl Known {
         }
     }
 
-    pub(super) async fn run(self, node: &Arc<Node>) -> Outcome {
+    pub(crate) async fn run(self, node: &Arc<Node>) -> Outcome {
         match self {
             Self::ClusterShow => Outcome::Said(cluster_show(node)),
             Self::ClusterLeave { node: names, flags } => run_leave(node, &names, flags).await,
             Self::ClusterJoin { discovery } => run_join(node, &discovery).await,
             Self::NodeStatus => {
-                let status = super::status::node_status(&node.state());
+                let status = crate::status::node_status(&node.state());
                 let rows = status.iter().map(|(key, value)| json!({"Status": key, "Value": value}));
                 Outcome::Said(table(rows))
             }
@@ -136,7 +136,7 @@ impl Known {
             Self::SessionShow => Outcome::Said(session_show(node)),
             Self::SessionDisconnect { client } => match client {
                 Some(client) => {
-                    super::clients::disconnect(node, &client).await;
+                    crate::clients::disconnect(node, &client).await;
                     Outcome::Said(text("Done"))
                 }
                 None => Outcome::Said(alert("You have to provide a client-id")),
@@ -297,7 +297,7 @@ async fn add_key(node: &Arc<Node>, key: Option<String>, scope: &str) -> Outcome 
     Outcome::Said(text("Done"))
 }
 
-pub(super) fn text(text: &str) -> Value {
+pub(crate) fn text(text: &str) -> Value {
     json!({"type": "text", "text": text})
 }
 

@@ -11,51 +11,51 @@ use std::path::{Path, PathBuf};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::state::{Metadata, Queue};
-use super::versioned::Members;
+use crate::state::{Metadata, Queue};
+use crate::versioned::Members;
 
 /// A data directory.
 #[derive(Debug)]
-pub(super) struct Store {
+pub(crate) struct Store {
     directory: PathBuf,
 }
 
 /// What of a node outlives it, besides its queues.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Kept {
-    pub(super) has_history: bool,
-    pub(super) metadata: Metadata,
+pub(crate) struct Kept {
+    pub(crate) has_history: bool,
+    pub(crate) metadata: Metadata,
 }
 
 impl Store {
-    pub(super) fn open(directory: &Path) -> io::Result<Self> {
+    pub(crate) fn open(directory: &Path) -> io::Result<Self> {
         fs::create_dir_all(directory.join("queues"))?;
         Ok(Self {
             directory: directory.to_owned(),
         })
     }
 
-    pub(super) fn members(&self) -> io::Result<Option<Members>> {
+    pub(crate) fn members(&self) -> io::Result<Option<Members>> {
         read(&self.directory.join("cluster_state"))
     }
 
-    pub(super) fn keep_members(&self, members: &Members) -> io::Result<()> {
+    pub(crate) fn keep_members(&self, members: &Members) -> io::Result<()> {
         self.write("cluster_state", members)
     }
 
-    pub(super) fn forget_members(&self) -> io::Result<()> {
+    pub(crate) fn forget_members(&self) -> io::Result<()> {
         fs::remove_file(self.directory.join("cluster_state")).or_else(absent_is_fine)
     }
 
-    pub(super) fn kept(&self) -> io::Result<Kept> {
+    pub(crate) fn kept(&self) -> io::Result<Kept> {
         Ok(read(&self.directory.join("metadata"))?.unwrap_or_default())
     }
 
-    pub(super) fn keep(&self, kept: &Kept) -> io::Result<()> {
+    pub(crate) fn keep(&self, kept: &Kept) -> io::Result<()> {
         self.write("metadata", kept)
     }
 
-    pub(super) fn queues(&self) -> io::Result<BTreeMap<String, Queue>> {
+    pub(crate) fn queues(&self) -> io::Result<BTreeMap<String, Queue>> {
         let mut queues = BTreeMap::new();
         for entry in fs::read_dir(self.directory.join("queues"))? {
             let path = entry?.path();
@@ -69,7 +69,7 @@ impl Store {
     }
 
     /// The queue of a client as it is now, or that there is none any more.
-    pub(super) fn keep_queue(&self, client: &str, queue: Option<&Queue>) -> io::Result<()> {
+    pub(crate) fn keep_queue(&self, client: &str, queue: Option<&Queue>) -> io::Result<()> {
         match queue {
             Some(queue) if !queue.is_clean => self.write(&format!("queues/{client}"), queue),
             Some(_) | None => fs::remove_file(self.directory.join("queues").join(client)).or_else(absent_is_fine),

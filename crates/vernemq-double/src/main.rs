@@ -1,12 +1,13 @@
-//! A node of the double of VerneMQ, as a pod's process, and its `vmq-admin`.
+//! A node of the double of VerneMQ, as a pod's process; its `vmq-admin`; and the check of a real broker.
 #![expect(clippy::print_stdout, reason = "vmq-admin talks to a person, or to a hook")]
 
 use std::net::SocketAddr;
 use std::process::ExitCode;
 
 use anyhow::Context;
-use autoscaler_testkit::vernemq::{Broker, End, NodeOptions, run};
+use autoscaler_testkit::vernemq::Broker;
 use clap::Parser;
+use vernemq_double::{End, NodeOptions, contract, run};
 
 /// Stands in for VerneMQ in tests.
 #[derive(Debug, Parser)]
@@ -22,6 +23,16 @@ enum Command {
         /// The command.
         #[arg(last = true, required = true)]
         words: Vec<String>,
+    },
+    /// Check a real VerneMQ, given only its address, against the contract of this double. Only reads; rows that would need
+    /// more than an address are listed with what they need.
+    Contract {
+        /// Of its HTTP API, such as 127.0.0.1:8888.
+        #[arg(long)]
+        address: SocketAddr,
+        /// A key with scope mgmt.
+        #[arg(long)]
+        key: Option<String>,
     },
 }
 
@@ -47,6 +58,26 @@ fn main() -> anyhow::Result<ExitCode> {
                     Ok(ExitCode::FAILURE)
                 }
             },
+            Command::Contract { address, key } => check_real(address, key.as_deref()).await.map(|()| ExitCode::SUCCESS),
         }
     })
+}
+
+async fn check_real(address: SocketAddr, key: Option<&str>) -> anyhow::Result<()> {
+    let mut broken = 0;
+    for row in contract::rows() {
+        if let Some(needs) = row.needs() {
+            println!("not run  {}: needs {needs}", row.name);
+            continue;
+        }
+        match contract::check_real(&row, address, key).await {
+            Ok(()) => println!("holds    {}", row.name),
+            Err(error) => {
+                broken += 1;
+                println!("BROKEN   {}: {error} ({})", row.name, row.source.join(", "));
+            }
+        }
+    }
+    anyhow::ensure!(broken == 0, "{broken} rows do not hold");
+    Ok(())
 }

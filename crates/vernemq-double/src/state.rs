@@ -5,37 +5,37 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::options::{Knobs, NodeOptions};
-use super::versioned::{Members, Versioned};
+use crate::options::{Knobs, NodeOptions};
+use crate::versioned::{Members, Versioned};
 
 /// What a client left at its broker.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Queue {
+pub(crate) struct Queue {
     /// A client is connected to it. Never true after a start.
     #[serde(skip)]
-    pub(super) is_online: bool,
+    pub(crate) is_online: bool,
     /// It ends with its connection.
-    pub(super) is_clean: bool,
+    pub(crate) is_clean: bool,
     /// Ids of messages, oldest first.
-    pub(super) messages: Vec<String>,
+    pub(crate) messages: Vec<String>,
 }
 
 /// A row of `listener show`. One that was deleted has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ListenerRow {
-    pub(super) kind: &'static str,
-    pub(super) address: String,
-    pub(super) port: u16,
-    pub(super) is_running: bool,
+pub(crate) struct ListenerRow {
+    pub(crate) kind: &'static str,
+    pub(crate) address: String,
+    pub(crate) port: u16,
+    pub(crate) is_running: bool,
 }
 
 impl ListenerRow {
-    pub(super) fn is_mqtt(&self) -> bool {
+    pub(crate) fn is_mqtt(&self) -> bool {
         self.kind.starts_with("mqtt")
     }
 
     /// `vmq_listener_cli.erl:435`: the port is text, the limits are numbers.
-    pub(super) fn row(&self, connections: usize) -> Value {
+    pub(crate) fn row(&self, connections: usize) -> Value {
         let connections = if self.kind == "mqtt" { connections } else { 0 };
         json!({
             "type": self.kind, "status": self.status(), "address": self.address, "port": self.port.to_string(),
@@ -43,22 +43,22 @@ impl ListenerRow {
         })
     }
 
-    pub(super) fn status(&self) -> &'static str {
+    pub(crate) fn status(&self) -> &'static str {
         if self.is_running { "running" } else { "suspended" }
     }
 }
 
 /// What is replicated to every member, and merged when it is heard.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Metadata {
+pub(crate) struct Metadata {
     /// Which node has the queue of a client.
-    pub(super) subscribers: Versioned<String>,
+    pub(crate) subscribers: Versioned<String>,
     /// Who may use the API.
-    pub(super) keys: Versioned<String>,
+    pub(crate) keys: Versioned<String>,
 }
 
 impl Metadata {
-    pub(super) fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.subscribers.merge(other.subscribers);
         self.keys.merge(other.keys);
     }
@@ -66,42 +66,42 @@ impl Metadata {
 
 /// What the netsplit counters and `/health` are made of (`vmq_cluster.erl:221`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Readiness {
-    pub(super) members: BTreeMap<String, bool>,
-    pub(super) is_ready: bool,
-    pub(super) netsplits_detected: u64,
-    pub(super) netsplits_resolved: u64,
+pub(crate) struct Readiness {
+    pub(crate) members: BTreeMap<String, bool>,
+    pub(crate) is_ready: bool,
+    pub(crate) netsplits_detected: u64,
+    pub(crate) netsplits_resolved: u64,
 }
 
 /// Since the start.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Counters {
-    pub(super) published: u64,
-    pub(super) delivered: u64,
-    pub(super) queued: u64,
-    pub(super) dropped: u64,
-    pub(super) refused: u64,
-    pub(super) opened: u64,
-    pub(super) closed: u64,
+pub(crate) struct Counters {
+    pub(crate) published: u64,
+    pub(crate) delivered: u64,
+    pub(crate) queued: u64,
+    pub(crate) dropped: u64,
+    pub(crate) refused: u64,
+    pub(crate) opened: u64,
+    pub(crate) closed: u64,
 }
 
 /// All of it.
 #[derive(Debug, Clone)]
-pub(super) struct State {
-    pub(super) members: Members,
-    pub(super) metadata: Metadata,
+pub(crate) struct State {
+    pub(crate) members: Members,
+    pub(crate) metadata: Metadata,
     /// Something was ever written here, or heard from a cluster: it may not join another one.
-    pub(super) has_history: bool,
-    pub(super) queues: BTreeMap<String, Queue>,
-    pub(super) listeners: Vec<ListenerRow>,
-    pub(super) readiness: Readiness,
-    pub(super) counters: Counters,
-    pub(super) knobs: Knobs,
-    pub(super) is_stopping: bool,
+    pub(crate) has_history: bool,
+    pub(crate) queues: BTreeMap<String, Queue>,
+    pub(crate) listeners: Vec<ListenerRow>,
+    pub(crate) readiness: Readiness,
+    pub(crate) counters: Counters,
+    pub(crate) knobs: Knobs,
+    pub(crate) is_stopping: bool,
 }
 
 impl State {
-    pub(super) fn new(options: &NodeOptions) -> Self {
+    pub(crate) fn new(options: &NodeOptions) -> Self {
         let mut members = Versioned::default();
         members.put(&options.name, true);
         Self {
@@ -122,16 +122,16 @@ impl State {
         }
     }
 
-    pub(super) fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.readiness.is_ready && !self.knobs.not_ready
     }
 
-    pub(super) fn online(&self) -> usize {
+    pub(crate) fn online(&self) -> usize {
         self.queues.values().filter(|queue| queue.is_online).count()
     }
 
     /// What one look at all members found: `vmq_cluster.erl:247-262`, word by word.
-    pub(super) fn looked(&mut self, found: BTreeMap<String, bool>) {
+    pub(crate) fn looked(&mut self, found: BTreeMap<String, bool>) {
         let was_ready = self.readiness.is_ready;
         let is_ready = found.values().all(|ready| *ready);
         self.readiness.netsplits_detected += u64::from(was_ready && !is_ready);
@@ -141,7 +141,7 @@ impl State {
     }
 
     /// Every MQTT listener is deleted, and with it go the sessions it carried, but for those that are stuck.
-    pub(super) fn cut_clients(&mut self) {
+    pub(crate) fn cut_clients(&mut self) {
         self.listeners.retain(|row| !row.is_mqtt());
         let stuck = self.knobs.stuck.clone();
         for client in self.queues.keys().cloned().collect::<Vec<_>>() {
@@ -152,7 +152,7 @@ impl State {
     }
 
     /// Whether it was connected.
-    pub(super) fn disconnect(&mut self, client: &str) -> bool {
+    pub(crate) fn disconnect(&mut self, client: &str) -> bool {
         let Some(queue) = self.queues.get_mut(client).filter(|queue| queue.is_online) else {
             return false;
         };
@@ -166,7 +166,7 @@ impl State {
     }
 
     /// Puts messages into a queue that is made if need be.
-    pub(super) fn enqueue(&mut self, client: &str, messages: Vec<String>) {
+    pub(crate) fn enqueue(&mut self, client: &str, messages: Vec<String>) {
         self.counters.queued += messages.len() as u64;
         let queue = self.queues.entry(client.to_owned()).or_default();
         let known: BTreeSet<String> = queue.messages.iter().cloned().collect();

@@ -6,19 +6,19 @@
 /// A command that could not be read: 400, or what the command line says of it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("failed to read the command: {0}")]
-pub(super) struct Malformed(pub(super) String);
+pub(crate) struct Malformed(pub(crate) String);
 
 /// What was typed, in parts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Command {
-    pub(super) words: Vec<String>,
-    pub(super) arguments: Vec<(String, String)>,
-    pub(super) flags: Vec<(String, Option<String>)>,
+pub(crate) struct Command {
+    pub(crate) words: Vec<String>,
+    pub(crate) arguments: Vec<(String, String)>,
+    pub(crate) flags: Vec<(String, Option<String>)>,
 }
 
 impl Command {
     /// Of the path below `/api/v1/` and the query (`vmq_http_mgmt_api.erl:89-124`).
-    pub(super) fn of_url(path: &str, query: &str) -> Result<Self, Malformed> {
+    pub(crate) fn of_url(path: &str, query: &str) -> Result<Self, Malformed> {
         let mut tokens: Vec<String> = alias(path.split('/').filter(|word| !word.is_empty()).collect());
         for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
             let decoded = form_urlencoded::parse(parameter.as_bytes()).next();
@@ -35,7 +35,7 @@ impl Command {
     }
 
     /// Of a command line, without the program's name.
-    pub(super) fn of_tokens(tokens: &[String]) -> Result<Self, Malformed> {
+    pub(crate) fn of_tokens(tokens: &[String]) -> Result<Self, Malformed> {
         let is_word = |token: &&String| !token.starts_with('-') && !token.contains('=');
         let words: Vec<String> = tokens.iter().take_while(is_word).cloned().collect();
         let rest = &tokens[words.len()..];
@@ -52,12 +52,12 @@ impl Command {
     }
 
     /// The words, to match on.
-    pub(super) fn words(&self) -> Vec<&str> {
+    pub(crate) fn words(&self) -> Vec<&str> {
         self.words.iter().map(String::as_str).collect()
     }
 
     /// Refuses what the command does not know (`clique_parser.erl:161-245`). A flag has a long and maybe a short name.
-    pub(super) fn only(&self, keys: &[&str], flags: &[(&str, char)]) -> Result<(), Malformed> {
+    pub(crate) fn only(&self, keys: &[&str], flags: &[(&str, char)]) -> Result<(), Malformed> {
         let unknown = self.arguments.iter().find(|(key, _)| !keys.contains(&key.as_str()));
         if let Some((key, _)) = unknown {
             return Err(Malformed(format!("Invalid key: {key}")));
@@ -70,12 +70,12 @@ impl Command {
     }
 
     /// Whether a flag is set.
-    pub(super) fn has(&self, long: &str, short: char) -> bool {
+    pub(crate) fn has(&self, long: &str, short: char) -> bool {
         self.flags.iter().any(|(name, _)| is_called((long, short), name))
     }
 
     /// What a flag is set to. The last one counts, as of a list that was turned over.
-    pub(super) fn value_of(&self, long: &str, short: char) -> Option<&str> {
+    pub(crate) fn value_of(&self, long: &str, short: char) -> Option<&str> {
         let mut named = self.flags.iter().filter(|(name, _)| is_called((long, short), name));
         named.next_back().and_then(|(_, value)| value.as_deref())
     }
