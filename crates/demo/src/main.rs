@@ -3,147 +3,108 @@
 //! It checks for itself that both have grown and shrunk, and ends with 0 only then. With `KEEP=1` it stays up afterwards.
 //! However it ends, nothing of it is left: no process, no file but the logs of a failure.
 
-mod clock;
-mod finale;
-mod follow;
-mod input;
-mod journey;
+mod cluster;
 mod load;
 mod screen;
-mod setup;
 mod story;
 mod table;
-mod time_lapse;
+mod workload;
 
 use std::cell::Cell;
-use std::env;
-use std::fmt::Write as _;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::spawn_blocking;
 
-use input::Input;
-use load::Load;
-use screen::{Screen, Tone};
-use setup::Servers;
+use cluster::Cluster;
+use screen::{Tone, say};
 
-/// What a shell says of a program that wrote to a pipe without reader: 128 + SIGPIPE.
-const NO_READER: u8 = 141;
-
-fn main() -> ExitCode {
-    let input = Input::listen();
-    let runtime = match tokio::runtime::Runtime::new() {
-        Ok(runtime) => runtime,
-        Err(error) => return report(&anyhow::Error::new(error).context("failed to start threads")),
-    };
-    let code = runtime.block_on(run(&Screen::new(), input));
-    // Whoever still builds a program on a thread is not waited for.
+fn main() -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
+    let outcome = runtime.block_on(until_interrupted());
+    // A thread that still builds a program, or reads the input, is not waited for.
     runtime.shutdown_background();
-    code
+    say(Tone::Faint, "Everything is stopped and removed.");
+    Ok(ExitCode::from(outcome.unwrap_or_else(|error| {
+        let causes = error.chain().map(|cause| cause.to_string().replace('\n', "\n    "));
+        let causes = causes.collect::<Vec<_>>().join("\n  because: ");
+        let _ = writeln!(io::stderr(), "\nerror: {causes}");
+        1
+    })))
 }
 
-/// Plays the demo until it ends or is interrupted. Everything that was started goes when its future is dropped.
-async fn run(screen: &Screen, input: Input) -> ExitCode {
+/// Returns the exit code: 128 + the signal, as in a shell. All that was started stops when its future is dropped.
+async fn until_interrupted() -> anyhow::Result<u8> {
+    let mut hangup = signal(SignalKind::hangup())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
     let staying = Cell::new(false);
-    let mut demo = Box::pin(demo(screen, input, &staying));
-    let ended = tokio::select! {
+    let mut demo = Box::pin(demo(&staying));
+    let code = tokio::select! {
         biased;
-        number = interruption() => Err(number),
-        outcome = &mut demo => Ok(outcome),
+        _ = hangup.recv() => 129,
+        _ = interrupt.recv() => 130,
+        _ = terminate.recv() => 143,
+        () = screen::CLOSED.notified() => return Ok(141),
+        outcome = &mut demo => return outcome.map(|()| 0),
     };
-    if ended.is_err() {
-        // To nobody, perhaps: it may be the terminal that has gone.
-        let _ = screen.interrupted();
-    }
-    drop(demo);
-    let _ = screen.line(Tone::Faint, "Everything is stopped and removed.");
-    match ended {
-        Ok(Ok(())) => ExitCode::SUCCESS,
-        Ok(Err(error)) => report(&error),
-        Err(_) if staying.get() => ExitCode::SUCCESS,
-        Err(number) => ExitCode::from(128 + number),
-    }
+    screen::clear_line();
+    say(Tone::Plain, "Interrupted: stopping everything.");
+    Ok(if staying.get() { 0 } else { code })
 }
 
-async fn demo(screen: &Screen, input: Input, staying: &Cell<bool>) -> anyhow::Result<()> {
-    let operator = setup::operator_binary();
-    ensure!(
-        operator.exists(),
-        "{} is missing: run `make demo`, which builds it",
-        operator.display()
-    );
-    setup::programs().await?;
-    story::introduce(screen)?;
-    let servers = Box::pin(setup::servers(screen)).await.context(
+async fn demo(staying: &Cell<bool>) -> anyhow::Result<()> {
+    let (began, end_of_input) = (Instant::now(), end_of_input());
+    let program = cluster::find_programs().await?;
+    story::introduce();
+    let cluster = Box::pin(Cluster::start(began)).await.context(
         "failed to start the servers; TESTKIT_KEEP=1 make demo keeps their logs, in testkit-* of the \
          temporary directory",
     )?;
-    let outcome = play(screen, &servers, input, staying).await;
-    match outcome {
-        Err(error) if !is_without_reader(&error) => Err(match servers.keep_logs() {
-            Ok(kept) => error.context(format!("the demo failed; its logs are in {}", kept.display())),
-            Err(lost) => error.context(format!("the demo failed, and its logs could not be kept ({lost})")),
-        }),
-        outcome => outcome,
-    }
-}
-
-/// From running servers to the end.
-async fn play(screen: &Screen, servers: &Servers, input: Input, staying: &Cell<bool>) -> anyhow::Result<()> {
-    let operator = setup::operator(screen, servers).await?;
-    let mut load = Load::new(servers.plane.client_as_admin(), &servers.apps, &servers.brokers);
-    let show = async {
-        setup::examples(screen, servers).await?;
-        let told = story::tell(screen, servers).await;
-        finale::show(screen, servers).await?;
-        story::conclude(screen, &told?)?;
-        if env::var_os("KEEP").is_some_and(|keep| !keep.is_empty() && keep != "0") {
-            staying.set(true);
-            finale::invite(screen, servers, &operator)?;
-            input.end().await;
-        } else {
-            finale::part(screen)?;
+    let play = async {
+        let (operator, address) = cluster.install_operator(&program).await?;
+        let show = async {
+            story::play(&cluster).await?;
+            if std::env::var_os("KEEP").is_some_and(|keep| !keep.is_empty() && keep != "0") {
+                staying.set(true);
+                story::invite(&cluster, address)?;
+                end_of_input.await;
+            } else {
+                say(Tone::Plain, story::NEXT);
+            }
+            Ok(())
+        };
+        tokio::select! {
+            outcome = show => outcome,
+            failure = load::export(&cluster) => failure,
+            failure = cluster.supervise(&operator) => failure,
         }
-        Ok(())
     };
-    tokio::select! {
-        outcome = show => outcome,
-        error = load.drive() => Err(error),
-        error = servers.failure(&operator) => Err(error),
-    }
+    Box::pin(play).await.with_context(|| match cluster.keep_logs() {
+        Ok(kept) => format!("the demo failed; its logs are in {}", kept.display()),
+        Err(lost) => format!("the demo failed, and its logs could not be kept ({lost})"),
+    })
 }
 
-/// The number of the signal that asks to end.
-async fn interruption() -> u8 {
-    let listen = |kind: SignalKind| signal(kind).expect("a process may listen for its signals");
-    let mut interrupt = listen(SignalKind::interrupt());
-    let mut terminate = listen(SignalKind::terminate());
-    let mut hangup = listen(SignalKind::hangup());
-    let kind = tokio::select! {
-        _ = interrupt.recv() => SignalKind::interrupt(),
-        _ = terminate.recv() => SignalKind::terminate(),
-        _ = hangup.recv() => SignalKind::hangup(),
+/// Ctrl-D, or the end of a pipe that ssh or a script held. An input that ends at once, like /dev/null, does not count.
+fn end_of_input() -> impl Future<Output = ()> {
+    let read = || {
+        let began = Instant::now();
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        began.elapsed() > Duration::from_secs(1) || io::stdin().is_terminal()
     };
-    u8::try_from(kind.as_raw_value()).expect("these three have small numbers")
-}
-
-/// Tells why it failed, on standard error.
-fn report(error: &anyhow::Error) -> ExitCode {
-    if is_without_reader(error) {
-        return ExitCode::from(NO_READER);
+    let pipe = (!io::stdin().is_terminal()).then(|| spawn_blocking(read));
+    async move {
+        // In the background a read of the terminal would stop this process (SIGTTIN).
+        let is_foreground = rustix::termios::tcgetpgrp(io::stdin()) == Ok(rustix::process::getpgrp());
+        if let Some(reader) = pipe.or_else(|| is_foreground.then(|| spawn_blocking(read)))
+            && reader.await.unwrap_or(false)
+        {
+            return;
+        }
+        std::future::pending::<()>().await;
     }
-    let mut text = format!("\nerror: {error}\n");
-    for cause in error.chain().skip(1) {
-        let _ = writeln!(text, "  because: {}", cause.to_string().replace('\n', "\n    "));
-    }
-    let _ = io::stderr().write_all(text.as_bytes());
-    ExitCode::FAILURE
-}
-
-/// `make demo | head`: nothing is wrong, there is only nobody left to tell.
-fn is_without_reader(error: &anyhow::Error) -> bool {
-    let io = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
-    io.into_iter().any(|cause| cause.kind() == io::ErrorKind::BrokenPipe)
 }

@@ -1,56 +1,29 @@
-//! The live part: load comes and goes, both targets follow, and whether they really did is checked.
+//! What is shown, from top to bottom: load comes and goes, both targets follow, and whether they really did is checked.
 
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
-use autoscaler_testkit::prometheus::Prometheus;
+use anyhow::{Context, Error, Result, anyhow, bail, ensure};
+use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::wait::within;
-use kube::Client;
-use tokio::time::sleep;
+use k8s_openapi::jiff::Timestamp;
 
-use crate::clock::Clock;
-use crate::follow::{Goal, look};
-use crate::journey::Journey;
-use crate::screen::{Screen, Tone};
-use crate::setup::Servers;
-use crate::table::{self, Teller};
-use crate::time_lapse::FACTOR;
-
-/// The targets, in the order of the table. The sizes follow from the numbers in the examples.
-pub(crate) const GOALS: [Goal; 2] = [
-    // 0.2 messages a second, 0.06 of them for each broker.
-    Goal {
-        name: "vernemq",
-        kind: "StatefulSet",
-        floor: 1,
-        peak: 4,
-    },
-    // minReplicas and maxReplicas: 5 to 35 is far below and far above the target of 20.
-    Goal {
-        name: "metrics-app",
-        kind: "Deployment",
-        floor: 2,
-        peak: 5,
-    },
-];
+use crate::cluster::{Cluster, DEADLINE, PATIENCE};
+use crate::screen::{Tone, say, step};
+use crate::table::{self, Rows};
+use crate::workload::Workload;
 
 /// When the demo gives up. On an idle machine it takes 75 seconds.
-const LIMIT: Duration = Duration::from_secs(112);
-
-/// How often is looked.
-const POLL: Duration = Duration::from_millis(300);
-
-/// How long the API server may fail to answer.
-const PATIENCE: Duration = Duration::from_secs(15);
-
+const LIMIT_SECONDS: u64 = 112;
 /// How long the brokers stay at their peak before their client leaves.
 const AT_PEAK: Duration = Duration::from_secs(4);
 
-/// Says what is about to be seen.
-pub(crate) fn introduce(screen: &Screen) -> anyhow::Result<()> {
+pub(crate) const NEXT: &str =
+    "\nNext: `KEEP=1 make demo` stays up for you to play with; README.md has a first autoscaler for your own cluster.";
+
+pub(crate) fn introduce() {
     let title = "MetricAutoscaler demo: two workloads grow and shrink with what Prometheus says";
-    let text = format!(
-        "
+    let text = "
   vernemq      StatefulSet  an MQTT broker: one replica for each 0.06 messages a second   examples/vernemq-publish-rate
   metrics-app  Deployment   each pod shows a number: more of them above 20, fewer below   examples/fake-load
 
@@ -58,164 +31,152 @@ Real: etcd, kube-apiserver and its controllers, Prometheus, and the operator wit
 Simulated: the containers. Pods become Ready on a node that does not exist (kwok), and two exporters show Prometheus
 what the pods would show. Everything runs on this machine, reachable from nowhere else, and is removed at the end.
 
-Time runs {FACTOR} times as fast: each duration in the examples is divided by {FACTOR}. A query is asked every 1 s instead of
+Time runs 15 times as fast: each duration in the examples is divided by 15. A query is asked every 1 s instead of
 every 15 s and looks back [4s] instead of [1m]. A shrink waits for 20 s of lower load (vernemq; by default 300 s) or
-4 s (metrics-app; set to 60 s). Nothing else differs, but two things are left out: nginx, the second Deployment of fake-load,
-and membership: no broker runs in these pods that could leave before its pod goes.
-"
-    );
-    screen.line(Tone::Title, title)?;
-    Ok(screen.line(Tone::Plain, text)?)
+4 s (metrics-app; set to 60 s). vernemq has cooldowns too: 2 s for growing (set to 30 s), 20 s for shrinking (300 s).
+Nothing else differs, but two things are left out: nginx, the second Deployment of fake-load, and membership: no broker
+runs in these pods that could leave before its pod goes.
+";
+    say(Tone::Title, title);
+    say(Tone::Plain, text);
 }
 
-/// Runs until every target has grown to its peak and shrunk again, or time is up: the sizes tell which.
-pub(crate) async fn tell(screen: &Screen, servers: &Servers) -> anyhow::Result<Vec<Journey>> {
-    let clock = Clock::start();
-    let mut followers = GOALS.map(|goal| Follower::new(servers, goal, clock));
-    let mut client_left = ClientLeaves::default();
-    screen.line(Tone::Faint, format!("\n{}\n", table::LEGEND))?;
-    screen.line(Tone::Title, table::heading())?;
-    for follower in &mut followers {
-        follower.follow(screen).await?;
+/// Fails unless both targets grow to their peak and shrink again.
+pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
+    let mut workloads = [
+        // 0.2 messages a second, 0.06 of them for each broker.
+        Workload::new("vernemq", "StatefulSet", 1, 4),
+        // minReplicas and maxReplicas: 5 to 35 is far below and far above the target of 20.
+        Workload::new("metrics-app", "Deployment", 2, 5),
+    ];
+    install(cluster, &workloads).await?;
+    let followed = follow(cluster, &mut workloads).await;
+    let all = "Everything about one: what was measured, what was wanted, what limited it, and the last decisions";
+    for (about, command) in [
+        ("Both autoscalers at a glance", "get mas -A"),
+        (
+            "The same, with why it is Ready and what limits the size",
+            "get mas -A -o wide",
+        ),
+        (all, "describe mas vernemq"),
+    ] {
+        say(Tone::Title, &format!("\n{about}"));
+        say(Tone::Load, &format!("$ kubectl {command}"));
+        let words: Vec<_> = command.split(' ').collect();
+        say(Tone::Plain, cluster.kubectl(&words).await?.trim_end());
     }
-    note(
-        screen,
-        &clock,
-        "apply -f examples/fake-load/load.yaml",
-        "the number swings from 5 to 35",
-    )?;
-    servers.apply_faster("fake-load/load.yaml").await?;
-    note(
-        screen,
-        &clock,
-        "apply -f examples/vernemq-publish-rate/load.yaml",
-        "0.2 messages a second",
-    )?;
-    servers.apply_faster("vernemq-publish-rate/load.yaml").await?;
-    loop {
-        sleep(POLL).await;
-        let mut ended = true;
-        for follower in &mut followers {
-            ended &= follower.follow(screen).await?;
-        }
-        if ended || clock.elapsed() > LIMIT {
-            return Ok(followers.map(|follower| follower.journey).into());
-        }
-        if client_left.is_due(&followers[0].journey) {
-            note(
-                screen,
-                &clock,
-                "scale deployment mqtt-publisher --replicas=0",
-                "no more messages",
-            )?;
-            servers
-                .run(&["scale", "deployment", "mqtt-publisher", "--replicas=0"])
-                .await?;
-        }
-    }
-}
-
-/// The verdict on what was seen.
-pub(crate) fn conclude(screen: &Screen, journeys: &[Journey]) -> anyhow::Result<()> {
-    let lacks: Vec<String> = journeys.iter().filter_map(Journey::lacks).collect();
+    followed?;
+    let lacks: Vec<_> = workloads.iter().filter_map(Workload::lacks).collect();
     if !lacks.is_empty() {
-        bail!(
-            "{} s of load have passed, and {}",
-            LIMIT.as_secs(),
-            lacks.join("; and ")
-        );
+        bail!("{LIMIT_SECONDS} s of load have passed, and {}", lacks.join("; and "));
     }
-    let title = "Both grew with their load and shrank again. Their sizes, read from the workloads themselves:";
-    screen.line(Tone::Growth, format!("\n{title}"))?;
-    for journey in journeys {
-        screen.line(Tone::Plain, format!("  {:12} {}", journey.goal.name, journey.path()))?;
+    let title = "\nBoth grew with their load and shrank again. Their sizes, read from the workloads themselves:";
+    say(Tone::Growth, title);
+    for workload in workloads {
+        say(Tone::Plain, &format!("  {:12} {}", workload.name, workload.path()));
     }
     Ok(())
 }
 
-/// A change of the load, as the command that makes it.
-fn note(screen: &Screen, clock: &Clock, arguments: &str, effect: &str) -> anyhow::Result<()> {
-    Ok(screen.line(
-        Tone::Load,
-        format!("{:>4}  kubectl {arguments}  # {effect}", clock.now()),
-    )?)
-}
-
-/// The MQTT client goes away once its brokers have been at their peak for a while.
-#[derive(Debug, Default)]
-struct ClientLeaves {
-    peak_since: Option<Instant>,
-    done: bool,
-}
-
-impl ClientLeaves {
-    fn is_due(&mut self, brokers: &Journey) -> bool {
-        if self.done || !brokers.has_peaked() {
-            return false;
+/// Both examples, at rest without load.
+async fn install(cluster: &Cluster, workloads: &[Workload]) -> Result<()> {
+    let apply = async |file| {
+        let what = format!("kubectl apply -f examples/{file}");
+        step(cluster.began, &what, cluster.apply(file)).await
+    };
+    apply("vernemq-publish-rate/workload.yaml").await?;
+    apply("fake-load/workload.yaml").await?;
+    let scraped = async {
+        let query = "sum(fake_load) + sum(rate(vernemq_mqtt_publish_received[4s]))";
+        let known = within(DEADLINE, || cluster.prometheus.value(query)).await;
+        known.map_err(|last| anyhow!("Prometheus has no answer to {query} ({last})"))
+    };
+    step(cluster.began, "Prometheus has the metrics of both", scraped).await?;
+    apply("vernemq-publish-rate/autoscaler.yaml").await?;
+    apply("fake-load/autoscaler.yaml").await?;
+    let client = cluster.plane.client_as_admin();
+    let at_floor = || async {
+        for workload @ Workload { name, floor, .. } in workloads {
+            let seen = workload.get(&client).await?;
+            let rests = seen.trouble.is_none() && seen.is_at_rest() && seen.ready == *floor;
+            ensure!(rests, "{name} did not come to rest at {floor} replicas: {seen:?}");
         }
-        let since = *self.peak_since.get_or_insert_with(Instant::now);
-        self.done = since.elapsed() >= AT_PEAK;
-        self.done
-    }
+        Ok(())
+    };
+    let wait = "kubectl wait --for=condition=Ready mas --all";
+    let ready = async { within(DEADLINE, at_floor).await.map_err(Error::msg) };
+    step(cluster.began, &format!("{wait:74}  # both metrics can be read"), ready).await
 }
 
-/// Watches one target.
-struct Follower<'a> {
-    client: Client,
-    prometheus: &'a Prometheus,
-    journey: Journey,
-    teller: Teller,
-}
-
-impl<'a> Follower<'a> {
-    fn new(servers: &'a Servers, goal: Goal, clock: Clock) -> Self {
-        Self {
-            client: servers.plane.client_as_admin(),
-            prometheus: &servers.prometheus,
-            journey: Journey::new(goal),
-            teller: Teller::new(goal, clock),
-        }
-    }
-
-    /// Looks once and tells what is new. Returns whether its journey is over and its autoscaler knows.
-    async fn follow(&mut self, screen: &Screen) -> anyhow::Result<bool> {
-        let goal = self.journey.goal;
-        let seen = within(PATIENCE, || look(&self.client, &goal))
-            .await
-            .map_err(anyhow::Error::msg);
-        let seen = seen.with_context(|| format!("failed to read {} and its autoscaler", goal.name))?;
-        self.journey.observe(&seen);
-        let row = match self.teller.news(&seen) {
-            None if self.teller.is_silent() => {
-                let total = self.prometheus.value(&seen.query).await;
-                Some(self.teller.heartbeat(&seen, total))
+/// The table, until both targets are back at their floor or time is up.
+async fn follow(cluster: &Cluster, workloads: &mut [Workload; 2]) -> Result<()> {
+    let (client, began, zero) = (cluster.plane.client_as_admin(), Instant::now(), Timestamp::now());
+    let mut rows = workloads.each_ref().map(|workload| Rows::new(workload.name, zero));
+    let note = |command: &str| {
+        let now = table::clock(zero, Timestamp::now());
+        say(Tone::Load, &format!("{now:>4}  kubectl {command}"));
+    };
+    let mut look = async |workloads: &mut [Workload; 2]| {
+        let mut is_over = true;
+        for (workload, rows) in workloads.iter_mut().zip(&mut rows) {
+            let seen = within(PATIENCE, || workload.get(&client)).await.map_err(Error::msg);
+            let seen = seen.with_context(|| format!("failed to read {} and its autoscaler", workload.name))?;
+            workload.observe(seen.replicas, seen.ready);
+            is_over &= workload.has_returned && seen.is_at_rest();
+            if let Some((tone, row)) = rows.news(&seen) {
+                say(tone, &row);
+            } else if rows.is_silent() {
+                let total = cluster.prometheus.value(&seen.query).await;
+                say(Tone::Faint, &rows.heartbeat(&seen, total));
             }
-            news => news,
-        };
-        if let Some(row) = row {
-            screen.line(row.tone, row.text)?;
         }
-        Ok(self.journey.is_complete() && seen.is_at_rest())
+        anyhow::Ok(is_over)
+    };
+    say(Tone::Faint, &format!("\n{}\n", table::LEGEND));
+    say(Tone::Title, &table::heading());
+    look(workloads).await?;
+    note("apply -f examples/fake-load/load.yaml  # the number swings from 5 to 35");
+    cluster.apply("fake-load/load.yaml").await?;
+    note("apply -f examples/vernemq-publish-rate/load.yaml  # 0.2 messages a second");
+    cluster.apply("vernemq-publish-rate/load.yaml").await?;
+    let (mut publishes, mut peaked) = (true, None);
+    while !look(workloads).await? && began.elapsed().as_secs() < LIMIT_SECONDS {
+        if publishes && workloads[0].has_peaked && peaked.get_or_insert_with(Instant::now).elapsed() >= AT_PEAK {
+            let stop = ["scale", "deployment", "mqtt-publisher", "--replicas=0"];
+            note(&format!("{}  # no more messages", stop.join(" ")));
+            cluster.kubectl(&stop).await?;
+            publishes = false;
+        }
+        tokio::time::sleep(Duration::from_millis(300)).await;
     }
+    Ok(())
 }
 
-/// Waits until a target has the size that it has without load.
-pub(crate) async fn wait_at_floor(servers: &Servers, limit: Duration) -> anyhow::Result<()> {
-    let client = servers.plane.client_as_admin();
-    for goal in GOALS {
-        let at_floor = within(limit, || async {
-            let seen = look(&client, &goal).await.map_err(|error| error.to_string())?;
-            if seen.is_at_rest() && seen.ready == goal.floor {
-                Ok(())
-            } else {
-                Err(format!("{seen:?}"))
-            }
-        });
-        at_floor.await.map_err(anyhow::Error::msg).with_context(|| {
-            let Goal { name, floor, .. } = goal;
-            format!("{name} did not come to rest at {floor} replicas")
-        })?;
-    }
+/// Tells how to look around while it stays up.
+pub(crate) fn invite(cluster: &Cluster, operator: SocketAddr) -> Result<()> {
+    let title = "\nKEEP=1: everything stays up, and the load goes on. In another terminal:";
+    let commands = format!(
+        "  export KUBECONFIG={}
+  alias kubectl={}
+  kubectl get mas --watch
+  kubectl scale deployment mqtt-publisher --replicas=2    # 0.4 messages a second: 7 brokers; 3 make it 10, 0 none
+  kubectl edit configmap fake-load                        # middle, amplitude and period of the swing",
+        cluster.plane.kubeconfig_path().display(),
+        Versions::Supported.locate(Program::Kubectl)?.display(),
+    );
+    let places = format!(
+        "  Prometheus          {}
+  operator's metrics  http://{operator}/metrics
+  operator's log      {}
+  the other logs      {}",
+        cluster.prometheus.url(),
+        cluster.operator_log().display(),
+        cluster.plane.directory().display(),
+    );
+    say(Tone::Title, title);
+    say(Tone::Load, &commands);
+    say(Tone::Plain, &places);
+    say(Tone::Title, "Ctrl-C ends it, and removes everything.");
     Ok(())
 }
 
@@ -223,9 +184,9 @@ pub(crate) async fn wait_at_floor(servers: &Servers, limit: Duration) -> anyhow:
 mod tests {
     use std::fs;
 
-    use crate::setup::repository;
+    use crate::cluster::REPOSITORY;
 
-    /// The texts and goals above are about these lines.
+    /// The texts and sizes above, and the durations of `speed_up`, are about these lines.
     #[test]
     fn the_examples_are_what_the_demo_says_about_them() {
         let lines = [
@@ -242,12 +203,15 @@ mod tests {
             ("fake-load/autoscaler.yaml", "stabilizationWindowSeconds: 60"),
             ("fake-load/load.yaml", "middle: \"20\""),
             ("fake-load/load.yaml", "amplitude: \"15\""),
+            ("fake-load/load.yaml", "periodSeconds: \"600\""),
+            ("vernemq-publish-rate/autoscaler.yaml", "scaleUpSeconds: 30\n"),
+            ("vernemq-publish-rate/autoscaler.yaml", "scaleDownSeconds: 300\n"),
         ];
         for (file, line) in lines {
-            let text = fs::read_to_string(repository().join("examples").join(file)).unwrap();
+            let text = fs::read_to_string(format!("{REPOSITORY}/examples/{file}")).unwrap();
             assert!(text.contains(line), "{line:?} is no longer in {file}");
         }
-        let brokers = repository().join("examples/vernemq-publish-rate/autoscaler.yaml");
+        let brokers = format!("{REPOSITORY}/examples/vernemq-publish-rate/autoscaler.yaml");
         let text = fs::read_to_string(brokers).unwrap();
         assert!(
             !text.contains("stabilizationWindowSeconds"),

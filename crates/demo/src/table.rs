@@ -2,30 +2,16 @@
 
 use std::time::{Duration, Instant};
 
-use crate::clock::Clock;
-use crate::follow::{Condition, Goal, Seen};
-use crate::screen::Tone;
+use k8s_openapi::jiff::Timestamp;
 
-/// Columns, with two spaces between them: 119 in all. The last one wraps.
-const TIME: usize = 4;
-const WORKLOAD: usize = 11;
-const METRIC: usize = 18;
-const DESIRED: usize = 7;
-const REPLICAS: usize = 8;
-const REASON: usize = 61;
+use crate::screen::Tone;
+use crate::workload::{Condition, Seen};
 
 /// How long a change may take to show everywhere before a line shows it half done: pods become ready in a moment.
 const HALF_DONE: Duration = Duration::from_millis(1500);
 
 /// How long a target may be without a line.
 const HEARTBEAT: Duration = Duration::from_secs(10);
-
-/// One line, or a few when the reason is long.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Row {
-    pub(crate) tone: Tone,
-    pub(crate) text: String,
-}
 
 /// What the words of the table mean.
 pub(crate) const LEGEND: &str = "\
@@ -37,27 +23,27 @@ pub(crate) fn heading() -> String {
     line(["TIME", "WORKLOAD", "METRIC/TARGET", "DESIRED", "REPLICAS", "REASON"])
 }
 
-/// Tells of one target.
-#[derive(Debug)]
-pub(crate) struct Teller {
-    goal: Goal,
-    clock: Clock,
+/// The rows about one target.
+#[derive(Default)]
+pub(crate) struct Rows {
+    name: &'static str,
+    /// When the load began.
+    zero: Timestamp,
     told: Option<(Seen, Instant)>,
     half_done: Option<Instant>,
 }
 
-impl Teller {
-    pub(crate) fn new(goal: Goal, clock: Clock) -> Self {
+impl Rows {
+    pub(crate) fn new(name: &'static str, zero: Timestamp) -> Self {
         Self {
-            goal,
-            clock,
-            told: None,
-            half_done: None,
+            name,
+            zero,
+            ..Self::default()
         }
     }
 
     /// What has happened since the last line, if anything has.
-    pub(crate) fn news(&mut self, seen: &Seen) -> Option<Row> {
+    pub(crate) fn news(&mut self, seen: &Seen) -> Option<(Tone, String)> {
         if seen.is_settled() {
             self.half_done = None;
         } else if self.half_done.get_or_insert_with(Instant::now).elapsed() < HALF_DONE {
@@ -67,13 +53,11 @@ impl Teller {
             Some((last, _)) => difference(last, seen)?,
             None => (Tone::Plain, "no load yet".to_owned()),
         };
-        let before = self.told.as_ref().map_or(seen.desired, |(last, _)| last.desired);
-        let desired = if before == seen.desired {
-            before.to_string()
-        } else {
-            format!("{before} -> {}", seen.desired)
+        let desired = match &self.told {
+            Some((last, _)) if last.desired != seen.desired => format!("{} -> {}", last.desired, seen.desired),
+            _ => seen.desired.to_string(),
         };
-        Some(self.row(seen, tone, &seen.targets, &desired, &reason))
+        Some((tone, self.row(seen, &seen.targets, &desired, &reason)))
     }
 
     /// Whether there has been no line for a while.
@@ -82,30 +66,20 @@ impl Teller {
     }
 
     /// A line without news. The metric is what Prometheus says now: a status at rest is not written again.
-    pub(crate) fn heartbeat(&mut self, seen: &Seen, total: Option<f64>) -> Row {
+    pub(crate) fn heartbeat(&mut self, seen: &Seen, total: Option<f64>) -> String {
         let average = total.map(|total| total / f64::from(seen.replicas.max(1)));
         let metric = format!("{}/{} (avg)", average.map_or("?".to_owned(), figure), seen.target);
-        let reason = match &seen.hold {
-            Some(hold) => hold.message.clone(),
-            None => "nothing to change".to_owned(),
-        };
-        self.row(seen, Tone::Faint, &metric, &seen.desired.to_string(), &reason)
+        let reason = seen.hold.as_ref().map_or("nothing to change", |hold| &hold.message);
+        self.row(seen, &metric, &seen.desired.to_string(), reason)
     }
 
-    fn row(&mut self, seen: &Seen, tone: Tone, metric: &str, desired: &str, reason: &str) -> Row {
+    fn row(&mut self, seen: &Seen, metric: &str, desired: &str, reason: &str) -> String {
         self.told = Some((seen.clone(), Instant::now()));
-        let cells = [
-            &self.clock.now(),
-            self.goal.name,
-            metric,
-            desired,
-            &replicas(seen),
-            &self.clock.translate(reason),
-        ];
-        Row {
-            tone,
-            text: line(cells),
-        }
+        let ready = "#".repeat(seen.ready.min(seen.replicas) as usize);
+        let others = ".".repeat(seen.ready.abs_diff(seen.replicas) as usize);
+        let replicas = format!("{} {ready}{others}", seen.replicas);
+        let (now, reason) = (clock(self.zero, Timestamp::now()), translate(self.zero, reason));
+        line([&now, self.name, metric, desired, &replicas, &reason])
     }
 }
 
@@ -152,54 +126,45 @@ fn short(reason: &str) -> String {
     }
 }
 
-/// `4 ###.`
-fn replicas(seen: &Seen) -> String {
-    let times = |mark: &str, count: u32| mark.repeat(usize::try_from(count).unwrap_or(0));
-    let ready = seen.ready.min(seen.replicas);
-    let others = seen.replicas.max(seen.ready) - ready;
-    format!("{} {}{}", seen.replicas, times("#", ready), times(".", others))
-}
-
 /// As the operator writes them: thousandths below one.
 fn figure(value: f64) -> String {
-    let (value, unit) = if value.abs() < 1.0 {
-        (value * 1000.0, "m")
-    } else {
-        (value, "")
-    };
-    let digits = format!("{value:.3}");
-    let digits = digits.trim_end_matches('0').trim_end_matches('.');
-    if digits == "0" {
-        "0".to_owned()
-    } else {
-        format!("{digits}{unit}")
+    match (value * 1e6).round() / 1e3 {
+        0.0 => "0".to_owned(),
+        thousandths if value.abs() < 1.0 => format!("{thousandths}m"),
+        thousandths => (thousandths.round() / 1e3).to_string(),
     }
 }
 
+/// `0:07`.
+pub(crate) fn clock(zero: Timestamp, at: Timestamp) -> String {
+    let seconds = at.duration_since(zero).as_millis().div_euclid(1000);
+    let sign = if seconds < 0 { "-" } else { "" };
+    format!("{sign}{}:{:02}", seconds.abs() / 60, seconds.abs() % 60)
+}
+
+/// A text of the operator, with its points in time as the nearest second of [`clock`].
+fn translate(zero: Timestamp, text: &str) -> String {
+    let words = text.split(' ').map(|word| {
+        let bare = word.trim_end_matches([',', ';', '.', ':', ')']);
+        let time = bare.parse().map(|at| clock(zero - Duration::from_millis(500), at));
+        time.map_or(word.to_owned(), |time| word.replace(bare, &time))
+    });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// 119 columns, of which the reason has 61 and wraps; a number and its unit stay together.
 fn line([time, workload, metric, desired, replicas, reason]: [&str; 6]) -> String {
-    let front =
-        format!("{time:>TIME$}  {workload:WORKLOAD$}  {metric:METRIC$}  {desired:DESIRED$}  {replicas:REPLICAS$}");
-    let indent = format!("\n{:width$}  ", "", width = front.chars().count());
-    format!("{front}  {}", wrap(reason, REASON).join(&indent))
-}
-
-/// Breaks a text between words into lines of at most `width`; a number and its unit stay together.
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let text = text.replace(" s ", "\u{a0}s ");
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let word = word.replace('\u{a0}', " ");
-        let last = lines.last_mut().expect("there is always a line");
-        if last.is_empty() {
-            *last = word;
-        } else if last.chars().count() + 1 + word.chars().count() <= width {
-            last.push(' ');
-            last.push_str(&word);
-        } else {
-            lines.push(word);
+    let mut text = format!("{time:>4}  {workload:11}  {metric:18}  {desired:7}  {replicas:8} ");
+    let (indent, mut used) = (" ".repeat(text.len()), 0);
+    for word in reason.replace(" s ", "\u{a0}s ").split(' ') {
+        if used > 0 && used + word.chars().count() > 61 {
+            text.extend(["\n", &indent]);
+            used = 0;
         }
+        text.extend([" ", word]);
+        used += word.chars().count() + 1;
     }
-    lines
+    text.replace('\u{a0}', " ")
 }
 
 #[cfg(test)]
