@@ -10,12 +10,14 @@
 use std::env;
 use std::fs;
 use std::io;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode, Stdio};
+use std::process::{Command, ExitCode};
 
 use rustix::process::geteuid;
 use tempfile::TempDir;
+
+use crate::scratch::Janitor;
 
 /// Names the cgroup that a command may fill, and so tells the command that it runs alone.
 const CGROUP: &str = "TESTKIT_CGROUP";
@@ -89,7 +91,9 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
         .expect("it was given a name")
         .to_string_lossy()
         .into_owned();
-    let mut janitor = Janitor::watch(&name, scratch.path()).map_err(failed("start its janitor"))?;
+    let keep = env::var_os("TESTKIT_KEEP").unwrap_or_default();
+    let arguments = [name.as_ref(), scratch.path().as_os_str(), &keep];
+    let janitor = Janitor::start(JANITOR, &arguments).map_err(failed("start its janitor"))?;
     let scratch = scratch.keep();
     create_cgroups(&name).map_err(failed("create its cgroups"))?;
 
@@ -117,7 +121,7 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     let status = unshare
         .status()
         .map_err(failed("run setpriv and unshare (of util-linux)"))?;
-    janitor.wait();
+    drop(janitor);
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
     Ok(ExitCode::from(u8::try_from(code).unwrap_or(1)))
 }
@@ -163,36 +167,4 @@ pub(crate) fn inherit_cpuset(directory: &Path) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Removes what the kernel leaves.
-struct Janitor {
-    guard: Child,
-}
-
-impl Janitor {
-    fn watch(name: &str, scratch: &Path) -> io::Result<Self> {
-        let keep = env::var("TESTKIT_KEEP").unwrap_or_default();
-        let mut guard = Command::new("/bin/sh");
-        guard.args(["-c", JANITOR, "janitor", name]).arg(scratch).arg(keep);
-        // A group of its own: Ctrl-C is not for the janitor.
-        guard
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .process_group(0);
-        Ok(Self { guard: guard.spawn()? })
-    }
-
-    /// Tells it that all has ended, and waits for it.
-    fn wait(&mut self) {
-        drop(self.guard.stdin.take());
-        let _ = self.guard.wait();
-    }
-}
-
-impl Drop for Janitor {
-    fn drop(&mut self) {
-        self.wait();
-    }
 }

@@ -1,11 +1,15 @@
 //! Answers: where do children keep their logs and data, and is that gone afterwards?
 
+use std::ffi::OsStr;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
+
+/// Children are being killed at the same moment and may still be writing: hence more than one try.
+const REMOVE: &str = r#"read -r _; for _ in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done"#;
 
 /// A temporary directory that is removed when dropped, or else when this process ends, however it ends; unless the environment
 /// variable `TESTKIT_KEEP` is set, for people who want to read the logs afterwards.
@@ -22,7 +26,7 @@ impl Scratch {
         let janitor = if keep {
             None
         } else {
-            Some(Janitor::watch(directory.path())?)
+            Some(Janitor::start(REMOVE, &[directory.path().as_os_str()])?)
         };
         Ok(Self {
             path: directory.keep(),
@@ -35,18 +39,17 @@ impl Scratch {
     }
 }
 
-/// Removes a directory when this process has ended: the end of a pipe tells it, as it tells the guards of [`crate::process`].
+/// Cleans up when dropped, or when this process ends: the end of a pipe tells it, as it tells the guards of [`crate::process`].
 #[derive(Debug)]
-struct Janitor {
+pub(crate) struct Janitor {
     guard: Child,
 }
 
 impl Janitor {
-    fn watch(directory: &Path) -> io::Result<Self> {
-        // Children are being killed at the same moment and may still be writing: hence more than one try.
-        let script = r#"read -r _; for _ in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done"#;
+    /// `script` begins by reading its input. It has a process group of its own, so that Ctrl-C does not reach it.
+    pub(crate) fn start(script: &str, arguments: &[&OsStr]) -> io::Result<Self> {
         let mut guard = Command::new("/bin/sh");
-        guard.args(["-c", script, "janitor"]).arg(directory).process_group(0);
+        guard.args(["-c", script, "janitor"]).args(arguments).process_group(0);
         guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         Ok(Self { guard: guard.spawn()? })
     }
