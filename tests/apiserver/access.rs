@@ -1,4 +1,4 @@
-//! Who may do what: the rules of `config/rbac` as data, and worlds whose operators have fewer of them.
+//! Who may do what: the rules of `config/rbac` as data, and test environments whose operators have fewer of them.
 
 use autoscaler_testkit::rights::Right;
 use autoscaler_testkit::wait::eventually;
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::manifests::Rendered;
 use crate::shared::rbac_file;
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 
 /// All that the roles in one file of `config/rbac` give.
 pub(crate) fn rights_in_file(file: &str) -> Vec<Right> {
@@ -28,8 +28,8 @@ pub(crate) fn object_in(namespace: &str, object: &Value) -> String {
     object.to_string().replace(r#""namespace":"default""#, &own)
 }
 
-impl World {
-    /// Takes rights to resources of `apps` or our own group from the operators of this world alone, and waits until they
+impl TestEnv {
+    /// Takes rights to resources of `apps` or our own group from the operators of this test environment alone, and waits until they
     /// are gone.
     pub(crate) async fn take_rights(&self, rights: &[Right]) {
         self.rights_are_missing();
@@ -83,7 +83,7 @@ impl World {
         self.wait_for_rights(&rights_in_file("operator_role.yaml")).await;
     }
 
-    /// Takes all rights of the `ClusterRole` from the operators of this world.
+    /// Takes all rights of the `ClusterRole` from the operators of this test environment.
     pub(crate) async fn take_cluster_role(&self) {
         self.rights_are_missing();
         let binding = self.cluster_name();

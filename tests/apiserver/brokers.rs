@@ -8,7 +8,7 @@ use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 const DEFINITION: &str = r"
 apiVersion: apiextensions.k8s.io/v1
@@ -44,30 +44,30 @@ pub(crate) async fn install(plane: &ControlPlane) {
 }
 
 /// Creates a broker.
-pub(crate) async fn create(world: &World, name: &str, members: u32) {
-    let namespace = &world.namespace;
+pub(crate) async fn create(env: &TestEnv, name: &str, members: u32) {
+    let namespace = &env.namespace;
     let broker = format!(
         "apiVersion: example.com/v1\nkind: Broker\nmetadata: {{name: {name}, namespace: {namespace}}}\nspec: \
          {{members: {members}}}\n"
     );
-    world.create(&broker).await;
+    env.create(&broker).await;
 }
 
 /// Says which pods are a broker's, as its controller would.
-pub(crate) async fn select(world: &World, name: &str, selector: &str) {
+pub(crate) async fn select(env: &TestEnv, name: &str, selector: &str) {
     let status = Patch::Merge(json!({"status": {"selector": selector}}));
-    let (api, parameters) = (world.api("Broker"), PatchParams::default());
+    let (api, parameters) = (env.api("Broker"), PatchParams::default());
     api.patch_status(name, &parameters, &status).await.unwrap();
 }
 
-/// Lets the operators of one world do what these rules say, there and nowhere else.
-pub(crate) async fn grant(world: &World, rules: &[&str]) {
-    let (namespace, rules) = (&world.namespace, rules.join("\n- "));
+/// Lets the operators of one test environment do what these rules say, there and nowhere else.
+pub(crate) async fn grant(env: &TestEnv, rules: &[&str]) {
+    let (namespace, rules) = (&env.namespace, rules.join("\n- "));
     let role = format!(
         "apiVersion: rbac.authorization.k8s.io/v1\nkind: Role\nmetadata: {{name: brokers, namespace: \
          {namespace}}}\nrules:\n- {rules}\n"
     );
-    world.plane.apply(&role).await.unwrap();
+    env.plane.apply(&role).await.unwrap();
     let subject = format!("--serviceaccount={namespace}:metric-autoscaler");
     let binding = [
         "create",
@@ -78,5 +78,5 @@ pub(crate) async fn grant(world: &World, rules: &[&str]) {
         "-n",
         namespace,
     ];
-    assert!(world.plane.kubectl(&binding).await.unwrap().success);
+    assert!(env.plane.kubectl(&binding).await.unwrap().success);
 }

@@ -38,7 +38,7 @@ struct Promise<'a> {
 
 /// By either scrape configuration, and with the operator.
 async fn holds(mut example: Example, mut exported: Exported, promise: Promise<'_>) {
-    let discovery = Discovery::of(example.world.plane, promise.namespaces).await;
+    let discovery = Discovery::of(example.env.plane, promise.namespaces).await;
     let prometheus = by_configuration(&example, &exported, &discovery).await;
     for (query, expected) in promise.answers {
         answers(&example, &prometheus, query, *expected, &promise.own).await;
@@ -131,7 +131,7 @@ fn the_numbers_are_those_of_the_write_ups() {
 async fn brokers_follow_the_messages_that_are_published_to_them() {
     let example = Example::apply("vernemq-publish-rate").await;
     example.scale("StatefulSet", "vernemq", 2).await;
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     let brokers = pods(&namespace, "app.kubernetes.io/name=vernemq", 2).await;
     for (Pod { name, ip }, per_second) in brokers.iter().zip([0.15, 0.05]) {
@@ -169,7 +169,7 @@ async fn a_sinusoid_is_followed_as_an_average_and_as_one_value() {
     let example = Example::apply("fake-load").await;
     example.scale("Deployment", "metrics-app", 2).await;
     example.scale("Deployment", "nginx", 2).await;
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     for Pod { name, ip } in pods(&namespace, "run=metrics-app", 2).await {
         let instance = format!("{ip}:8080");
@@ -199,8 +199,8 @@ async fn a_sinusoid_is_followed_as_an_average_and_as_one_value() {
 async fn a_workload_follows_the_bytes_of_one_listener() {
     const METRIC: &str = "huaweicloud_sys_elb_m7_in_Bps";
     let example = Example::apply("load-balancer-bytes").await;
-    example.world.wait_replicas("Deployment", "nginx", 1).await;
-    let namespace = example.world.namespace.clone();
+    example.env.wait_replicas("Deployment", "nginx", 1).await;
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     for Pod { name: _, ip } in pods(&namespace, "app=cloudeye-exporter", 1).await {
         let instance = format!("{ip}:8087");
@@ -236,7 +236,7 @@ async fn members_of_etcd_follow_the_bytes_that_they_send() {
     const METRIC: &str = "etcd_network_client_grpc_sent_bytes_total";
     let example = Example::apply("etcd").await;
     example.scale("StatefulSet", "etcd", 3).await;
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     for Pod { name, ip } in pods(&namespace, "app.kubernetes.io/name=etcd", 3).await {
         let instance = format!("{ip}:2379");
@@ -266,7 +266,7 @@ async fn nodes_of_rabbitmq_follow_the_messages_that_they_receive() {
     const METRIC: &str = "rabbitmq_global_messages_received_total";
     let example = Example::apply("rabbitmq").await;
     example.scale("StatefulSet", "rabbitmq", 3).await;
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     for Pod { name, ip } in pods(&namespace, "app.kubernetes.io/name=rabbitmq", 3).await {
         let instance = format!("{ip}:15692");
@@ -298,7 +298,7 @@ async fn a_workload_follows_the_requests_through_its_ingress() {
     stand_in("ingress-nginx.yaml").await;
     let example = Example::apply("ingress-requests").await;
     example.scale("Deployment", "web", 2).await;
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     let controllers = pods(CONTROLLER, "app.kubernetes.io/component=controller", 2).await;
     for (Pod { name, ip }, per_second) in controllers.iter().zip([25.0, 10.0]) {
@@ -331,8 +331,8 @@ async fn a_workload_follows_the_requests_through_its_ingress() {
 async fn workers_follow_the_jobs_in_a_queue() {
     const METRIC: &str = "queue_unfinished_jobs";
     let example = Example::apply("queue").await;
-    example.world.wait_replicas("Deployment", "worker", 1).await;
-    let namespace = example.world.namespace.clone();
+    example.env.wait_replicas("Deployment", "worker", 1).await;
+    let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     for Pod { name, ip } in pods(&namespace, "run=queue", 1).await {
         let instance = format!("{ip}:8080");

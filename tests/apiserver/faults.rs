@@ -7,4 +7,4 @@ mod coverage;
 mod neighbours;
 mod outages;
 mod requests;
-mod scene;
+mod workload;

@@ -1,4 +1,4 @@
-//! Worlds in which the operator's writes wait at a door: between what it has read and what the API server does with its
+//! Test environments in which the operator's writes wait at a door: between what it has read and what the API server does with its
 //! write, a test can let anything happen, in an order that no machine's speed changes.
 //!
 //! Two things make the door. The operators lack the right to such a write; and the API server asks a webhook about whoever
@@ -12,7 +12,7 @@ use autoscaler_testkit::wait::eventually;
 use tokio::sync::{OnceCell, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use crate::shared::install;
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 use authorizer::Authorizer;
 use autoscaler_testkit::rights::Right;
 
@@ -27,7 +27,7 @@ struct Gated {
 /// Whoever needs the definition as it is released reads; whoever installs another one writes.
 static DEFINITION: RwLock<()> = RwLock::const_new(());
 
-/// The plane of all such worlds, where nobody has installed anything else: there is no KEDA.
+/// The plane of all such test environments, where nobody has installed anything else: there is no KEDA.
 pub(crate) async fn plane() -> (&'static ControlPlane, RwLockReadGuard<'static, ()>) {
     (&gated().await.plane, DEFINITION.read().await)
 }
@@ -55,13 +55,13 @@ async fn gated() -> &'static Gated {
 
 /// See the module.
 pub(crate) struct Door {
-    pub(crate) world: World,
+    pub(crate) env: TestEnv,
     authorizer: &'static Authorizer,
     _definition: RwLockReadGuard<'static, ()>,
 }
 
 impl Door {
-    /// A world where changes of size wait before a closed door.
+    /// A test environment where changes of size wait before a closed door.
     pub(crate) async fn closed(name: &str) -> Self {
         let sizes = ["deployments/scale", "replicasets/scale", "statefulsets/scale"];
         let rights = sizes.map(|size| Right::new("apps", size, "patch"));
@@ -70,7 +70,7 @@ impl Door {
         door
     }
 
-    /// A world where statuses wait before a door, which is open at first.
+    /// A test environment where statuses wait before a door, which is open at first.
     pub(crate) async fn of_statuses(name: &str) -> Self {
         Self::open_to(name, &[Right::new(GROUP, "metricautoscalers/status", "patch")]).await
     }
@@ -78,12 +78,12 @@ impl Door {
     async fn open_to(name: &str, rights: &[Right]) -> Self {
         let (plane, definition) = plane().await;
         let authorizer = &gated().await.authorizer;
-        let world = World::on(plane, name).await;
-        world.take_rights(rights).await;
-        authorizer.close(&world.namespace);
-        authorizer.open(&world.namespace);
+        let env = TestEnv::on(plane, name).await;
+        env.take_rights(rights).await;
+        authorizer.close(&env.namespace);
+        authorizer.open(&env.namespace);
         Self {
-            world,
+            env,
             authorizer,
             _definition: definition,
         }
@@ -91,18 +91,18 @@ impl Door {
 
     /// Lets no write pass from now on.
     pub(crate) fn close(&self) {
-        self.authorizer.close(&self.world.namespace);
+        self.authorizer.close(&self.env.namespace);
     }
 
     /// Lets those writes pass that wait, and those that come.
     pub(crate) fn open(&self) {
-        self.authorizer.open(&self.world.namespace);
+        self.authorizer.open(&self.env.namespace);
     }
 
     /// Waits until a write waits.
     pub(crate) async fn wait_for_a_write(&self) {
         eventually("a write waits at the door", DEADLINE, || async {
-            self.authorizer.has_callers(&self.world.namespace)
+            self.authorizer.has_callers(&self.env.namespace)
         })
         .await;
     }

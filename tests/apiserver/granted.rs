@@ -1,4 +1,4 @@
-//! The rights of a world's operators: in effect before one is started, and none missed when the world ends.
+//! The rights of a test environment's operators: in effect before one is started, and none missed when the test environment ends.
 
 use std::sync::atomic::Ordering;
 use std::thread;
@@ -12,15 +12,15 @@ use kube::Api;
 use kube::api::PostParams;
 use serde_json::json;
 
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 
-impl World {
+impl TestEnv {
     /// Who our operators are to the API server.
     pub(crate) fn user(&self) -> String {
         format!("system:serviceaccount:{}:metric-autoscaler", self.namespace)
     }
 
-    /// Waits until the rights that every world has take effect, each binding by itself. Of the role of the cluster the first is its
+    /// Waits until the rights that every test environment has take effect, each binding by itself. Of the role of the cluster the first is its
     /// own, and the second comes from another file.
     pub(crate) async fn wait_for_own_rights(&self) {
         let own = ["metricautoscalers", "membershipprofiles"].map(|kind| Right::new(GROUP, kind, "list"));
@@ -32,7 +32,7 @@ impl World {
         self.wait_for_rights(&[lease]).await;
     }
 
-    /// Waits until the operators of this world have these rights.
+    /// Waits until the operators of this test environment have these rights.
     pub(crate) async fn wait_for_rights(&self, rights: &[Right]) {
         for right in rights {
             let allowed = || self.is_allowed(right);
@@ -70,7 +70,7 @@ impl World {
 }
 
 /// An operator that is refused for want of a right fails whatever test it is in, unless the test has taken the right away.
-impl Drop for World {
+impl Drop for TestEnv {
     fn drop(&mut self) {
         if thread::panicking() || self.lacks_rights.load(Ordering::Relaxed) {
             return;

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
 use crate::shared::install;
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 type Source = Box<dyn Fn(&Asked) -> Answer + Send>;
 
@@ -44,17 +44,16 @@ async fn start() -> (ControlPlane, MetricsApi) {
     (plane, metrics)
 }
 
-impl World {
+impl TestEnv {
     /// One on a plane with the metrics APIs, and without a Prometheus.
     async fn measured(name: &str) -> Self {
         static PLANE: OnceCell<(ControlPlane, MetricsApi)> = OnceCell::const_new();
         let (plane, _) = PLANE.get_or_init(|| Box::pin(start())).await;
-        let mut world = Self::on(plane, name).await;
-        world
-            .wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
+        let mut env = Self::on(plane, name).await;
+        env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
             .await;
-        world.source = None;
-        world
+        env.source = None;
+        env
     }
 
     /// What the APIs answer in this namespace from now on.

@@ -6,11 +6,11 @@ use serde_json::Value;
 use tokio::process::Command;
 
 use crate::shared::operator_binary;
-use crate::world::{World, assert_contains};
+use crate::test_env::{TestEnv, assert_contains};
 
 /// The lines of an operator's log, each of which is one JSON object with one message.
-fn lines(world: &World, operator: &str) -> Vec<Value> {
-    let text = fs::read_to_string(world.directory.join(format!("{operator}.log"))).unwrap();
+fn lines(env: &TestEnv, operator: &str) -> Vec<Value> {
+    let text = fs::read_to_string(env.directory.join(format!("{operator}.log"))).unwrap();
     let line = |line: &str| {
         assert_eq!(line.matches(r#""message":"#).count(), 1, "{line}");
         serde_json::from_str(line).unwrap()
@@ -20,24 +20,24 @@ fn lines(world: &World, operator: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn every_act_is_one_line_of_json_without_a_token_or_a_query() {
-    let world = World::new("logs").await;
-    let token = world.directory.join("source-token");
+    let env = TestEnv::new("logs").await;
+    let token = env.directory.join("source-token");
     fs::write(&token, "dG9wIHNlY3JldA").unwrap();
     let token = token.display().to_string();
-    world.workload("Deployment", "web", 1).await;
-    world.workload("Deployment", "api", 1).await;
-    world.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.workload("Deployment", "api", 1).await;
+    env.set_load(300.0).await;
     let flags = ["--log-format", "json", "--prometheus-bearer-token-file", &token];
-    let _operator = world.operator_with("json", &flags).await;
-    world.autoscale("web", "Deployment", "web", "").await;
-    world.autoscale("lost", "Deployment", "nowhere", "").await;
-    let broken = World::spec_of("broken", "query: 'sum(rate(load[1m]'");
-    world.apply_autoscaler("broken", "Deployment", "api", &broken).await;
-    world.wait_replicas("Deployment", "web", 3).await;
-    world.wait_condition("lost", "Ready", "False", "TargetNotFound").await;
-    world.wait_condition("broken", "Ready", "False", "QueryRefused").await;
+    let _operator = env.operator_with("json", &flags).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.autoscale("lost", "Deployment", "nowhere", "").await;
+    let broken = TestEnv::spec_of("broken", "query: 'sum(rate(load[1m]'");
+    env.apply_autoscaler("broken", "Deployment", "api", &broken).await;
+    env.wait_replicas("Deployment", "web", 3).await;
+    env.wait_condition("lost", "Ready", "False", "TargetNotFound").await;
+    env.wait_condition("broken", "Ready", "False", "QueryRefused").await;
 
-    let lines = lines(&world, "json");
+    let lines = lines(&env, "json");
     let scaled: Vec<&Value> = lines.iter().filter(|line| line["message"] == "scaled").collect();
     assert_eq!(scaled.len(), 1, "{scaled:#?}");
     assert_eq!((&scaled[0]["name"], &scaled[0]["to"]), (&"web".into(), &"3".into()));
@@ -55,10 +55,10 @@ async fn every_act_is_one_line_of_json_without_a_token_or_a_query() {
 /// As in our image, which holds one file.
 #[tokio::test]
 async fn where_there_are_no_certificate_authorities_a_source_with_https_asks_for_a_file() {
-    let world = World::new("no-authorities").await;
-    let kubeconfig = world.directory.join("operator.kubeconfig");
-    world.plane.write_kubeconfig(&kubeconfig, "none").unwrap();
-    let nothing = world.directory.join("nothing.pem");
+    let env = TestEnv::new("no-authorities").await;
+    let kubeconfig = env.directory.join("operator.kubeconfig");
+    env.plane.write_kubeconfig(&kubeconfig, "none").unwrap();
+    let nothing = env.directory.join("nothing.pem");
     fs::write(&nothing, "").unwrap();
     let kubeconfig = kubeconfig.display().to_string();
     let arguments = [
@@ -71,7 +71,7 @@ async fn where_there_are_no_certificate_authorities_a_source_with_https_asks_for
     operator
         .args(arguments)
         .env("SSL_CERT_FILE", &nothing)
-        .env("SSL_CERT_DIR", &world.directory);
+        .env("SSL_CERT_DIR", &env.directory);
     let output = operator.output().await.unwrap();
     assert!(!output.status.success());
     let said = String::from_utf8(output.stderr).unwrap();

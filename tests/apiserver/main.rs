@@ -26,6 +26,6 @@ mod shared;
 mod sleep;
 mod sources;
 mod targets;
+mod test_env;
 mod witness;
-mod world;
 mod writers;

@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use crate::examples::service_monitors_are_served;
 use crate::shared::{plane, repository};
-use crate::world::DEADLINE;
+use crate::test_env::DEADLINE;
 pub(crate) use rendered::Rendered;
 use rendered::directory;
 

@@ -7,6 +7,7 @@ mod elasticsearch;
 mod etcd;
 mod forgotten;
 mod installed;
+mod member_cluster;
 mod midway;
 mod numbers;
 mod overtaken;
@@ -15,47 +16,46 @@ mod people;
 pub(crate) mod profiles;
 mod rabbitmq;
 mod rights;
-mod stage;
 mod upgraded;
 mod walk;
 
 use autoscaler_api::conditions::reason;
 
-use crate::world::assert_contains;
+use crate::test_env::assert_contains;
+use member_cluster::MemberCluster;
 use numbers::Record;
-use stage::Stage;
 
 #[tokio::test]
 async fn five_members_become_three_and_five_again_one_at_a_time() {
-    let stage = Stage::new("cycle", 5).await;
-    let record = Record::of(&stage).await;
-    let _operator = stage.world.operator().await;
-    stage.autoscale(300.0).await;
-    stage.wait_members(3).await;
-    stage.wait_rest().await;
-    let text = stage.describe().await;
+    let cluster = MemberCluster::new("cycle", 5).await;
+    let record = Record::of(&cluster).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(300.0).await;
+    cluster.wait_members(3).await;
+    cluster.wait_rest().await;
+    let text = cluster.describe().await;
     assert_contains(&text, "shrank from 4 to 3: VerneMQ@broker-3.");
     // Whoever starts on the claim of a member that has left is refused; the StatefulSet deletes them.
-    stage.world.set_load(500.0).await;
-    stage.wait_members(5).await;
-    stage.wait_rest().await;
-    assert_eq!(stage.finalizers().await, Vec::<String>::new());
-    assert_eq!(record.broken(&stage), Vec::<String>::new());
-    numbers::tell("cycle", record.measured(&stage));
+    cluster.env.set_load(500.0).await;
+    cluster.wait_members(5).await;
+    cluster.wait_rest().await;
+    assert_eq!(cluster.finalizers().await, Vec::<String>::new());
+    assert_eq!(record.broken(&cluster), Vec::<String>::new());
+    numbers::tell("cycle", record.measured(&cluster));
     // Of each member, however many there were before it.
     for told in [
         reason::OPERATION_BEGUN,
         reason::SUCCESSFUL_RESCALE,
         reason::OPERATION_DONE,
     ] {
-        let events = stage.world.events("broker", told).await;
+        let events = cluster.env.events("broker", told).await;
         let notes: Vec<_> = events
             .iter()
             .map(|event| event.message.clone().unwrap_or_default())
             .collect();
         assert_eq!(notes.len(), 4, "{told}: {notes:#?}");
     }
-    let advanced = stage.world.events("broker", reason::OPERATION_ADVANCED).await;
+    let advanced = cluster.env.events("broker", reason::OPERATION_ADVANCED).await;
     assert!(!advanced.is_empty());
     assert!(advanced.iter().all(|event| {
         event
@@ -67,62 +67,62 @@ async fn five_members_become_three_and_five_again_one_at_a_time() {
 
 #[tokio::test]
 async fn load_that_comes_back_before_the_commit_takes_it_back_and_nothing_is_left_of_it() {
-    let stage = Stage::new("load", 3).await;
-    stage.shut_the_gate().await;
-    let _operator = stage.world.operator().await;
-    stage.autoscale(200.0).await;
-    stage.wait_stable("False", reason::GATE_CLOSED).await;
-    let text = stage.describe().await;
+    let cluster = MemberCluster::new("load", 3).await;
+    cluster.shut_the_gate().await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(200.0).await;
+    cluster.wait_stable("False", reason::GATE_CLOSED).await;
+    let text = cluster.describe().await;
     assert_contains(&text, "waiting for the gate netsplit to open");
     assert_contains(&text, "the annotation metricautoscaler.dev/abort: ");
-    stage.world.set_load(300.0).await;
-    stage.wait_stable("True", reason::STABLE).await;
-    stage.wait_members(3).await;
-    stage.wait_rest().await;
+    cluster.env.set_load(300.0).await;
+    cluster.wait_stable("True", reason::STABLE).await;
+    cluster.wait_members(3).await;
+    cluster.wait_rest().await;
 }
 
 #[tokio::test]
 async fn m10_a_person_who_scales_down_is_told_of_who_is_missing() {
-    let stage = Stage::with_kept_claims("person", 3).await;
-    let _operator = stage.world.operator().await;
-    stage.autoscale(300.0).await;
-    stage.wait_healthy("True", reason::MEMBERS_AGREE).await;
-    stage
-        .world
+    let cluster = MemberCluster::with_kept_claims("person", 3).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(300.0).await;
+    cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
+    cluster
+        .env
         .edit("broker", serde_json::json!({"spec": {"mode": "Paused"}}))
         .await;
-    stage.world.wait_condition("broker", "Ready", "True", "Paused").await;
-    stage.world.scale_by_hand("StatefulSet", "broker", 2).await;
-    stage.wait_pods(2).await;
-    stage
-        .world
+    cluster.env.wait_condition("broker", "Ready", "True", "Paused").await;
+    cluster.env.scale_by_hand("StatefulSet", "broker", 2).await;
+    cluster.wait_pods(2).await;
+    cluster
+        .env
         .edit(
             "broker",
             serde_json::json!({"spec": {"mode": "Active", "maxReplicas": 2}}),
         )
         .await;
-    let message = stage.wait_healthy("False", reason::UNDRAINED_REMOVAL).await;
+    let message = cluster.wait_healthy("False", reason::UNDRAINED_REMOVAL).await;
     assert_contains(&message, "VerneMQ@broker-2.");
     // Scaled back, it heals.
-    stage
-        .world
+    cluster
+        .env
         .edit("broker", serde_json::json!({"spec": {"maxReplicas": 10}}))
         .await;
-    stage.wait_members(3).await;
-    stage.wait_healthy("True", reason::MEMBERS_AGREE).await;
+    cluster.wait_members(3).await;
+    cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
 }
 
 #[tokio::test]
 async fn a_right_that_is_missing_is_told_with_the_binding_that_gives_it() {
-    let stage = Stage::without_rights("right", 3).await;
-    let _operator = stage.world.operator().await;
-    stage.autoscale(200.0).await;
-    let message = stage.wait_healthy("False", reason::FORBIDDEN).await;
+    let cluster = MemberCluster::without_rights("right", 3).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(200.0).await;
+    let message = cluster.wait_healthy("False", reason::FORBIDDEN).await;
     assert_contains(&message, "this binding gives it the right, by kubectl apply -f -: {");
-    stage
+    cluster
         .wait_describe("; its members come first: see MembershipHealthy (Forbidden)")
         .await;
-    stage.give_rights().await;
-    stage.wait_members(2).await;
-    stage.wait_rest().await;
+    cluster.give_rights().await;
+    cluster.wait_members(2).await;
+    cluster.wait_rest().await;
 }

@@ -8,7 +8,7 @@ mod restart;
 use std::time::Duration;
 
 use crate::operator::Operator;
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 /// How an operator comes to its end.
 #[derive(Debug, Clone, Copy)]
@@ -32,7 +32,7 @@ impl End {
     }
 }
 
-impl World {
+impl TestEnv {
     /// A Deployment `web` of 5 replicas, which is what the load asks for, and its autoscaler with a window of 5 minutes.
     async fn settle_at_five(&self) {
         self.set_load(500.0).await;

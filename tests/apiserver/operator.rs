@@ -1,4 +1,4 @@
-//! The operator as a process of its own, under the rights of its world.
+//! The operator as a process of its own, under the rights of its test environment.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -9,7 +9,7 @@ use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::wait::eventually;
 
 use crate::shared::operator_binary;
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 
 /// A running operator.
 pub(crate) struct Operator {
@@ -17,7 +17,7 @@ pub(crate) struct Operator {
     pub(crate) address: SocketAddr,
 }
 
-impl World {
+impl TestEnv {
     /// Starts an operator for this namespace and waits until it leads.
     pub(crate) async fn operator(&self) -> Operator {
         self.operator_with("operator", &[]).await

@@ -10,29 +10,28 @@ use kube::Api;
 use kube::api::{ListParams, PostParams};
 use rstest::rstest;
 
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 const LOAD: &str = "load_of_pod";
 
 /// Sets the load of one pod, and waits until Prometheus answers it.
-pub(crate) async fn set(world: &World, pod: &str, value: f64) {
-    let series = format!("{LOAD}{{namespace=\"{}\",pod=\"{pod}\"}}", world.namespace);
-    world.exporter.set(&series, value);
-    world
-        .prometheus
+pub(crate) async fn set(env: &TestEnv, pod: &str, value: f64) {
+    let series = format!("{LOAD}{{namespace=\"{}\",pod=\"{pod}\"}}", env.namespace);
+    env.exporter.set(&series, value);
+    env.prometheus
         .wait_for(&series, |seen| (seen - value).abs() < 1e-9)
         .await;
 }
 
 /// An autoscaler of 1 to 10 replicas that keeps its pods at 100 each.
-pub(crate) async fn autoscale(world: &World, kind: &str, target: &str, more: &str) {
-    let spec = World::spec_of("load", &format!("query: {LOAD}, perPod: {{}}{more}"));
-    world.apply_autoscaler(target, kind, target, &spec).await;
+pub(crate) async fn autoscale(env: &TestEnv, kind: &str, target: &str, more: &str) {
+    let spec = TestEnv::spec_of("load", &format!("query: {LOAD}, perPod: {{}}{more}"));
+    env.apply_autoscaler(target, kind, target, &spec).await;
 }
 
 /// The names of the pods of a workload, all of them running.
-async fn pods(world: &World, app: &str, count: usize) -> Vec<String> {
-    let api: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
+async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
+    let api: Api<Pod> = Api::namespaced(env.client.clone(), &env.namespace);
     let selected = ListParams::default().labels(&format!("app={app}"));
     eventually(&format!("{count} pods of {app} run"), DEADLINE, || async {
         let listed = api.list(&selected).await.map_err(|error| error.to_string())?;
@@ -51,8 +50,8 @@ async fn pods(world: &World, app: &str, count: usize) -> Vec<String> {
 }
 
 /// A pod with the labels of an app that something else controls, so that nobody adopts it.
-async fn stranger(world: &World, app: &str) {
-    let owner: Api<ConfigMap> = Api::namespaced(world.client.clone(), &world.namespace);
+async fn stranger(env: &TestEnv, app: &str) {
+    let owner: Api<ConfigMap> = Api::namespaced(env.client.clone(), &env.namespace);
     let named = ConfigMap {
         metadata: ObjectMeta {
             name: Some("owner".to_owned()),
@@ -67,19 +66,18 @@ async fn stranger(world: &World, app: &str) {
         .metadata
         .uid
         .unwrap();
-    world
-        .create(&format!(
-            "apiVersion: v1\nkind: Pod\nmetadata:\n  name: stranger\n  namespace: {}\n  labels: {{app: {app}}}\n  \
+    env.create(&format!(
+        "apiVersion: v1\nkind: Pod\nmetadata:\n  name: stranger\n  namespace: {}\n  labels: {{app: {app}}}\n  \
              ownerReferences: [{{apiVersion: v1, kind: ConfigMap, name: owner, uid: {uid}, controller: true}}]\nspec: \
              {{containers: [{{name: main, image: none}}]}}\n",
-            world.namespace
-        ))
-        .await;
+        env.namespace
+    ))
+    .await;
 }
 
 /// The pods of a workload but for that one.
-async fn own_pods(world: &World, app: &str, count: usize) -> Vec<String> {
-    let mut names = pods(world, app, count + 1).await;
+async fn own_pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
+    let mut names = pods(env, app, count + 1).await;
     names.retain(|name| name != "stranger");
     names
 }
@@ -90,54 +88,52 @@ async fn own_pods(world: &World, app: &str, count: usize) -> Vec<String> {
 #[case("ReplicaSet")]
 #[tokio::test]
 async fn r10_a_target_follows_the_average_of_its_own_pods(#[case] kind: &str) {
-    let world = World::new("pods").await;
-    world.workload(kind, "web", 2).await;
+    let env = TestEnv::new("pods").await;
+    env.workload(kind, "web", 2).await;
     // A pod that carries the labels of the target and is not its own, with two series, and pods of the same names elsewhere.
-    stranger(&world, "web").await;
+    stranger(&env, "web").await;
     for path in ["a", "b"] {
-        let namespace = &world.namespace;
-        world.exporter.set(
+        let namespace = &env.namespace;
+        env.exporter.set(
             &format!("{LOAD}{{namespace=\"{namespace}\",pod=\"stranger\",path=\"{path}\"}}"),
             9_000.0,
         );
     }
-    for pod in own_pods(&world, "web", 2).await {
-        world
-            .exporter
+    for pod in own_pods(&env, "web", 2).await {
+        env.exporter
             .set(&format!("{LOAD}{{namespace=\"elsewhere\",pod=\"{pod}\"}}"), 9_000.0);
-        set(&world, &pod, 200.0).await;
+        set(&env, &pod, 200.0).await;
     }
-    let _operator = world.operator().await;
+    let _operator = env.operator().await;
     // Each pod carries what it is told to, however many there are: without a minimum two of 40 would become one.
-    let spec = World::spec_of("load", &format!("query: {LOAD}, perPod: {{}}"));
+    let spec = TestEnv::spec_of("load", &format!("query: {LOAD}, perPod: {{}}"));
     let spec = spec.replacen("minReplicas: 1", "minReplicas: 2", 1);
-    world.apply_autoscaler("web", kind, "web", &spec).await;
-    world.wait_replicas(kind, "web", 4).await;
-    let ready = world.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    env.apply_autoscaler("web", kind, "web", &spec).await;
+    env.wait_replicas(kind, "web", 4).await;
+    let ready = env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_contains(&ready, "metric load: ");
 
-    for pod in own_pods(&world, "web", 4).await {
-        set(&world, &pod, 40.0).await;
+    for pod in own_pods(&env, "web", 4).await {
+        set(&env, &pod, 40.0).await;
     }
-    world.wait_replicas(kind, "web", 2).await;
-    world
-        .wait_status("web", "what the pods that are left carry", |status| {
-            (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
-        })
-        .await;
+    env.wait_replicas(kind, "web", 2).await;
+    env.wait_status("web", "what the pods that are left carry", |status| {
+        (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn r10_a_pod_without_a_series_is_reckoned_against_the_change() {
-    let world = World::new("pods").await;
-    world.workload("StatefulSet", "web", 4).await;
-    set(&world, "web-0", 300.0).await;
-    set(&world, "web-1", 300.0).await;
-    let _operator = world.operator().await;
-    autoscale(&world, "StatefulSet", "web", "").await;
+    let env = TestEnv::new("pods").await;
+    env.workload("StatefulSet", "web", 4).await;
+    set(&env, "web-0", 300.0).await;
+    set(&env, "web-1", 300.0).await;
+    let _operator = env.operator().await;
+    autoscale(&env, "StatefulSet", "web", "").await;
     // As if the other two carried nothing: 600 for 100 each.
-    world.wait_wanted("StatefulSet", "web", 6).await;
-    world
+    env.wait_wanted("StatefulSet", "web", 6).await;
+    env
         .wait_status("web", "on how many pods the number rested", |status| {
             let rested =
                 " 4 -> 6: metric load: 300 per pod, target 100, asks for 6, 0 of 4 pods measured (2 too young to count in full, 2 without a series)";
@@ -149,65 +145,61 @@ async fn r10_a_pod_without_a_series_is_reckoned_against_the_change() {
 
 #[tokio::test]
 async fn r10_two_series_for_one_pod_are_not_a_number() {
-    let world = World::new("pods").await;
-    world.workload("StatefulSet", "web", 2).await;
-    set(&world, "web-1", 300.0).await;
+    let env = TestEnv::new("pods").await;
+    env.workload("StatefulSet", "web", 2).await;
+    set(&env, "web-1", 300.0).await;
     for path in ["a", "b"] {
-        world.exporter.set(
+        env.exporter.set(
             &format!(
                 "{LOAD}{{namespace=\"{}\",pod=\"web-0\",path=\"{path}\"}}",
-                world.namespace
+                env.namespace
             ),
             300.0,
         );
     }
-    world
-        .prometheus
-        .wait_for(&format!("count({LOAD}{{namespace=\"{}\"}})", world.namespace), |seen| {
+    env.prometheus
+        .wait_for(&format!("count({LOAD}{{namespace=\"{}\"}})", env.namespace), |seen| {
             seen > 2.5
         })
         .await;
-    let _operator = world.operator().await;
-    autoscale(&world, "StatefulSet", "web", "").await;
-    let message = world
-        .wait_condition("web", "Ready", "False", "MetricTooManySeries")
-        .await;
+    let _operator = env.operator().await;
+    autoscale(&env, "StatefulSet", "web", "").await;
+    let message = env.wait_condition("web", "Ready", "False", "MetricTooManySeries").await;
     assert_contains(&message, "2 series for pod web-0 where one is due");
-    assert_eq!(world.replicas("StatefulSet", "web").await, 2);
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }
 
 #[tokio::test]
 async fn r10_pods_younger_than_the_query_looks_back_hold_a_shrink() {
-    let world = World::new("pods").await;
-    world.workload("StatefulSet", "web", 2).await;
-    set(&world, "web-0", 10.0).await;
-    set(&world, "web-1", 10.0).await;
-    let operator = world.operator().await;
-    autoscale(&world, "StatefulSet", "web", ", lookBackSeconds: 600").await;
-    world
-        .wait_status("web", "that its pods are young", |status| {
-            let summary = status.summary.as_deref()?;
-            summary
-                .contains("0 of 2 pods measured (2 too young to count in full)")
-                .then_some(())
-        })
-        .await;
+    let env = TestEnv::new("pods").await;
+    env.workload("StatefulSet", "web", 2).await;
+    set(&env, "web-0", 10.0).await;
+    set(&env, "web-1", 10.0).await;
+    let operator = env.operator().await;
+    autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 600").await;
+    env.wait_status("web", "that its pods are young", |status| {
+        let summary = status.summary.as_deref()?;
+        summary
+            .contains("0 of 2 pods measured (2 too young to count in full)")
+            .then_some(())
+    })
+    .await;
     operator.wait_evaluations(3).await;
-    assert_eq!(world.replicas("StatefulSet", "web").await, 2);
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }
 
 #[tokio::test]
 async fn r10_a_shrink_that_waits_for_newer_samples_says_until_when() {
-    let world = World::new("pods").await;
-    world.workload("StatefulSet", "web", 4).await;
-    for pod in pods(&world, "web", 4).await {
-        set(&world, &pod, 40.0).await;
+    let env = TestEnv::new("pods").await;
+    env.workload("StatefulSet", "web", 4).await;
+    for pod in pods(&env, "web", 4).await {
+        set(&env, &pod, 40.0).await;
     }
-    let _operator = world.operator().await;
+    let _operator = env.operator().await;
     // One or two of four once the pods have been Ready for a minute; then each that is left reads 40 still, and fewer would do.
-    autoscale(&world, "StatefulSet", "web", ", lookBackSeconds: 40").await;
+    autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
     let message = patiently("the first ones are gone", DEADLINE * 2, || async {
-        let conditions = world.status("web").await.conditions;
+        let conditions = env.status("web").await.conditions;
         let limited = conditions
             .into_iter()
             .find(|condition| condition.reason == "AwaitingSamples");
@@ -216,9 +208,9 @@ async fn r10_a_shrink_that_waits_for_newer_samples_says_until_when() {
     .await;
     let waits = "metric load still looks back to before the last scale down, or a change by others, so nothing scales down until ";
     assert_contains(&message, waits);
-    assert!((2..4).contains(&world.replicas("StatefulSet", "web").await));
+    assert!((2..4).contains(&env.replicas("StatefulSet", "web").await));
     patiently("one is left", DEADLINE * 3, || async {
-        world.replicas("StatefulSet", "web").await == 1
+        env.replicas("StatefulSet", "web").await == 1
     })
     .await;
 }

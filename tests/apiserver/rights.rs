@@ -17,7 +17,7 @@ use crate::membership::profiles;
 use crate::operator::Operator;
 use crate::per_pod;
 use crate::shared::rbac_file;
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 use crate::writers::install_keda;
 use autoscaler_testkit::rights::Right;
 
@@ -25,21 +25,21 @@ const KINDS: [&str; 3] = ["Deployment", "ReplicaSet", "StatefulSet"];
 
 #[tokio::test]
 async fn every_right_is_used_and_none_is_missing() {
-    let world = World::new("rights").await;
-    install_keda(world.plane).await;
+    let env = TestEnv::new("rights").await;
+    install_keda(env.plane).await;
     let rights = installed_rights();
     // Roles take effect a moment after they are applied: what is refused before that tells nothing.
-    world.wait_for_rights(&rights).await;
+    env.wait_for_rights(&rights).await;
 
-    let mark = world.mark();
-    let operator = world.operator().await;
-    scale_every_kind(&world).await;
-    follow_pods(&world).await;
-    profiles::answered(&world).await;
-    write_over_a_stale_version(&world).await;
-    lose_the_lease(&world, &operator).await;
+    let mark = env.mark();
+    let operator = env.operator().await;
+    scale_every_kind(&env).await;
+    follow_pods(&env).await;
+    profiles::answered(&env).await;
+    write_over_a_stale_version(&env).await;
+    lose_the_lease(&env, &operator).await;
 
-    let requests = world.all_requests_since(mark).await;
+    let requests = env.all_requests_since(mark).await;
     let refused: Vec<_> = requests.iter().filter(|request| request.code == 403).collect();
     assert!(refused.is_empty(), "{refused:#?}");
     // Why a StatefulSet has no pods is asked after two minutes: `describe::shortage`.
@@ -56,47 +56,45 @@ fn installed_rights() -> Vec<Right> {
         .concat()
 }
 
-async fn scale_every_kind(world: &World) {
-    world.set_load(300.0).await;
+async fn scale_every_kind(env: &TestEnv) {
+    env.set_load(300.0).await;
     for kind in KINDS {
         let name = kind.to_lowercase();
-        world.create_workload(kind, &name, 1).await;
-        world.autoscale(&name, kind, &name, "").await;
+        env.create_workload(kind, &name, 1).await;
+        env.autoscale(&name, kind, &name, "").await;
     }
     for kind in KINDS {
         let name = kind.to_lowercase();
-        world.wait_wanted(kind, &name, 3).await;
-        world.wait_condition(&name, "Ready", "True", "ValidMetricFound").await;
+        env.wait_wanted(kind, &name, 3).await;
+        env.wait_condition(&name, "Ready", "True", "ValidMetricFound").await;
     }
 }
 
-async fn follow_pods(world: &World) {
-    world.workload("StatefulSet", "web", 1).await;
-    per_pod::set(world, "web-0", 200.0).await;
-    per_pod::autoscale(world, "StatefulSet", "web", "").await;
-    world.wait_wanted("StatefulSet", "web", 2).await;
+async fn follow_pods(env: &TestEnv) {
+    env.workload("StatefulSet", "web", 1).await;
+    per_pod::set(env, "web-0", 200.0).await;
+    per_pod::autoscale(env, "StatefulSet", "web", "").await;
+    env.wait_wanted("StatefulSet", "web", 2).await;
 }
 
 /// Somebody else writes the autoscaler, so the version that the operator knows is no longer the newest.
-async fn write_over_a_stale_version(world: &World) {
+async fn write_over_a_stale_version(env: &TestEnv) {
     let annotation = Patch::Merge(json!({"metadata": {"annotations": {"somebody": "else"}}}));
     let parameters = PatchParams::default();
-    world
-        .autoscalers()
+    env.autoscalers()
         .patch("deployment", &parameters, &annotation)
         .await
         .unwrap();
-    world.set_load(200.0).await;
-    world
-        .wait_status("deployment", "the shrink is reported", |status| {
-            (status.last_replicas == Some(2)).then_some(())
-        })
-        .await;
+    env.set_load(200.0).await;
+    env.wait_status("deployment", "the shrink is reported", |status| {
+        (status.last_replicas == Some(2)).then_some(())
+    })
+    .await;
 }
 
 /// Somebody deletes the Lease under the leader.
-async fn lose_the_lease(world: &World, operator: &Operator) {
-    let leases: Api<Lease> = Api::namespaced(world.client.clone(), &world.namespace);
+async fn lose_the_lease(env: &TestEnv, operator: &Operator) {
+    let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
     leases
         .delete("metric-autoscaler", &DeleteParams::default())
         .await
@@ -113,14 +111,14 @@ async fn lose_the_lease(world: &World, operator: &Operator) {
 #[tokio::test]
 async fn where_keda_is_not_installed_nothing_is_refused() {
     let (plane, _definition) = gated::plane().await;
-    let world = World::on(plane, "no-keda").await;
+    let env = TestEnv::on(plane, "no-keda").await;
     let rights = installed_rights();
-    world.wait_for_rights(&rights).await;
-    let mark = world.mark();
-    let _operator = world.operator().await;
-    scale_every_kind(&world).await;
+    env.wait_for_rights(&rights).await;
+    let mark = env.mark();
+    let _operator = env.operator().await;
+    scale_every_kind(&env).await;
     assert_eq!(
-        keda_and_refusals(&world, mark).await,
+        keda_and_refusals(&env, mark).await,
         [("/apis/keda.sh/v1alpha1".to_owned(), 404)]
     );
 }
@@ -128,21 +126,21 @@ async fn where_keda_is_not_installed_nothing_is_refused() {
 /// `config/namespaced`: the rules of the `ClusterRole`, as a Role.
 #[tokio::test]
 async fn in_one_namespace_a_role_is_enough() {
-    let world = World::new("one-namespace").await;
-    install_keda(world.plane).await;
-    world.make_do_with_a_role().await;
-    let mark = world.mark();
-    let _operator = world.operator_with("operator", &["--built-in-profiles-only"]).await;
-    scale_every_kind(&world).await;
-    follow_pods(&world).await;
-    let requests = world.all_requests_since(mark).await;
+    let env = TestEnv::new("one-namespace").await;
+    install_keda(env.plane).await;
+    env.make_do_with_a_role().await;
+    let mark = env.mark();
+    let _operator = env.operator_with("operator", &["--built-in-profiles-only"]).await;
+    scale_every_kind(&env).await;
+    follow_pods(&env).await;
+    let requests = env.all_requests_since(mark).await;
     let refused: Vec<_> = requests.iter().filter(|request| request.code == 403).collect();
     assert!(refused.is_empty(), "{refused:#?}");
 }
 
 /// What was asked about KEDA, and whatever was refused.
-async fn keda_and_refusals(world: &World, mark: Mark) -> Vec<(String, u16)> {
-    let requests = world.requests_since(mark).await;
+async fn keda_and_refusals(env: &TestEnv, mark: Mark) -> Vec<(String, u16)> {
+    let requests = env.requests_since(mark).await;
     let told = requests
         .into_iter()
         .filter(|request| request.uri.contains("keda.sh") || request.code == 403);
@@ -151,15 +149,15 @@ async fn keda_and_refusals(world: &World, mark: Mark) -> Vec<(String, u16)> {
 
 #[tokio::test]
 async fn a_right_that_is_missing_for_one_kind_stops_that_kind_alone() {
-    let world = World::new("one-kind").await;
-    let _operator = world.operator().await;
-    scale_every_kind(&world).await;
+    let env = TestEnv::new("one-kind").await;
+    let _operator = env.operator().await;
+    scale_every_kind(&env).await;
     let deployments = [Right::new("apps", "deployments/scale", "patch")];
-    world.take_rights(&deployments).await;
-    world.set_load(500.0).await;
-    world.wait_wanted("StatefulSet", "statefulset", 5).await;
-    world.wait_wanted("ReplicaSet", "replicaset", 5).await;
-    let message = world
+    env.take_rights(&deployments).await;
+    env.set_load(500.0).await;
+    env.wait_wanted("StatefulSet", "statefulset", 5).await;
+    env.wait_wanted("ReplicaSet", "replicaset", 5).await;
+    let message = env
         .wait_condition("deployment", "AbleToScale", "False", "Forbidden")
         .await;
     assert_contains(
@@ -170,16 +168,16 @@ async fn a_right_that_is_missing_for_one_kind_stops_that_kind_alone() {
         &message,
         r#"{"apiGroups":["apps"],"resources":["deployments/scale"],"verbs":["get","patch"]}"#,
     );
-    assert_eq!(world.replicas("Deployment", "deployment").await, 3);
+    assert_eq!(env.replicas("Deployment", "deployment").await, 3);
 
-    world.restore_rights(&deployments).await;
-    world.wait_wanted("Deployment", "deployment", 5).await;
+    env.restore_rights(&deployments).await;
+    env.wait_wanted("Deployment", "deployment", 5).await;
 }
 
 #[tokio::test]
 async fn roles_that_are_applied_again_are_left_as_they_are() {
-    let world = World::new("again").await;
-    let said = world.plane.apply(&rbac_file("operator_role.yaml")).await.unwrap();
+    let env = TestEnv::new("again").await;
+    let said = env.plane.apply(&rbac_file("operator_role.yaml")).await.unwrap();
     for line in said.lines() {
         assert!(
             line.ends_with(" unchanged"),
@@ -190,22 +188,21 @@ async fn roles_that_are_applied_again_are_left_as_they_are() {
 
 #[tokio::test]
 async fn without_the_right_to_write_a_status_everything_is_told_once_all_the_same() {
-    let world = World::new("mute").await;
-    world
-        .take_rights(&[Right::new(GROUP, "metricautoscalers/status", "patch")])
+    let env = TestEnv::new("mute").await;
+    env.take_rights(&[Right::new(GROUP, "metricautoscalers/status", "patch")])
         .await;
-    let operator = world.operator().await;
-    world.set_load(300.0).await;
-    world.workload("Deployment", "web", 1).await;
+    let operator = env.operator().await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
     let began = Instant::now();
-    world.autoscale("web", "Deployment", "web", "").await;
-    world.wait_wanted("Deployment", "web", 3).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 3).await;
     operator.wait_evaluations(4).await;
     for reason in ["ValidMetricFound", "SuccessfulRescale"] {
-        let events = world.events("web", reason).await;
+        let events = env.events("web", reason).await;
         assert_eq!(events.len(), 1, "{events:#?}");
     }
-    assert_eq!(world.status("web").await, MetricAutoscalerStatus::default());
+    assert_eq!(env.status("web").await, MetricAutoscalerStatus::default());
     // What is refused is asked for ever more seldom: at the start, and after 1, 2, 4, 8 and so many more seconds.
     operator.wait_evaluations(8).await;
     let refused = operator
@@ -217,27 +214,22 @@ async fn without_the_right_to_write_a_status_everything_is_told_once_all_the_sam
 
 #[tokio::test]
 async fn an_autoscaler_that_is_deleted_unseen_scales_nothing_any_more() {
-    let world = World::new("unseen").await;
-    world.set_load(200.0).await;
-    let network = TcpProxy::start(world.plane.api_server_address());
-    let operator = world.start_operator_via(network.address(), "operator", &[]).await;
+    let env = TestEnv::new("unseen").await;
+    env.set_load(200.0).await;
+    let network = TcpProxy::start(env.plane.api_server_address());
+    let operator = env.start_operator_via(network.address(), "operator", &[]).await;
     operator.wait_ready().await;
     for name in ["web", "other"] {
-        world.workload("Deployment", name, 2).await;
-        world.autoscale(name, "Deployment", name, "").await;
-        world.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
+        env.workload("Deployment", name, 2).await;
+        env.autoscale(name, "Deployment", name, "").await;
+        env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
     }
     // The watch of autoscalers ends, and cannot be begun again.
-    world
-        .take_rights(&[Right::new(GROUP, "metricautoscalers", "watch")])
+    env.take_rights(&[Right::new(GROUP, "metricautoscalers", "watch")])
         .await;
     network.sever();
-    world
-        .autoscalers()
-        .delete("web", &DeleteParams::default())
-        .await
-        .unwrap();
-    world.set_load(300.0).await;
+    env.autoscalers().delete("web", &DeleteParams::default()).await.unwrap();
+    env.set_load(300.0).await;
     eventually(
         "the operator hears of it when it writes the status",
         DEADLINE,
@@ -248,10 +240,10 @@ async fn an_autoscaler_that_is_deleted_unseen_scales_nothing_any_more() {
     )
     .await;
 
-    let mark = world.mark();
-    world.set_load(500.0).await;
-    world.wait_wanted("Deployment", "other", 5).await;
+    let mark = env.mark();
+    env.set_load(500.0).await;
+    env.wait_wanted("Deployment", "other", 5).await;
     operator.wait_evaluations(3).await;
-    let scaled = world.scale_writes_since(mark).await;
+    let scaled = env.scale_writes_since(mark).await;
     assert!(scaled.iter().all(|request| request.name == "other"), "{scaled:?}");
 }

@@ -9,9 +9,9 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use crate::shared::install;
-use crate::world::{DEADLINE, Operator, World, assert_contains};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains};
 
-impl World {
+impl TestEnv {
     fn list_sources(&self, sources: &Value) {
         fs::write(
             self.directory.join("sources.yaml"),
@@ -57,8 +57,8 @@ async fn r27_tenants_with_the_same_query_get_their_own_numbers_and_no_others() {
     ));
     install(plane).await;
     let (mut shop, blog) = (
-        World::on(plane, "tenant-shop").await,
-        World::on(plane, "tenant-blog").await,
+        TestEnv::on(plane, "tenant-shop").await,
+        TestEnv::on(plane, "tenant-blog").await,
     );
     shop.has_the_cluster = true;
     let proxy = LabelProxy::start(shop.prometheus.address(), &shop.directory)
@@ -92,27 +92,27 @@ async fn r27_tenants_with_the_same_query_get_their_own_numbers_and_no_others() {
 
 #[tokio::test]
 async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
-    let world = World::new("sources-file").await;
-    world.set_load(300.0).await;
-    let operator = world.operator_of_sources("operator", &json!([])).await;
-    world.asking("web", Some("team-a"), &world.load()).await;
-    assert_contains(&world.wait_without_source("web").await, "has no source team-a");
+    let env = TestEnv::new("sources-file").await;
+    env.set_load(300.0).await;
+    let operator = env.operator_of_sources("operator", &json!([])).await;
+    env.asking("web", Some("team-a"), &env.load()).await;
+    assert_contains(&env.wait_without_source("web").await, "has no source team-a");
 
-    fs::write(world.directory.join("login"), "Basic YTpi\r\n").unwrap();
-    let mut team = source("team-a", &world.proxy.url());
+    fs::write(env.directory.join("login"), "Basic YTpi\r\n").unwrap();
+    let mut team = source("team-a", &env.proxy.url());
     team["headers"] = json!({"X-Scope-OrgID": "k8s-{namespace}"});
     team["headerFiles"] = json!({"Authorization": "login"});
-    world.list_sources(&json!([team]));
-    world.wait_wanted("Deployment", "web", 3).await;
-    for request in world.proxy.requests() {
+    env.list_sources(&json!([team]));
+    env.wait_wanted("Deployment", "web", 3).await;
+    for request in env.proxy.requests() {
         assert_eq!(
             request.header("x-scope-orgid").unwrap(),
-            format!("k8s-{}", world.namespace)
+            format!("k8s-{}", env.namespace)
         );
         assert_eq!(request.header("authorization"), Some("Basic YTpi"));
     }
 
-    world.list_sources(&json!([source("team-a", "prometheus:9090")]));
+    env.list_sources(&json!([source("team-a", "prometheus:9090")]));
     let outdated = || operator.metric("metric_autoscaler_sources_outdated", "");
     eventually("it is told", DEADLINE, || async {
         (outdated().await > 0.0).then_some(()).ok_or("not yet")
@@ -122,19 +122,18 @@ async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
         &fs::read_to_string(operator.process.log_path()).unwrap(),
         "source team-a: failed to use the URL",
     );
-    world.set_load(400.0).await;
-    world.wait_wanted("Deployment", "web", 4).await;
-    world
-        .wait_status("web", "it says so", |status| {
-            status.summary.as_ref()?.find("keeps the last good one")
-        })
-        .await;
+    env.set_load(400.0).await;
+    env.wait_wanted("Deployment", "web", 4).await;
+    env.wait_status("web", "it says so", |status| {
+        status.summary.as_ref()?.find("keeps the last good one")
+    })
+    .await;
 
-    world.list_sources(&json!([]));
-    world.wait_without_source("web").await;
+    env.list_sources(&json!([]));
+    env.wait_without_source("web").await;
     operator.wait_evaluations(3).await;
     assert_eq!(
-        world.replicas("Deployment", "web").await,
+        env.replicas("Deployment", "web").await,
         4,
         "a source that is gone is not no load"
     );
@@ -143,18 +142,18 @@ async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
 
 #[tokio::test]
 async fn r27_a_source_that_hangs_keeps_no_other_from_being_asked() {
-    let world = World::new("sources-apart").await;
-    let hanging = FaultProxy::start(world.prometheus.address());
+    let env = TestEnv::new("sources-apart").await;
+    let hanging = FaultProxy::start(env.prometheus.address());
     hanging.inject(Fault::Hang);
-    let sources = json!([source("away", &hanging.url()), source("here", &world.proxy.url())]);
-    let operator = world.operator_of_sources("operator", &sources).await;
-    world.set_load(300.0).await;
+    let sources = json!([source("away", &hanging.url()), source("here", &env.proxy.url())]);
+    let operator = env.operator_of_sources("operator", &sources).await;
+    env.set_load(300.0).await;
     for name in ["away", "here"] {
-        world.asking(name, Some(name), &world.load()).await;
+        env.asking(name, Some(name), &env.load()).await;
     }
-    world.wait_condition("away", "Ready", "False", "SourceTimeout").await;
-    world.wait_wanted("Deployment", "here", 3).await;
-    assert_eq!(world.replicas("Deployment", "away").await, 1);
+    env.wait_condition("away", "Ready", "False", "SourceTimeout").await;
+    env.wait_wanted("Deployment", "here", 3).await;
+    assert_eq!(env.replicas("Deployment", "away").await, 1);
     for (name, has_answered) in [("here", true), ("away", false)] {
         let labels = format!(r#"source="{name}",kind="query",outcome="answered""#);
         assert_eq!(
@@ -166,42 +165,39 @@ async fn r27_a_source_that_hangs_keeps_no_other_from_being_asked() {
 
 #[tokio::test]
 async fn r27_another_source_is_an_interruption_by_an_edit_and_by_the_file() {
-    let world = World::new("sources-change").await;
-    let url = world.proxy.url();
+    let env = TestEnv::new("sources-change").await;
+    let url = env.proxy.url();
     let listed = |second: &str| json!([source("edited", &url), source("moved", second), source("kept", &url)]);
-    let operator = world.operator_of_sources("operator", &listed(&url)).await;
-    world.set_load(100.0).await;
+    let operator = env.operator_of_sources("operator", &listed(&url)).await;
+    env.set_load(100.0).await;
     for name in ["edited", "moved", "kept"] {
-        world.create_workload("Deployment", name, 3).await;
-        let mut fields = metrics(Some(name), &world.load());
+        env.create_workload("Deployment", name, 3).await;
+        let mut fields = metrics(Some(name), &env.load());
         fields["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
-        world.create(&world.beta("Deployment", name, fields)).await;
-        world
-            .wait_condition(name, "AbleToScale", "True", "ScaleDownStabilized")
+        env.create(&env.beta("Deployment", name, fields)).await;
+        env.wait_condition(name, "AbleToScale", "True", "ScaleDownStabilized")
             .await;
     }
-    world
-        .edit("edited", json!({"spec": metrics(Some("kept"), &world.load())}))
+    env.edit("edited", json!({"spec": metrics(Some("kept"), &env.load())}))
         .await;
-    world.list_sources(&listed(&world.prometheus.url()));
+    env.list_sources(&listed(&env.prometheus.url()));
     let is_uncertain = "history is uncertain after an interruption";
     for name in ["edited", "moved"] {
-        world
-            .wait_status(name, is_uncertain, |status| status.summary.as_ref()?.find(is_uncertain))
+        env.wait_status(name, is_uncertain, |status| status.summary.as_ref()?.find(is_uncertain))
             .await;
     }
     operator.wait_evaluations(6).await;
-    let kept = world.status("kept").await;
+    let kept = env.status("kept").await;
     assert!(!kept.summary.unwrap().contains(is_uncertain));
-    assert_eq!(kept.sources, world.status("edited").await.sources);
+    assert_eq!(kept.sources, env.status("edited").await.sources);
 }
 
 #[tokio::test]
 async fn an_autoscaler_cannot_name_a_url() {
-    let world = World::new("sources-url").await;
-    let manifest = world.beta("Deployment", "web", metrics(Some(&world.proxy.url()), "up"));
+    let env = TestEnv::new("sources-url").await;
+    let manifest = env.beta("Deployment", "web", metrics(Some(&env.proxy.url()), "up"));
     assert_contains(
-        &world.typed("apply -f -", &manifest).await.unwrap_err(),
+        &env.typed("apply -f -", &manifest).await.unwrap_err(),
         "such as team-a, and not a URL",
     );
 }

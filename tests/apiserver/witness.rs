@@ -8,9 +8,9 @@ use autoscaler_testkit::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 
-impl World {
+impl TestEnv {
     /// Now, in the audit log.
     pub(crate) fn mark(&self) -> Mark {
         self.audit_log().mark().unwrap()

@@ -7,7 +7,7 @@
 use std::fs;
 
 use crate::installation::repository;
-use crate::scene::{Scene, scene};
+use crate::test_namespace::{TestNamespace, with_namespace};
 
 pub(crate) const IMAGES: &str = "images:
 - {name: python, newName: localhost/python, newTag: '1'}
@@ -17,73 +17,67 @@ pub(crate) const IMAGES: &str = "images:
 
 #[tokio::test]
 async fn the_sinusoid_runs_in_pods_and_is_followed_up() {
-    scene("example", async |scene| {
-        let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(scene, "fake-load", file)));
-        apply(scene, &files, IMAGES).await;
+    with_namespace("example", async |ns| {
+        let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(ns, "fake-load", file)));
+        apply(ns, &files, IMAGES).await;
         for deployment in ["metrics-app", "nginx"] {
-            scene
-                .installation
+            ns.installation
                 .cluster
-                .wait_rollout(&scene.namespace, &format!("deployment/{deployment}"))
+                .wait_rollout(&ns.namespace, &format!("deployment/{deployment}"))
                 .await
                 .unwrap();
         }
-        assert_eq!(
-            wanted(scene, "metrics-app").await,
-            2,
-            "without load.yaml the number is 0"
-        );
+        assert_eq!(wanted(ns, "metrics-app").await, 2, "without load.yaml the number is 0");
 
-        let load = read(scene, "fake-load", "load.yaml").replace(r#"amplitude: "15""#, r#"amplitude: "0""#);
+        let load = read(ns, "fake-load", "load.yaml").replace(r#"amplitude: "15""#, r#"amplitude: "0""#);
         let load = load.replace(r#"middle: "20""#, r#"middle: "35""#);
-        apply(scene, &[("load.yaml", load)], "").await;
+        apply(ns, &[("load.yaml", load)], "").await;
         // 35 for each pod, where 20 is the target: the average asks for ever more, to the maximum.
         for deployment in ["metrics-app", "nginx"] {
-            wait_available(scene, deployment, 5).await;
+            wait_available(ns, deployment, 5).await;
         }
-        let sizes = scene.sizes("metrics-app");
+        let sizes = ns.sizes("metrics-app");
         assert!(sizes.is_sorted() && sizes.last() == Some(&5), "{sizes:?}");
     })
     .await;
 }
 
-async fn wanted(scene: &Scene, deployment: &str) -> u64 {
-    scene.get("deployment", deployment).await["spec"]["replicas"]
+async fn wanted(ns: &TestNamespace, deployment: &str) -> u64 {
+    ns.get("deployment", deployment).await["spec"]["replicas"]
         .as_u64()
         .unwrap()
 }
 
-pub(crate) async fn wait_available(scene: &Scene, deployment: &str, replicas: u32) {
+pub(crate) async fn wait_available(ns: &TestNamespace, deployment: &str, replicas: u32) {
     let condition = format!("--for=jsonpath={{.status.availableReplicas}}={replicas}");
     let deployment = format!("deployment/{deployment}");
-    scene
-        .installation
+    ns.installation
         .kubectl(&[
             "wait",
             &condition,
             &deployment,
             "--namespace",
-            &scene.namespace,
+            &ns.namespace,
             "--timeout=300s",
         ])
         .await;
 }
 
 /// A file of an example, of this namespace, as the README of the examples has it: the queries name it.
-pub(crate) fn read(scene: &Scene, example: &str, file: &str) -> String {
+pub(crate) fn read(ns: &TestNamespace, example: &str, file: &str) -> String {
     let text = fs::read_to_string(repository().join("examples").join(example).join(file)).unwrap();
-    text.replace(r#"namespace="default""#, &format!("namespace=\"{}\"", scene.namespace))
+    text.replace(r#"namespace="default""#, &format!("namespace=\"{}\"", ns.namespace))
 }
 
 /// Applies files in this namespace, with what an overlay says of them.
-pub(crate) async fn apply(scene: &Scene, files: &[(&str, String)], overlay: &str) {
-    let directory = scene.installation.cluster.directory().join(&scene.namespace);
+pub(crate) async fn apply(ns: &TestNamespace, files: &[(&str, String)], overlay: &str) {
+    let directory = ns.installation.cluster.directory().join(&ns.namespace);
     fs::create_dir_all(&directory).unwrap();
     let names: Vec<&str> = files.iter().map(|(name, _)| *name).collect();
     for (name, text) in files {
         fs::write(directory.join(name), text).unwrap();
     }
-    let resources = format!("resources: [{}]\nnamespace: {}\n", names.join(", "), scene.namespace);
+    let resources = format!("resources: [{}]\nnamespace: {}\n", names.join(", "), ns.namespace);
     fs::write(directory.join("kustomization.yaml"), resources + overlay).unwrap();
-    scene.installation.apply_directory(&directory).await;
+    ns.installation.apply_directory(&directory).await;
 }

@@ -8,7 +8,7 @@ use autoscaler_testkit::wait::patiently;
 use crate::example::{IMAGES, apply, read, wait_available};
 use crate::installation::DEADLINE;
 use crate::rights::role;
-use crate::scene::{Scene, scene};
+use crate::test_namespace::{TestNamespace, with_namespace};
 
 const SMALL_AND_SOON: &str = "patches:
 - target: {kind: MetricAutoscaler}
@@ -31,27 +31,25 @@ const SMALL_AND_SOON: &str = "patches:
 
 #[tokio::test]
 async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
-    scene("metrics", async |scene| {
-        let cluster = &scene.installation.cluster;
+    with_namespace("metrics", async |ns| {
+        let cluster = &ns.installation.cluster;
         let real = RealMetrics::start(cluster).await.unwrap();
         for example in ["cpu-and-memory", "queue"] {
-            apply_files(scene, example, &["workload.yaml", "autoscaler.yaml"]).await;
+            apply_files(ns, example, &["workload.yaml", "autoscaler.yaml"]).await;
         }
         // The `wget` of Debian's busybox crashes if it is given a timeout.
-        let load = read(scene, "cpu-and-memory", "load.yaml").replace(" -T 2", "");
-        apply(scene, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
-        tokio::join!(follows_its_cpu(scene), sleeps_and_wakes(scene), adapter(scene, &real));
+        let load = read(ns, "cpu-and-memory", "load.yaml").replace(" -T 2", "");
+        apply(ns, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
+        tokio::join!(follows_its_cpu(ns), sleeps_and_wakes(ns), adapter(ns, &real));
         real.adapter.kill();
-        scene
-            .wait_told("web", "is installed for custom.metrics.k8s.io and does not answer")
+        ns.wait_told("web", "is installed for custom.metrics.k8s.io and does not answer")
             .await;
         real.end(&cluster.plane).await.unwrap();
-        scene
-            .wait_told("web", "the cluster has no API custom.metrics.k8s.io")
+        ns.wait_told("web", "the cluster has no API custom.metrics.k8s.io")
             .await;
 
-        let requests = scene.requests();
-        for right in role(scene, &["clusterrole", "metric-autoscaler-metrics"]).await {
+        let requests = ns.requests();
+        for right in role(ns, &["clusterrole", "metric-autoscaler-metrics"]).await {
             assert!(
                 requests.iter().any(|request| right.allows(request)),
                 "{right:?} is not used"
@@ -61,45 +59,44 @@ async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
     .await;
 }
 
-async fn apply_files(scene: &Scene, example: &str, files: &[&str]) {
-    let files: Vec<_> = files.iter().map(|file| (*file, read(scene, example, file))).collect();
-    apply(scene, &files, &[IMAGES, SMALL_AND_SOON].concat()).await;
+async fn apply_files(ns: &TestNamespace, example: &str, files: &[&str]) {
+    let files: Vec<_> = files.iter().map(|file| (*file, read(ns, example, file))).collect();
+    apply(ns, &files, &[IMAGES, SMALL_AND_SOON].concat()).await;
 }
 
-async fn follows_its_cpu(scene: &Scene) {
-    wait_available(scene, "nginx", 5).await;
-    scene
-        .installation
-        .kubectl(&["delete", "job/request-load", "--namespace", &scene.namespace])
+async fn follows_its_cpu(ns: &TestNamespace) {
+    wait_available(ns, "nginx", 5).await;
+    ns.installation
+        .kubectl(&["delete", "job/request-load", "--namespace", &ns.namespace])
         .await;
-    wait_available(scene, "nginx", 2).await;
-    show(scene, "nginx", "% of what the pods request, target 70, asks for").await;
+    wait_available(ns, "nginx", 2).await;
+    show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
 }
 
-async fn sleeps_and_wakes(scene: &Scene) {
-    scene.wait_told("worker", "<Asleep>").await;
-    show(scene, "worker", "going to sleep, no work since").await;
-    apply_files(scene, "queue", &["load.yaml"]).await;
+async fn sleeps_and_wakes(ns: &TestNamespace) {
+    ns.wait_told("worker", "<Asleep>").await;
+    show(ns, "worker", "going to sleep, no work since").await;
+    apply_files(ns, "queue", &["load.yaml"]).await;
     // The queue gets shorter: they work.
-    scene.wait_told("worker", " 3 -> ").await;
-    show(scene, "worker", "woken by metric jobs").await;
-    assert_eq!(scene.sizes("worker")[..2], [0, 3]);
+    ns.wait_told("worker", " 3 -> ").await;
+    show(ns, "worker", "woken by metric jobs").await;
+    assert_eq!(ns.sizes("worker")[..2], [0, 3]);
 }
 
 /// What people read.
-async fn show(scene: &Scene, name: &str, words: &str) {
-    scene.wait_told(name, words).await;
-    let describe = ["describe", "mas", name, "--namespace", &scene.namespace];
-    let text = scene.installation.kubectl(&describe).await;
+async fn show(ns: &TestNamespace, name: &str, words: &str) {
+    ns.wait_told(name, words).await;
+    let describe = ["describe", "mas", name, "--namespace", &ns.namespace];
+    let text = ns.installation.kubectl(&describe).await;
     eprintln!("{}", &text[text.find("\nStatus:").unwrap()..]);
 }
 
 /// Each way to ask an adapter, with the count that its metric asks for.
-async fn adapter(scene: &Scene, real: &RealMetrics) {
-    let namespace = &scene.namespace;
-    scene.workload("Deployment", "web", 1).await;
-    scene.wait_ready("Deployment", "web", 1).await;
-    let pods = scene.installation.objects("Pod", namespace, "app=web").await;
+async fn adapter(ns: &TestNamespace, real: &RealMetrics) {
+    let namespace = &ns.namespace;
+    ns.workload("Deployment", "web", 1).await;
+    ns.wait_ready("Deployment", "web", 1).await;
+    let pods = ns.installation.objects("Pod", namespace, "app=web").await;
     let pod = pods[0]["metadata"]["name"].as_str().unwrap();
     for (metric, value) in [
         (&*format!("pods/{pod}/hits?labels=verb=GET"), "1"),
@@ -120,9 +117,9 @@ async fn adapter(scene: &Scene, real: &RealMetrics) {
   {external: {metric: {name: my-external-metric, selector: {matchExpressions: [{key: foo, operator: In, values: [bar]}]}}, target: {averageValue: 7}}},
   {external: {metric: {name: my-external-metric}, target: {averageValue: 13}}},
   {object: {describedObject: {kind: Service, name: queue}, metric: {name: unknown}, target: {value: 1}}}]";
-    scene.beta("Deployment", "web", metrics).await;
+    ns.beta("Deployment", "web", metrics).await;
     patiently("each metric asks for its count", DEADLINE, || async {
-        let found = scene.get("metricautoscaler", "web").await["status"]["currentMetrics"].take();
+        let found = ns.get("metricautoscaler", "web").await["status"]["currentMetrics"].take();
         let asked = found
             .as_array()
             .into_iter()
@@ -131,9 +128,9 @@ async fn adapter(scene: &Scene, real: &RealMetrics) {
         asked.eq(2..=7).then_some(()).ok_or(found.to_string())
     })
     .await;
-    scene.wait_told("web", "has no metric unknown of Service queue").await;
+    ns.wait_told("web", "has no metric unknown of Service queue").await;
     patiently("the contract of the double holds", DEADLINE, || async {
-        let broken = contract::broken(&scene.installation.cluster.plane, namespace).await;
+        let broken = contract::broken(&ns.installation.cluster.plane, namespace).await;
         broken.is_empty().then_some(()).ok_or(broken.join("\n"))
     })
     .await;

@@ -3,7 +3,7 @@
 
 use crate::page::blocks_in;
 use crate::reader::Reader;
-use crate::scene::unchecked_scene;
+use crate::test_namespace::with_unchecked_namespace;
 
 const WORKFLOW: &str = r#"
 export REGISTRY=registry.example.com/team GITHUB_REPOSITORY=team/metric-autoscaler COSIGN_PASSWORD=
@@ -15,9 +15,9 @@ make release publish sign 'ARCHITECTURES=$(NATIVE)' WORK="$TMPDIR/release" \
 
 #[tokio::test]
 async fn what_is_published_is_verified_and_installed_as_its_notes_say() {
-    unchecked_scene("release", async |scene| {
-        let maintainer = Reader::new(&scene.installation.cluster, "maintainer");
-        tokio::join!(maintainer.run(WORKFLOW), scene.installation.uninstall());
+    with_unchecked_namespace("release", async |ns| {
+        let maintainer = Reader::new(&ns.installation.cluster, "maintainer");
+        tokio::join!(maintainer.run(WORKFLOW), ns.installation.uninstall());
         let notes = maintainer.run("cat dist/notes.md").await;
         let [verify, install] = blocks_in(&notes).try_into().unwrap();
 
@@ -36,8 +36,8 @@ async fn what_is_published_is_verified_and_installed_as_its_notes_say() {
         maintainer
             .run(&format!("cd /; {} --plain-http", install.content.text()))
             .await;
-        scene.followed(2).await;
-        let image = scene.installation.leader().await.image;
+        ns.followed(2).await;
+        let image = ns.installation.leader().await.image;
         let (name, digest) = image.split_once('@').unwrap();
         assert!(
             name.starts_with("registry.example.com/team/") && notes.contains(digest),

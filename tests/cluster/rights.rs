@@ -7,34 +7,34 @@ use serde_json::Value;
 
 use crate::installation::DEADLINE;
 use crate::operator::NAMESPACE;
-use crate::scene::{OPERATOR, Scene, scene};
+use crate::test_namespace::{OPERATOR, TestNamespace, with_namespace};
 
 const KINDS: [&str; 3] = ["Deployment", "ReplicaSet", "StatefulSet"];
 
 #[tokio::test]
 async fn every_right_of_the_installed_roles_is_used_and_none_is_missing() {
-    scene("rights", async |scene| {
-        install_keda(scene).await;
-        scene.load(300.0).await;
+    with_namespace("rights", async |ns| {
+        install_keda(ns).await;
+        ns.load(300.0).await;
         for kind in KINDS {
             let name = kind.to_lowercase();
-            scene.workload(kind, &name, 1).await;
-            scene.autoscale(kind, &name).await;
+            ns.workload(kind, &name, 1).await;
+            ns.autoscale(kind, &name).await;
         }
         for kind in KINDS {
-            scene.wait_ready(kind, &kind.to_lowercase(), 3).await;
+            ns.wait_ready(kind, &kind.to_lowercase(), 3).await;
         }
-        follow_pods(scene).await;
-        write_over_a_stale_version(scene).await;
-        answer_a_profile(scene).await;
-        lose_the_lease(scene).await;
-        look_for_keda(scene).await;
+        follow_pods(ns).await;
+        write_over_a_stale_version(ns).await;
+        answer_a_profile(ns).await;
+        lose_the_lease(ns).await;
+        look_for_keda(ns).await;
 
-        let mut rights = role(scene, &["clusterrole", "metric-autoscaler"]).await;
-        rights.extend(role(scene, &["role", "metric-autoscaler-leader", "--namespace", NAMESPACE]).await);
+        let mut rights = role(ns, &["clusterrole", "metric-autoscaler"]).await;
+        rights.extend(role(ns, &["role", "metric-autoscaler-leader", "--namespace", NAMESPACE]).await);
         assert!(!rights.is_empty());
         // Of the whole run: what is done once at the start counts.
-        let all = scene.installation.audit.since(AuditLog::start()).unwrap();
+        let all = ns.installation.audit.since(AuditLog::start()).unwrap();
         let own: Vec<_> = all.into_iter().filter(|request| request.user == OPERATOR).collect();
         let refused: Vec<_> = own.iter().filter(|request| request.is_forbidden).collect();
         assert!(refused.is_empty(), "{refused:#?}");
@@ -52,25 +52,24 @@ async fn every_right_of_the_installed_roles_is_used_and_none_is_missing() {
 }
 
 /// As the API server has it: of the aggregated role, what the control plane has made of it.
-pub(crate) async fn role(scene: &Scene, named: &[&str]) -> Vec<Right> {
+pub(crate) async fn role(ns: &TestNamespace, named: &[&str]) -> Vec<Right> {
     let get = [&["get"], named, &["--output=json"]].concat();
-    let role: Value = serde_json::from_str(&scene.installation.kubectl(&get).await).unwrap();
+    let role: Value = serde_json::from_str(&ns.installation.kubectl(&get).await).unwrap();
     Right::in_role(&role)
 }
 
 /// Every pod shows 150 of its own; the target is 100: two pods become three, and so on to the maximum.
-async fn follow_pods(scene: &Scene) {
-    scene.workload("StatefulSet", "own", 2).await;
-    scene.wait_ready("StatefulSet", "own", 2).await;
-    let query = format!("query: 'own_load{{namespace=\"{}\"}}', perPod: {{}}", scene.namespace);
-    scene.autoscale_by("StatefulSet", "own", &query).await;
-    scene.wait_ready("StatefulSet", "own", 8).await;
+async fn follow_pods(ns: &TestNamespace) {
+    ns.workload("StatefulSet", "own", 2).await;
+    ns.wait_ready("StatefulSet", "own", 2).await;
+    let query = format!("query: 'own_load{{namespace=\"{}\"}}', perPod: {{}}", ns.namespace);
+    ns.autoscale_by("StatefulSet", "own", &query).await;
+    ns.wait_ready("StatefulSet", "own", 8).await;
 }
 
 /// A profile comes, is answered, and goes.
-async fn answer_a_profile(scene: &Scene) {
-    scene
-        .installation
+async fn answer_a_profile(ns: &TestNamespace) {
+    ns.installation
         .apply(include_str!("../../config/profiles/vernemq.yaml"))
         .await;
     let accepted = [
@@ -78,46 +77,43 @@ async fn answer_a_profile(scene: &Scene) {
         "--timeout=300s",
         "membershipprofile/vernemq",
     ];
-    scene.installation.kubectl(&[&["wait"], &accepted[..]].concat()).await;
-    scene
-        .installation
+    ns.installation.kubectl(&[&["wait"], &accepted[..]].concat()).await;
+    ns.installation
         .kubectl(&["delete", "membershipprofile", "vernemq"])
         .await;
 }
 
 /// Somebody else writes the autoscaler, so the version that the operator knows is no longer the newest.
-async fn write_over_a_stale_version(scene: &Scene) {
+async fn write_over_a_stale_version(ns: &TestNamespace) {
     let annotate = [
         "annotate",
         "metricautoscaler",
         "deployment",
         "somebody=else",
         "--namespace",
-        &scene.namespace,
+        &ns.namespace,
     ];
-    scene.installation.kubectl(&annotate).await;
-    scene.load(200.0).await;
-    scene.wait_ready("Deployment", "deployment", 2).await;
+    ns.installation.kubectl(&annotate).await;
+    ns.load(200.0).await;
+    ns.wait_ready("Deployment", "deployment", 2).await;
 }
 
-async fn lose_the_lease(scene: &Scene) {
-    let leader = scene.installation.leader().await;
-    scene
-        .installation
+async fn lose_the_lease(ns: &TestNamespace) {
+    let leader = ns.installation.leader().await;
+    ns.installation
         .kubectl(&["delete", "lease", "metric-autoscaler", "--namespace", NAMESPACE])
         .await;
     eventually("there is a Lease again, and a leader", DEADLINE, || async {
-        let found = scene.installation.object("Lease", NAMESPACE, "metric-autoscaler").await;
+        let found = ns.installation.object("Lease", NAMESPACE, "metric-autoscaler").await;
         found.map(drop).map_err(|error| format!("{} led: {error}", leader.name))
     })
     .await;
-    scene.installation.leader().await;
+    ns.installation.leader().await;
 }
 
 /// KEDA as far as others look at it: its kind.
-async fn install_keda(scene: &Scene) {
-    scene
-        .installation
+async fn install_keda(ns: &TestNamespace) {
+    ns.installation
         .apply(include_str!("manifests/scaled-objects.yaml"))
         .await;
     let established = [
@@ -125,19 +121,16 @@ async fn install_keda(scene: &Scene) {
         "--timeout=300s",
         "customresourcedefinition/scaledobjects.keda.sh",
     ];
-    scene
-        .installation
-        .kubectl(&[&["wait"], &established[..]].concat())
-        .await;
+    ns.installation.kubectl(&[&["wait"], &established[..]].concat()).await;
 }
 
 /// A new leader looks at once; one that leads already looks every five minutes.
-async fn look_for_keda(scene: &Scene) {
-    scene.installation.restart_operator().await;
-    scene.installation.wait_rolled_out().await;
+async fn look_for_keda(ns: &TestNamespace) {
+    ns.installation.restart_operator().await;
+    ns.installation.wait_rolled_out().await;
     eventually("ScaledObjects are watched", DEADLINE, || async {
         let watched = |verb: &str| {
-            let requests = scene.requests();
+            let requests = ns.requests();
             requests
                 .iter()
                 .any(|request| request.resource == "scaledobjects" && request.verb == verb)

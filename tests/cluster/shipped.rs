@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::installation::{DEADLINE, built};
 use crate::operator::NAMESPACE;
-use crate::scene::scene;
+use crate::test_namespace::with_namespace;
 
 /// What an archive of `make image` says of the image, by the chain of its digests (OCI image-layout).
 #[test]
@@ -84,8 +84,8 @@ fn shell(command: &str) -> String {
 
 #[tokio::test]
 async fn the_two_replicas_run_on_two_nodes_and_prometheus_scrapes_both() {
-    scene("shipped", async |scene| {
-        let installation = scene.installation;
+    with_namespace("shipped", async |ns| {
+        let installation = ns.installation;
         // Anew, since a test before this one may have emptied a node.
         installation.restart_operator().await;
         installation.install().await;

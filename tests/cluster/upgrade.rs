@@ -6,68 +6,65 @@ use serde_json::{Value, json};
 
 use crate::installation::DEADLINE;
 use crate::page::section;
-use crate::scene::{Scene, unchecked_scene};
+use crate::test_namespace::{TestNamespace, with_unchecked_namespace};
 use crate::versions::{install_previous, led_by};
 
 const PAGE: &str = "docs/guide/upgrade.md";
 
 #[tokio::test]
 async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
-    unchecked_scene("upgrade", async |scene| {
-        let reader = &scene.installation.reader;
-        install_previous(scene, "default").await;
-        let remembered = hold_by_a_window(scene).await;
+    with_unchecked_namespace("upgrade", async |ns| {
+        let reader = &ns.installation.reader;
+        install_previous(ns, "default").await;
+        let remembered = hold_by_a_window(ns).await;
 
         reader.follow(&section(PAGE, "From kubectl to Helm")).await;
-        led_by(scene, false).await;
-        assert_eq!(memory(scene).await, remembered, "taken over by the chart");
+        led_by(ns, false).await;
+        assert_eq!(memory(ns).await, remembered, "taken over by the chart");
         let fields = "mode: Paused, minReplicas: 0, metrics: [{name: cpu, resource: {name: cpu, target: {averageValue: 1}}}, \
                       {name: load, prometheus: {source: team-a, query: up}, target: {value: 1}, activationValue: 2}]";
-        scene.beta("Deployment", "new", fields).await;
-        let spec = scene.get("metricautoscaler", "new").await["spec"].take();
+        ns.beta("Deployment", "new", fields).await;
+        let spec = ns.get("metricautoscaler", "new").await["spec"].take();
         assert_eq!(spec["metrics"][1]["prometheus"]["source"], "team-a");
 
         reader.follow(&section(PAGE, "Upgrade")).await;
-        roll_back_under_newer_definitions(scene).await;
-        assert_eq!(memory(scene).await, remembered, "rolled back");
+        roll_back_under_newer_definitions(ns).await;
+        assert_eq!(memory(ns).await, remembered, "rolled back");
 
-        install_previous(scene, "manager").await;
-        assert_eq!(memory(scene).await, remembered, "under the version before");
+        install_previous(ns, "manager").await;
+        assert_eq!(memory(ns).await, remembered, "under the version before");
         reader.follow(&section(PAGE, "Go back")[1..]).await;
-        assert_eq!(scene.get("metricautoscaler", "new").await["spec"], spec);
-        assert_eq!(scene.sizes("web"), [3]);
-        scene.nothing_was_forbidden();
+        assert_eq!(ns.get("metricautoscaler", "new").await["spec"], spec);
+        assert_eq!(ns.sizes("web"), [3]);
+        ns.nothing_was_forbidden();
         reader.run("helm uninstall metric-autoscaler -n metric-autoscaler --wait --cascade foreground\nkubectl delete -f dist/crds.yaml").await;
     })
     .await;
 }
 
 /// Only what is remembered keeps `web` at 3, for an hour. The interval is long, so that every handover is within one.
-async fn hold_by_a_window(scene: &Scene) -> Value {
-    scene.followed(3).await;
+async fn hold_by_a_window(ns: &TestNamespace) -> Value {
+    ns.followed(3).await;
     edit(
-        scene,
+        ns,
         json!({"intervalSeconds": 300, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 3600}}}),
     )
     .await;
-    scene.load(100.0).await;
-    let remembered = memory(scene).await;
+    ns.load(100.0).await;
+    let remembered = memory(ns).await;
     assert!(remembered["history"].to_string().contains("c1>3@"), "{remembered}");
     remembered
 }
 
 /// The definitions have something that no revision of the chart has.
-async fn roll_back_under_newer_definitions(scene: &Scene) {
-    let reader = &scene.installation.reader;
+async fn roll_back_under_newer_definitions(ns: &TestNamespace) {
+    let reader = &ns.installation.reader;
     let definition = "crd/metricautoscalers.metricautoscaler.dev";
     let newer = json!([{"op": "add", "path": "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/later", "value": {"type": "string"}}]);
     reader
         .run(&format!("kubectl patch {definition} --type=json -p '{newer}'"))
         .await;
-    scene
-        .installation
-        .set_values(["env: {QUERY_TIMEOUT: 9}".to_owned()])
-        .await;
+    ns.installation.set_values(["env: {QUERY_TIMEOUT: 9}".to_owned()]).await;
     reader.follow(&section(PAGE, "Go back")[..1]).await;
     let found = reader
         .run(&format!(
@@ -78,11 +75,11 @@ async fn roll_back_under_newer_definitions(scene: &Scene) {
 }
 
 /// What whoever leads now makes of the past. An edit has it evaluated.
-async fn memory(scene: &Scene) -> Value {
-    let most = scene.get("metricautoscaler", "web").await["spec"]["maxReplicas"]
+async fn memory(ns: &TestNamespace) -> Value {
+    let most = ns.get("metricautoscaler", "web").await["spec"]["maxReplicas"]
         .as_u64()
         .unwrap();
-    let status = edit(scene, json!({"maxReplicas": most + 1})).await;
+    let status = edit(ns, json!({"maxReplicas": most + 1})).await;
     // The window (`d…`) goes on with time. Lost, it would hold nothing; begun anew, it would leave a word of its own.
     let words = status["history"].as_str().unwrap().split(' ');
     let history: Vec<&str> = words.filter(|word| !word.starts_with('d')).collect();
@@ -90,25 +87,15 @@ async fn memory(scene: &Scene) -> Value {
 }
 
 /// The status after an edit.
-async fn edit(scene: &Scene, spec: Value) -> Value {
+async fn edit(ns: &TestNamespace, spec: Value) -> Value {
     // kubectl may remember a version that the older definitions do not have.
     let kind = "metricautoscalers.v1alpha1.metricautoscaler.dev";
     let patch = json!({"spec": spec}).to_string();
-    scene
-        .installation
-        .kubectl(&[
-            "patch",
-            kind,
-            "web",
-            "--type=merge",
-            "-n",
-            &scene.namespace,
-            "-p",
-            &patch,
-        ])
+    ns.installation
+        .kubectl(&["patch", kind, "web", "--type=merge", "-n", &ns.namespace, "-p", &patch])
         .await;
     eventually("the edit is evaluated", DEADLINE, || async {
-        let object = scene.get("metricautoscaler", "web").await;
+        let object = ns.get("metricautoscaler", "web").await;
         let status = &object["status"];
         let is_decided =
             status["observedGeneration"] == object["metadata"]["generation"] && status["desiredReplicas"].is_u64();

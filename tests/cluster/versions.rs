@@ -7,18 +7,18 @@ use autoscaler_testkit::wait::{eventually, patiently};
 
 use crate::installation::{DEADLINE, PREVIOUS, repository};
 use crate::operator::{NAMESPACE, Pod};
-use crate::scene::{Scene, scene};
+use crate::test_namespace::{TestNamespace, with_namespace};
 
 #[tokio::test]
 async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
-    scene("versions", async |scene| {
-        install_previous(scene, "default").await;
+    with_namespace("versions", async |ns| {
+        install_previous(ns, "default").await;
         // Objects of the version before, with a status and a memory that it has written.
-        scene.followed(3).await;
-        let status = scene.get("metricautoscaler", "web").await["status"].clone();
+        ns.followed(3).await;
+        let status = ns.get("metricautoscaler", "web").await["status"].clone();
 
         // The new one comes up as a standby while the old one leads.
-        let installation = scene.installation;
+        let installation = ns.installation;
         installation.keep_both_versions(true).await;
         installation.reader.run("kubectl apply -k mine").await;
         eventually("a pod of this version stands by", DEADLINE, || async {
@@ -29,44 +29,41 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
             pods.iter().any(is_new).then_some(()).ok_or(format!("{pods:?}"))
         })
         .await;
-        scene.load(500.0).await;
-        scene.wait_ready("StatefulSet", "web", 5).await;
-        led_by(scene, true).await;
-        the_version_before_holds_what_is_new(scene).await;
+        ns.load(500.0).await;
+        ns.wait_ready("StatefulSet", "web", 5).await;
+        led_by(ns, true).await;
+        the_version_before_holds_what_is_new(ns).await;
 
         // It leads itself, and the old ones stand by.
-        hand_over(scene).await;
-        scene.load(400.0).await;
-        scene.wait_ready("StatefulSet", "web", 4).await;
-        led_by(scene, false).await;
-        this_version_takes_it_up(scene).await;
+        hand_over(ns).await;
+        ns.load(400.0).await;
+        ns.wait_ready("StatefulSet", "web", 4).await;
+        led_by(ns, false).await;
+        this_version_takes_it_up(ns).await;
         installation.keep_both_versions(false).await;
         installation.install().await;
-        led_by(scene, false).await;
-        let upgraded = scene.get("metricautoscaler", "web").await["status"].clone();
+        led_by(ns, false).await;
+        let upgraded = ns.get("metricautoscaler", "web").await["status"].clone();
         assert_eq!(upgraded["targetUID"], status["targetUID"]);
 
         // And back: what the new one has written is read by the old one.
-        scene.load_unseen(600.0);
-        install_previous(scene, "default").await;
-        led_by(scene, true).await;
-        scene.wait_ready("StatefulSet", "web", 6).await;
-        scene.load(200.0).await;
-        scene.wait_ready("StatefulSet", "web", 2).await;
-        scene.wait_condition("web", "Ready", "True").await;
-        assert_eq!(scene.sizes("web"), [3, 5, 4, 6, 2]);
-        scene.installation.install().await;
-        led_by(scene, false).await;
+        ns.load_unseen(600.0);
+        install_previous(ns, "default").await;
+        led_by(ns, true).await;
+        ns.wait_ready("StatefulSet", "web", 6).await;
+        ns.load(200.0).await;
+        ns.wait_ready("StatefulSet", "web", 2).await;
+        ns.wait_condition("web", "Ready", "True").await;
+        assert_eq!(ns.sizes("web"), [3, 5, 4, 6, 2]);
+        ns.installation.install().await;
+        led_by(ns, false).await;
     })
     .await;
 }
 
 /// The table of `docs/guide/upgrade.md`: the newer definition, and the older operator.
-async fn the_version_before_holds_what_is_new(scene: &Scene) {
-    let query = format!(
-        "prometheus: {{query: '{}'}}, target: {{averageValue: 1k}}",
-        scene.query()
-    );
+async fn the_version_before_holds_what_is_new(ns: &TestNamespace) {
+    let query = format!("prometheus: {{query: '{}'}}, target: {{averageValue: 1k}}", ns.query());
     let cpu = "resource: {name: cpu, target: {averageValue: 1}}";
     for (name, replicas, fields, told) in [
         ("nameless", 1, format!("metrics: [{{{query}}}]"), "missing field `name`"),
@@ -83,28 +80,27 @@ async fn the_version_before_holds_what_is_new(scene: &Scene) {
             "spec.minReplicas",
         ),
     ] {
-        scene.workload("Deployment", name, replicas).await;
-        scene.beta("Deployment", name, &fields).await;
+        ns.workload("Deployment", name, replicas).await;
+        ns.beta("Deployment", name, &fields).await;
         // Of the first it can write no status, only events.
         patiently(&format!("{name} says {told}"), DEADLINE, || async {
-            let text = scene
+            let text = ns
                 .installation
-                .kubectl(&["describe", "mas", name, "--namespace", &scene.namespace])
+                .kubectl(&["describe", "mas", name, "--namespace", &ns.namespace])
                 .await;
             text.contains(told).then_some(()).ok_or(text)
         })
         .await;
-        assert_eq!(scene.sizes(name), Vec::<u32>::new());
+        assert_eq!(ns.sizes(name), Vec::<u32>::new());
     }
 }
 
-async fn this_version_takes_it_up(scene: &Scene) {
-    scene.wait_told("nameless", "ValidMetricFound").await;
-    scene.wait_told("named", "install metrics-server").await;
-    scene.wait_ready("Deployment", "sleeper", 1).await;
+async fn this_version_takes_it_up(ns: &TestNamespace) {
+    ns.wait_told("nameless", "ValidMetricFound").await;
+    ns.wait_told("named", "install metrics-server").await;
+    ns.wait_ready("Deployment", "sleeper", 1).await;
     // As the guide says before the way back.
-    scene
-        .installation
+    ns.installation
         .kubectl(&[
             "delete",
             "mas",
@@ -112,28 +108,28 @@ async fn this_version_takes_it_up(scene: &Scene) {
             "named",
             "sleeper",
             "--namespace",
-            &scene.namespace,
+            &ns.namespace,
         ])
         .await;
 }
 
 /// Whoever leads ends, until it is a pod of this version.
-async fn hand_over(scene: &Scene) {
+async fn hand_over(ns: &TestNamespace) {
     eventually("this version leads", DEADLINE, || async {
-        let leader = scene.installation.leader().await;
+        let leader = ns.installation.leader().await;
         if leader.image != PREVIOUS {
             return Ok(());
         }
         let end = ["delete", "pod", &leader.name, "--namespace", NAMESPACE];
-        scene.installation.kubectl(&end).await;
+        ns.installation.kubectl(&end).await;
         Err(format!("{leader:?}"))
     })
     .await;
 }
 
 /// `kubectl apply -k` of a folder of that version's own `config/`, with its image.
-pub(crate) async fn install_previous(scene: &Scene, folder: &str) {
-    let overlay = scene.installation.cluster.directory().join("previous");
+pub(crate) async fn install_previous(ns: &TestNamespace, folder: &str) {
+    let overlay = ns.installation.cluster.directory().join("previous");
     let source = repository().join("dist/previous/source");
     std::fs::create_dir_all(&overlay).unwrap();
     for directory in ["config", "crds"] {
@@ -151,15 +147,15 @@ pub(crate) async fn install_previous(scene: &Scene, folder: &str) {
         "resources: [config/{folder}]\nimages:\n- {{name: localhost/metric-autoscaler, newName: {name}, newTag: {tag}}}\n"
     );
     std::fs::write(overlay.join("kustomization.yaml"), kustomization).unwrap();
-    scene.installation.apply_directory(&overlay).await;
-    scene.installation.wait_rolled_out().await;
-    led_by(scene, true).await;
+    ns.installation.apply_directory(&overlay).await;
+    ns.installation.wait_rolled_out().await;
+    led_by(ns, true).await;
 }
 
 /// Waits until a pod of that version leads.
-pub(crate) async fn led_by(scene: &Scene, previous: bool) {
+pub(crate) async fn led_by(ns: &TestNamespace, previous: bool) {
     eventually(&format!("the version before leads: {previous}"), DEADLINE, || async {
-        let leader = scene.installation.leader().await;
+        let leader = ns.installation.leader().await;
         if (leader.image == PREVIOUS) == previous {
             Ok(())
         } else {

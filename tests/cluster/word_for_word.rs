@@ -5,7 +5,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Instant;
 
-use autoscaler_testkit::front::{Demand, Front};
+use autoscaler_testkit::auth_proxy::{AuthProxy, Demand};
 use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{OPERATOR_IMAGE, PROGRAM_ADDRESS};
 use autoscaler_testkit::wait::{eventually, patiently};
@@ -13,7 +13,7 @@ use autoscaler_testkit::wait::{eventually, patiently};
 use crate::chart::values_of_members;
 use crate::installation::{CHART, DEADLINE, GUIDE};
 use crate::page::{blocks, section, text, values};
-use crate::scene::{OPERATOR, Scene, unchecked_scene};
+use crate::test_namespace::{OPERATOR, TestNamespace, with_unchecked_namespace};
 
 const README: &str = "README.md";
 const TENANTS: &str = "docs/guide/tenants.md";
@@ -47,55 +47,55 @@ fn no_section_has_blocks_that_nobody_follows() {
 
 #[tokio::test]
 async fn whoever_follows_the_guide_word_for_word_ends_with_workloads_that_scale() {
-    unchecked_scene("guide", async |scene| {
-        scene.installation.cluster.start_first_workload().await.unwrap();
-        scene.installation.uninstall().await;
-        with_kubectl(scene).await;
-        install(scene, "With Helm", 3).await;
+    with_unchecked_namespace("guide", async |ns| {
+        ns.installation.cluster.start_first_workload().await.unwrap();
+        ns.installation.uninstall().await;
+        with_kubectl(ns).await;
+        install(ns, "With Helm", 3).await;
         // Before, roles came and went.
-        let scene = &scene.since_now();
-        write_first_autoscalers(&scene.of("default")).await;
-        a_second_installation_fails(scene).await;
-        set_what_else_is_needed(scene).await;
-        say_who_asks(scene).await;
-        name_a_source(scene).await;
-        scene.nothing_was_forbidden();
-        uninstall(scene).await;
-        in_one_namespace(scene).await;
+        let ns = &ns.since_now();
+        write_first_autoscalers(&ns.of("default")).await;
+        a_second_installation_fails(ns).await;
+        set_what_else_is_needed(ns).await;
+        say_who_asks(ns).await;
+        name_a_source(ns).await;
+        ns.nothing_was_forbidden();
+        uninstall(ns).await;
+        in_one_namespace(ns).await;
     })
     .await;
 }
 
-async fn follow(scene: &Scene, page: &str, heading: &str) -> String {
-    scene.installation.reader.follow(&section(page, heading)).await
+async fn follow(ns: &TestNamespace, page: &str, heading: &str) -> String {
+    ns.installation.reader.follow(&section(page, heading)).await
 }
 
-async fn run(scene: &Scene, commands: &str) -> String {
-    scene.installation.reader.run(commands).await
+async fn run(ns: &TestNamespace, commands: &str) -> String {
+    ns.installation.reader.run(commands).await
 }
 
 /// On a cluster without anything of ours. The time is shown, and not judged.
-async fn install(scene: &Scene, heading: &str, replicas: u32) {
+async fn install(ns: &TestNamespace, heading: &str, replicas: u32) {
     let began = Instant::now();
-    follow(scene, GUIDE, heading).await;
-    scene.followed(replicas).await;
+    follow(ns, GUIDE, heading).await;
+    ns.followed(replicas).await;
     eprintln!(
         "{heading}: a first decision, and its pods Ready, after {:.0?}",
         began.elapsed()
     );
-    assert_eq!(scene.installation.leader().await.image, OPERATOR_IMAGE);
+    assert_eq!(ns.installation.leader().await.image, OPERATOR_IMAGE);
 }
 
-async fn with_kubectl(scene: &Scene) {
-    install(scene, "With kubectl", 2).await;
+async fn with_kubectl(ns: &TestNamespace) {
+    install(ns, "With kubectl", 2).await;
     let blocks = section(GUIDE, "Uninstall");
-    run(scene, blocks[2].text()).await;
-    assert!(scene.get("metricautoscaler", "web").await["status"]["history"].is_string());
-    run(scene, blocks[3].text()).await;
-    assert_eq!(left(scene).await, [""; 0]);
+    run(ns, blocks[2].text()).await;
+    assert!(ns.get("metricautoscaler", "web").await["status"]["history"].is_string());
+    run(ns, blocks[3].text()).await;
+    assert_eq!(left(ns).await, [""; 0]);
 }
 
-async fn write_first_autoscalers(first: &Scene) {
+async fn write_first_autoscalers(first: &TestNamespace) {
     let cluster = &first.installation.cluster;
     let metrics = RealMetrics::start(cluster).await.unwrap();
     let [on_cpu] = section(README, "Your first autoscaler").try_into().unwrap();
@@ -134,8 +134,8 @@ async fn write_first_autoscalers(first: &Scene) {
     .await;
 }
 
-async fn a_second_installation_fails(scene: &Scene) {
-    let said = run(scene, &format!("! helm install another {CHART} 2>&1")).await;
+async fn a_second_installation_fails(ns: &TestNamespace) {
+    let said = run(ns, &format!("! helm install another {CHART} 2>&1")).await;
     assert!(
         said.contains("ClusterRole") && said.contains("exists and cannot be imported"),
         "{said}"
@@ -143,14 +143,14 @@ async fn a_second_installation_fails(scene: &Scene) {
 }
 
 /// Rows of the table, and the values of `stateful.md`: all at once, for each change of the pod takes a rollout.
-async fn set_what_else_is_needed(scene: &Scene) {
-    scene.installation.apply(OTHERS).await;
+async fn set_what_else_is_needed(ns: &TestNamespace) {
+    ns.installation.apply(OTHERS).await;
     let prepare = "kubectl wait --for=condition=Established --timeout=300s crd --all
         kubectl create namespace messaging
         kubectl -n metric-autoscaler create secret generic vernemq-api --from-literal=key=secret
         kubectl -n metric-autoscaler create secret generic etcd-client --from-literal=ca.crt=authority";
-    run(scene, prepare).await;
-    assert!(follow(scene, TENANTS, "Strict").await.contains(PROGRAM_ADDRESS));
+    run(ns, prepare).await;
+    assert!(follow(ns, TENANTS, "Strict").await.contains(PROGRAM_ADDRESS));
     let rows = [
         "kube-prometheus",
         "alerts and a dashboard",
@@ -164,10 +164,10 @@ async fn set_what_else_is_needed(scene: &Scene) {
         .map(|row| values()[row].clone())
         .into_iter()
         .chain([values_of_members(), https]);
-    scene.installation.set_values(files).await;
+    ns.installation.set_values(files).await;
 
     let count = async |what: &str| {
-        run(scene, &format!("kubectl -n metric-autoscaler get {what} -o name"))
+        run(ns, &format!("kubectl -n metric-autoscaler get {what} -o name"))
             .await
             .lines()
             .count()
@@ -177,17 +177,13 @@ async fn set_what_else_is_needed(scene: &Scene) {
     assert_eq!(count("validatingadmissionpolicies").await, 3);
     // What is aggregated comes a moment later.
     eventually("the operator has the rights", DEADLINE, || async {
-        let rights = run(
-            scene,
-            &format!("kubectl auth can-i --list -n messaging --as={OPERATOR}"),
-        )
-        .await;
+        let rights = run(ns, &format!("kubectl auth can-i --list -n messaging --as={OPERATOR}")).await;
         let has_them = rights.contains("brokers.example.com/scale") && rights.contains("poddisruptionbudgets");
         has_them.then_some(()).ok_or(rights)
     })
     .await;
     let mounted = run(
-        scene,
+        ns,
         "ls /proc/$(pgrep --newest --full ^/metric-autoscaler)/root/etc/members",
     )
     .await;
@@ -195,49 +191,42 @@ async fn set_what_else_is_needed(scene: &Scene) {
 }
 
 /// TLS, and a token.
-async fn say_who_asks(scene: &Scene) {
-    let plane = &scene.installation.cluster.plane;
+async fn say_who_asks(ns: &TestNamespace) {
+    let plane = &ns.installation.cluster.plane;
     let demand = Demand {
         header: ("authorization", format!("Bearer {TOKEN}")),
         prefix: "",
     };
-    let upstream = scene.installation.prometheus_address().await;
-    let front = Front::start_tls(beside_the_nodes(443), plane.certificates(), upstream, demand).unwrap();
+    let upstream = ns.installation.prometheus_address().await;
+    let auth_proxy = AuthProxy::start_tls(beside_the_nodes(443), plane.certificates(), upstream, demand).unwrap();
     // Without a file the image has the public authorities, of which ours is none.
-    scene
-        .wait_told("web", "the certificate of the source is not trusted")
+    ns.wait_told("web", "the certificate of the source is not trusted")
         .await;
-    let reader = &scene.installation.reader;
+    let reader = &ns.installation.reader;
     reader.write("token", false, &format!("{TOKEN}\n")).await;
     reader
         .write("ca.crt", false, plane.certificates().authority_pem())
         .await;
-    follow(scene, GUIDE, "What else you may need").await;
-    scene.grow_to(4).await;
-    assert!(front.passed() > 0);
+    follow(ns, GUIDE, "What else you may need").await;
+    ns.grow_to(4).await;
+    assert!(auth_proxy.passed() > 0);
 }
 
-async fn name_a_source(scene: &Scene) {
+async fn name_a_source(ns: &TestNamespace) {
     let demand = Demand {
-        header: ("x-scope-orgid", scene.namespace.clone()),
+        header: ("x-scope-orgid", ns.namespace.clone()),
         prefix: "/prometheus",
     };
-    let upstream = scene.installation.prometheus_address().await;
+    let upstream = ns.installation.prometheus_address().await;
     // As in the EndpointSlice of the manifest.
-    let front = Front::start(beside_the_nodes(18_080), upstream, demand).unwrap();
-    follow(scene, TENANTS, "Several sources").await;
-    scene
-        .wait_told("web", "has no source default: set prometheus.source to mimir")
+    let auth_proxy = AuthProxy::start(beside_the_nodes(18_080), upstream, demand).unwrap();
+    follow(ns, TENANTS, "Several sources").await;
+    ns.wait_told("web", "has no source default: set prometheus.source to mimir")
         .await;
-    scene
-        .autoscale_by(
-            "StatefulSet",
-            "web",
-            &format!("source: mimir, query: '{}'", scene.query()),
-        )
+    ns.autoscale_by("StatefulSet", "web", &format!("source: mimir, query: '{}'", ns.query()))
         .await;
-    scene.grow_to(5).await;
-    assert!(front.passed() > 0);
+    ns.grow_to(5).await;
+    assert!(auth_proxy.passed() > 0);
 }
 
 fn beside_the_nodes(port: u16) -> SocketAddr {
@@ -245,47 +234,47 @@ fn beside_the_nodes(port: u16) -> SocketAddr {
 }
 
 /// What is to stay stays, and nothing else.
-async fn uninstall(scene: &Scene) {
+async fn uninstall(ns: &TestNamespace) {
     let blocks = section(GUIDE, "Uninstall");
-    run(scene, blocks[0].text()).await;
-    let stays = left(scene).await;
+    run(ns, blocks[0].text()).await;
+    let stays = left(ns).await;
     assert!(
         stays.len() == 2 && stays.iter().all(|name| name.starts_with("customresourcedefinition")),
         "{stays:?}"
     );
-    assert!(scene.get("metricautoscaler", "web").await["status"]["history"].is_string());
-    run(scene, "kubectl -n metric-autoscaler get secret prometheus-login").await;
-    run(scene, blocks[1].text()).await;
-    assert_eq!(left(scene).await, [""; 0]);
-    scene.wait_ready("StatefulSet", "web", 5).await;
-    assert_eq!(scene.sizes("web"), [4, 5]);
+    assert!(ns.get("metricautoscaler", "web").await["status"]["history"].is_string());
+    run(ns, "kubectl -n metric-autoscaler get secret prometheus-login").await;
+    run(ns, blocks[1].text()).await;
+    assert_eq!(left(ns).await, [""; 0]);
+    ns.wait_ready("StatefulSet", "web", 5).await;
+    assert_eq!(ns.sizes("web"), [4, 5]);
 }
 
 /// What the cluster has of ours.
-async fn left(scene: &Scene) -> Vec<String> {
+async fn left(ns: &TestNamespace) -> Vec<String> {
     let kinds = "clusterroles,clusterrolebindings,roles,rolebindings,deployments,networkpolicies,customresourcedefinitions,\
                  validatingadmissionpolicies,validatingadmissionpolicybindings";
-    let all = run(scene, &format!("kubectl get {kinds} --all-namespaces -o name")).await;
+    let all = run(ns, &format!("kubectl get {kinds} --all-namespaces -o name")).await;
     let is_ours = |name: &&str| name.contains("metric-autoscaler") || name.contains("metricautoscaler.dev");
     all.lines().filter(is_ours).map(str::to_owned).collect()
 }
 
-async fn in_one_namespace(scene: &Scene) {
+async fn in_one_namespace(ns: &TestNamespace) {
     const AS_THE_TEAM: &str = "export HELM_KUBEASUSER=team HELM_KUBEASGROUPS=shop-admins";
-    run(scene, "kubectl create namespace shop; kubectl -n shop create rolebinding admin --clusterrole=admin --group=shop-admins").await;
+    run(ns, "kubectl create namespace shop; kubectl -n shop create rolebinding admin --clusterrole=admin --group=shop-admins").await;
     let [administrator, team] = section(TENANTS, "One namespace only").try_into().unwrap();
-    run(scene, administrator.text()).await;
+    run(ns, administrator.text()).await;
     eventually("the role admin has the rights to autoscalers", DEADLINE, || async {
-        let role = run(scene, "kubectl get clusterrole admin -o yaml").await;
+        let role = run(ns, "kubectl get clusterrole admin -o yaml").await;
         role.contains("membershipprofiles").then_some(()).ok_or(role)
     })
     .await;
-    run(scene, &format!("{AS_THE_TEAM}; {}", team.text())).await;
-    let shop = scene.of_its_own("shop");
+    run(ns, &format!("{AS_THE_TEAM}; {}", team.text())).await;
+    let shop = ns.of_its_own("shop");
     shop.followed(2).await;
     shop.nothing_was_forbidden();
     run(
-        scene,
+        ns,
         &format!("{AS_THE_TEAM}; helm uninstall metric-autoscaler -n shop; kubectl delete namespace shop --wait=false"),
     )
     .await;

@@ -1,4 +1,4 @@
-//! The operator under the rights of `config/rbac`, and the world it acts in, as the other suite has them.
+//! The operator under the rights of `config/rbac`, and its test environment, as the other suite has them.
 
 #[path = "../apiserver/granted.rs"]
 mod granted;
@@ -6,5 +6,5 @@ mod granted;
 pub(crate) mod operator;
 #[path = "../apiserver/shared.rs"]
 pub(crate) mod shared;
-#[path = "../apiserver/world.rs"]
-pub(crate) mod world;
+#[path = "../apiserver/test_env.rs"]
+pub(crate) mod test_env;

@@ -1,8 +1,8 @@
 //! Side by side with the real thing: the HPA controller of kube-controller-manager, looking every second.
 //!
 //! Many pairs of twins run at once, each with a specification, series and surroundings of its own, all drawn from one
-//! seed (`case`, `series`, `pods`, `keeper`): metrics of one number, External or Object, by `value` or `averageValue`, and
-//! metrics of every pod. The HPA reads its series from a metrics API that the test serves (`stage`), and three witnesses
+//! seed (`case`, `series`, `pods`, `target_controller`): metrics of one number, External or Object, by `value` or `averageValue`, and
+//! metrics of every pod. The HPA reads its series from a metrics API that the test serves (`hpa_cluster`), and three witnesses
 //! tell what it saw and did, and when (`record`). Our core is then told the same at the same instants (`replay`).
 //!
 //! Three things are asked of every decision (`verdict`):
@@ -13,10 +13,10 @@
 //!    them all, and the smallest set is counted.
 //! 3. We did what the model does with all of our rules, so that no bug hides behind a rule that happens to fit.
 //!
-//! For a few pairs the operator itself runs, on a real Prometheus (`twins`).
+//! For a few pairs the operator itself runs, on a real Prometheus (`live_pairs`).
 //!
 //! `SIDE_BY_SIDE_SEED` sets the seed. The HPA controller has no other clock than the wall's, so the experiment takes its
-//! time: what waits here is the world that it looks at (`keeper`), never a check. What a slow machine changes is how many decisions fall into a second, not what is
+//! time: what waits here is the world that it looks at (`target_controller`), never a check. What a slow machine changes is how many decisions fall into a second, not what is
 //! right.
 #![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
 
@@ -24,26 +24,26 @@
 mod apiserver;
 mod case;
 mod difference;
-mod keeper;
+mod hpa_cluster;
+mod live_pairs;
 mod model;
 mod pods;
 mod random;
 mod record;
 mod replay;
 mod series;
-mod stage;
-mod twins;
+mod target_controller;
 mod verdict;
 
 use std::time::Duration;
 
 use autoscaler_testkit::wait::eventually;
 
-use crate::apiserver::{operator, shared, world};
+use crate::apiserver::{operator, shared, test_env};
 use crate::case::Case;
-use crate::keeper::Keeper;
+use crate::hpa_cluster::HpaCluster;
 use crate::random::Random;
-use crate::stage::Stage;
+use crate::target_controller::TargetController;
 use crate::verdict::Verdict;
 
 const SEED: &str = "SIDE_BY_SIDE_SEED";
@@ -65,7 +65,7 @@ fn seed() -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twins_come_to_the_same_sizes() {
-    let ends = Box::pin(twins::run(seed())).await;
+    let ends = Box::pin(live_pairs::run(seed())).await;
     for end in &ends {
         println!("{end}");
     }
@@ -83,10 +83,10 @@ async fn every_difference_from_the_hpa_is_a_rule_of_ours() {
     println!("seed {seed} ({SEED} sets it)");
     let mut random = Random::new(seed);
     let cases: Vec<Case> = (0..CASES).map(|index| Case::draw(&mut random, index)).collect();
-    let stage = Box::pin(Stage::set(&cases)).await;
-    let keeper = Keeper::start(&stage, &cases);
+    let cluster = Box::pin(HpaCluster::set(&cases)).await;
+    let controller = TargetController::start(&cluster, &cases);
     eventually("enough decisions", EXPERIMENT, || async {
-        let looks = stage.looks();
+        let looks = cluster.looks();
         // The last look of each case is not over.
         (looks >= DECISIONS + CASES)
             .then_some(())
@@ -94,7 +94,7 @@ async fn every_difference_from_the_hpa_is_a_rule_of_ours() {
     })
     .await;
 
-    let records = record::collect(&stage, &cases, &keeper.known());
+    let records = record::collect(&cluster, &cases, &controller.known());
     let mut verdict = Verdict::default();
     for (case, looks) in cases.iter().zip(&records) {
         verdict.judge(case, looks);

@@ -1,7 +1,7 @@
 //! Cases that are measured pod by pod: what their pods are, and what each is worth at each reading.
 //!
 //! The loads are drawn for every pod that there may ever be, and for one that never is: which pods there are when they are
-//! read is the world's to say (`keeper`).
+//! read is the world's to say (`target_controller`).
 
 use std::fmt;
 

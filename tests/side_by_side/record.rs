@@ -13,10 +13,10 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::case::Case;
-use crate::keeper::Known;
+use crate::hpa_cluster::HpaCluster;
 use crate::pods::{PodLoad, Pods};
 use crate::series::Sample;
-use crate::stage::Stage;
+use crate::target_controller::Known;
 
 /// One look of the HPA at one target.
 #[derive(Debug, Clone)]
@@ -61,11 +61,11 @@ type Testimony = BTreeMap<String, Vec<(Timestamp, Seen)>>;
 const CACHE: i64 = 1500;
 
 /// The looks at each case, in their order.
-pub(crate) fn collect(stage: &Stage, cases: &[Case], known: &BTreeMap<String, Vec<Known>>) -> Vec<Vec<Look>> {
+pub(crate) fn collect(cluster: &HpaCluster, cases: &[Case], known: &BTreeMap<String, Vec<Known>>) -> Vec<Vec<Look>> {
     let mut testimony = Testimony::new();
-    audit(stage, &mut testimony);
-    served(stage, &mut testimony);
-    controller_log(stage, &mut testimony);
+    audit(cluster, &mut testimony);
+    served(cluster, &mut testimony);
+    controller_log(cluster, &mut testimony);
     let looks = cases.iter().map(|case| {
         let mut seen = testimony.remove(&case.name).unwrap_or_default();
         seen.sort_by_key(|(at, _)| *at);
@@ -75,8 +75,8 @@ pub(crate) fn collect(stage: &Stage, cases: &[Case], known: &BTreeMap<String, Ve
     looks.collect()
 }
 
-fn audit(stage: &Stage, testimony: &mut Testimony) {
-    for event in lines(&stage.plane.audit_log_path()) {
+fn audit(cluster: &HpaCluster, testimony: &mut Testimony) {
+    for event in lines(&cluster.plane.audit_log_path()) {
         let scale = &event["responseObject"];
         if scale["kind"] != "Scale" {
             continue;
@@ -93,8 +93,8 @@ fn audit(stage: &Stage, testimony: &mut Testimony) {
     }
 }
 
-fn served(stage: &Stage, testimony: &mut Testimony) {
-    for served in stage.metrics.served() {
+fn served(cluster: &HpaCluster, testimony: &mut Testimony) {
+    for served in cluster.metrics.served() {
         let Some((case, metric)) = served.asked.metric.split_once("-metric-") else {
             continue;
         };
@@ -107,8 +107,8 @@ fn served(stage: &Stage, testimony: &mut Testimony) {
     }
 }
 
-fn controller_log(stage: &Stage, testimony: &mut Testimony) {
-    for line in lines(&stage.plane.controller_manager.log_path()) {
+fn controller_log(cluster: &HpaCluster, testimony: &mut Testimony) {
+    for line in lines(&cluster.plane.controller_manager.log_path()) {
         let count = line["desiredReplicas"].as_i64();
         let target = || {
             text(&line["scaleTarget"])

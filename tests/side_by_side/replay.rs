@@ -13,10 +13,10 @@ use autoscaler_core::{
 use jiff::{SignedDuration, Timestamp};
 
 use crate::case::{Case, Kind};
+use crate::hpa_cluster::pod_name;
 use crate::pods::{PodState, Pods};
 use crate::record::Look;
 use crate::series::Sample;
-use crate::stage::pod_name;
 
 /// How long ago pods began.
 const AGE: SignedDuration = SignedDuration::from_hours(1);

@@ -195,9 +195,9 @@ impl Versions {
         if let Some(path) = search::in_assets(program, self) {
             return Ok(path);
         }
-        let recipe = build::Recipe::of(program);
+        let go_build = build::GoBuild::of(program);
         let cache = cache::directory().ok_or(BinaryError::NoCache)?;
-        let cached = recipe.cached(&cache);
+        let cached = go_build.cached(&cache);
         if cached.is_file() {
             return Ok(cached);
         }
@@ -207,7 +207,7 @@ impl Versions {
         if let Some(path) = ready_built::locate(program, self, &cache) {
             return Ok(path);
         }
-        recipe.build(&cached, self)?;
+        go_build.build(&cached, self)?;
         Ok(cached)
     }
 

@@ -16,7 +16,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 /// By this name the API server knows whoever serves aggregated metrics ([`crate::metrics_api`]).
 pub(crate) const METRICS_SERVICE: &str = "metrics.default.svc";
 
-/// By this name pods reach a Prometheus that wants to know who asks ([`crate::front`]).
+/// By this name pods reach a Prometheus that wants to know who asks ([`crate::auth_proxy`]).
 pub(crate) const GUARDED_PROMETHEUS: &str = "prometheus.example.com";
 
 /// Where a real node reaches the API server: see [`crate::node`].

@@ -3,7 +3,7 @@
 //!
 //! Knows members by the names of their pods, which their profile gives them; where a pod is to be reached says whoever asks.
 
-mod book;
+mod write_log;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +16,7 @@ use reqwest::Client;
 use serde_json::{Value, json};
 
 use crate::http::{answer, client};
-pub use book::{Book, Members, Seen};
+pub use write_log::{Members, Seen, WriteLog};
 
 /// Between two writes: this is the load, and not a wait.
 const PACE: Duration = Duration::from_millis(50);
@@ -29,7 +29,7 @@ pub struct Writer<L> {
     pods: Vec<String>,
     locate: L,
     client: Client,
-    book: RefCell<Book>,
+    write_log: RefCell<WriteLog>,
 }
 
 impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
@@ -39,13 +39,13 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
             pods: (0..count).map(|ordinal| format!("{set}-{ordinal}")).collect(),
             locate,
             client: client(None),
-            book: RefCell::default(),
+            write_log: RefCell::default(),
         }
     }
 
     /// What was noted.
-    pub fn into_book(self) -> Book {
-        self.book.into_inner()
+    pub fn into_write_log(self) -> WriteLog {
+        self.write_log.into_inner()
     }
 
     /// Writes for ever.
@@ -61,7 +61,7 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
             for pod in pods.by_ref().take(self.pods.len()) {
                 let put = self.ask(pod, "kv/put", &json!({"key": key, "value": value})).await;
                 if put.is_ok() {
-                    self.book.borrow_mut().written.insert(key, value);
+                    self.write_log.borrow_mut().written.insert(key, value);
                     self.look(pod).await;
                     break;
                 }
@@ -73,7 +73,7 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         let asked = Timestamp::now();
         // What the leader has agreed on with a majority, or nothing.
         if let Ok(members) = self.members(pod, true).await {
-            self.book.borrow_mut().see(asked, members);
+            self.write_log.borrow_mut().see(asked, members);
         }
     }
 
@@ -90,9 +90,9 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
     }
 
     /// What was acknowledged, and this pod does not have as it was written.
-    pub async fn lost(&self, pod: &str, book: &Book) -> Result<Vec<String>, String> {
+    pub async fn lost(&self, pod: &str, write_log: &WriteLog) -> Result<Vec<String>, String> {
         let read = self.read_all(pod).await?;
-        let written = book.written.iter();
+        let written = write_log.written.iter();
         let lost = written.filter(|(key, value)| read.get(*key) != Some(value));
         Ok(lost.map(|(key, _)| key.clone()).collect())
     }

@@ -3,13 +3,13 @@
 //! It runs one process per pod on an address of its own in 127.0.0.0/8, tells the API server podIP and Ready, restarts what
 //! ends under the same UID, obeys deletions with preStop, SIGTERM, grace and SIGKILL, and keeps a directory per claim. Pods come
 //! to it by `nodeSelector: {kubernetes.io/hostname: <node>}` and a toleration of `testkit.metricautoscaler.dev/node`. A pod is
-//! read as `recipe.rs` says; nothing is isolated, and there are no init containers, no liveness probes and no images.
+//! read as `pod_command.rs` says; nothing is isolated, and there are no init containers, no liveness probes and no images.
 
 pub mod sets;
 
-mod life;
+mod pod_command;
+mod pod_worker;
 mod probe;
-mod recipe;
 mod status;
 
 use std::collections::BTreeMap;
@@ -34,7 +34,7 @@ use crate::plane::ControlPlane;
 use crate::process::{Process, ProcessError, Signal};
 use crate::recorder::CallLog;
 use crate::scratch::Scratch;
-use life::Life;
+use pod_worker::PodWorker;
 use status::until;
 
 /// A pod with this annotation, whatever its value, gets the address that the last pod of its name had: what a DNS name is to a
@@ -64,7 +64,7 @@ pub enum KubeletError {
     Process(#[from] ProcessError),
 }
 
-/// What a pod's life is told.
+/// What a pod's worker is told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Order {
     Run,
@@ -323,9 +323,9 @@ impl Shared {
             },
         );
         drop(pods);
-        let (shared, life) = (Arc::clone(self), Life::new(Arc::clone(self), pod.clone(), told));
+        let (shared, worker) = (Arc::clone(self), PodWorker::new(Arc::clone(self), pod.clone(), told));
         tokio::spawn(async move {
-            life.run().await;
+            worker.run().await;
             shared.pods().remove(&uid);
         });
     }

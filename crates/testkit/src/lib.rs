@@ -9,13 +9,13 @@
 )]
 
 pub mod audit;
+pub mod auth_proxy;
 pub mod binaries;
 pub mod certificates;
 pub mod elasticsearch;
 pub mod etcd;
 pub mod exporter;
 pub mod fault_proxy;
-pub mod front;
 pub mod hosts;
 pub mod http;
 pub mod http_server;

@@ -7,7 +7,7 @@ use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Map, Value, json};
 
-use crate::world::DEADLINE;
+use crate::test_env::DEADLINE;
 
 /// The objects that discovery looks at.
 #[derive(Debug)]

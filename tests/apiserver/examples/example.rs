@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::sync::OnceCell;
 
 use crate::shared::{plane, repository};
-use crate::world::{DEADLINE, World};
+use crate::test_env::{DEADLINE, TestEnv};
 
 /// What `kubectl apply` takes, in the order of the README.
 const APPLIED: [&str; 4] = ["workload.yaml", "scrape.yaml", "autoscaler.yaml", "load.yaml"];
@@ -20,7 +20,7 @@ const WRITTEN_FOR: &str = r#"namespace="default""#;
 
 /// See the module.
 pub(super) struct Example {
-    pub(super) world: World,
+    pub(super) env: TestEnv,
     name: &'static str,
 }
 
@@ -46,7 +46,7 @@ impl Example {
     pub(super) async fn apply(name: &'static str) -> Self {
         service_monitors_are_served().await;
         let example = Self {
-            world: World::new(name).await,
+            env: TestEnv::new(name).await,
             name,
         };
         for file in APPLIED {
@@ -66,8 +66,8 @@ impl Example {
 
     /// Scales a workload, and waits until its pods are ready.
     pub(super) async fn scale(&self, kind: &str, name: &str, replicas: u32) {
-        self.world.scale_by_hand(kind, name, replicas).await;
-        self.world.wait_replicas(kind, name, replicas).await;
+        self.env.scale_by_hand(kind, name, replicas).await;
+        self.env.wait_replicas(kind, name, replicas).await;
     }
 
     /// The objects of a file, or the one document of a scrape configuration.
@@ -93,12 +93,12 @@ impl Example {
         if sizes.is_empty() {
             return;
         }
-        self.world.source = Some(prometheus.url());
-        let _operator = self.world.operator().await;
+        self.env.source = Some(prometheus.url());
+        let _operator = self.env.operator().await;
         for (kind, name, size) in sizes {
             let what = format!("{kind} {name} has {size:?} replicas");
             eventually(&what, DEADLINE, || async {
-                let now = self.world.replicas(kind, name).await;
+                let now = self.env.replicas(kind, name).await;
                 if size.contains(&now) {
                     Ok(())
                 } else {
@@ -112,12 +112,12 @@ impl Example {
     /// What the README has `sed` do.
     fn in_this_namespace(&self, text: &str) -> String {
         assert!(text.contains(WRITTEN_FOR), "a query without a namespace: {text}");
-        text.replace(WRITTEN_FOR, &format!(r#"namespace="{}""#, self.world.namespace))
+        text.replace(WRITTEN_FOR, &format!(r#"namespace="{}""#, self.env.namespace))
     }
 
     async fn kubectl_apply(&self, yaml: &str) {
-        let arguments = ["apply", "--namespace", &self.world.namespace, "--filename", "-"];
-        let output = self.world.plane.kubectl_with_input(&arguments, yaml).await.unwrap();
+        let arguments = ["apply", "--namespace", &self.env.namespace, "--filename", "-"];
+        let output = self.env.plane.kubectl_with_input(&arguments, yaml).await.unwrap();
         assert!(output.success, "{}", output.stderr);
         assert_eq!(output.stderr, "", "a warning");
     }

@@ -17,7 +17,7 @@ use super::discovery::Discovery;
 use super::example::Example;
 use super::exported::Exported;
 use super::service_monitor;
-use crate::world::DEADLINE;
+use crate::test_env::DEADLINE;
 
 /// How far an answer may be from the rate that was set. Scrapes are not exactly a second apart.
 const TOLERANCE: f64 = 0.03;
@@ -71,7 +71,7 @@ pub(super) async fn answers(
     }
     let source = Source::new(SourceConfig::new(prometheus.url())).unwrap();
     let (names, replicas) = (own.0.clone(), Replicas::new(own.1));
-    let namespace = example.world.namespace.clone();
+    let namespace = example.env.namespace.clone();
     let context = ProbeContext {
         max_sample_age: planned.look_back(),
         replicas,
@@ -125,7 +125,7 @@ fn plain_jobs(example: &Example) -> Vec<Value> {
 fn monitored_jobs(example: &Example) -> Vec<Value> {
     let monitors = example.documents("scrape.yaml");
     let jobs = monitors.iter();
-    jobs.flat_map(|monitor| service_monitor::scrape_configs(monitor, &example.world.namespace))
+    jobs.flat_map(|monitor| service_monitor::scrape_configs(monitor, &example.env.namespace))
         .collect()
 }
 

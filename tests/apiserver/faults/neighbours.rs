@@ -7,12 +7,12 @@ use autoscaler_testkit::wait::eventually;
 use kube::api::ListParams;
 use serde_json::json;
 
-use super::scene::{ENOUGH, LITTLE, MUCH, REPLICAS, Scene, shared};
-use crate::world::{DEADLINE, World};
+use super::workload::{ENOUGH, LITTLE, MUCH, REPLICAS, SteadyWorkload, shared};
+use crate::test_env::{DEADLINE, TestEnv};
 
 #[tokio::test]
 async fn a_query_that_hangs_delays_nobody_else() {
-    let (slow, prompt) = tokio::join!(Scene::shared("slow"), Scene::shared("prompt"));
+    let (slow, prompt) = tokio::join!(SteadyWorkload::shared("slow"), SteadyWorkload::shared("prompt"));
     let _trouble = slow.trouble(Fault::Hang);
     let mut spec = slow.spec();
     spec["intervalSeconds"] = json!(3600);
@@ -29,7 +29,7 @@ async fn a_query_that_hangs_delays_nobody_else() {
 
 #[tokio::test]
 async fn r5a_a_hostile_query_hurts_nobody_else_and_is_not_passed_on() {
-    let (hostile, neighbour) = tokio::join!(Scene::shared("hostile"), Scene::shared("neighbour"));
+    let (hostile, neighbour) = tokio::join!(SteadyWorkload::shared("hostile"), SteadyWorkload::shared("neighbour"));
     let hostile = hostile.asking(|load| format!("{}sum({load})", "-".repeat(4000)));
     tokio::join!(hostile.create(hostile.spec()), neighbour.begin(neighbour.spec()));
     hostile
@@ -65,18 +65,18 @@ async fn r5a_a_hostile_query_hurts_nobody_else_and_is_not_passed_on() {
 async fn one_query_of_many_autoscalers_is_sent_once_for_all_of_them() {
     const MANY: f64 = 6.0;
     const ROUNDS: f64 = 5.0;
-    let world = World::new("alike").await;
-    let operator = world.operator().await;
-    let scene = Scene::in_world(world, "alike");
-    scene.begin(scene.spec()).await;
-    let mut dry_run = scene.spec();
+    let env = TestEnv::new("alike").await;
+    let operator = env.operator().await;
+    let workload = SteadyWorkload::in_env(env, "alike");
+    workload.begin(workload.spec()).await;
+    let mut dry_run = workload.spec();
     dry_run["mode"] = json!("DryRun");
     for number in 1..6 {
-        scene.autoscale(&format!("alike-{number}"), &dry_run).await;
+        workload.autoscale(&format!("alike-{number}"), &dry_run).await;
     }
     let statuses = async || {
-        scene
-            .world
+        workload
+            .env
             .autoscalers()
             .list(&ListParams::default())
             .await
@@ -96,15 +96,15 @@ async fn one_query_of_many_autoscalers_is_sent_once_for_all_of_them() {
     .await;
 
     let evaluations = || operator.metric("metric_autoscaler_evaluations_total", "");
-    let (asked, before) = (scene.asked(), evaluations().await);
+    let (asked, before) = (workload.asked(), evaluations().await);
     let several = eventually("several rounds of evaluations", DEADLINE, async || {
         let evaluated = evaluations().await - before;
         (evaluated >= ROUNDS * MANY).then_some(evaluated)
     });
     let evaluated = several.await;
-    let sent = f64::from(u32::try_from(scene.asked() - asked).unwrap());
+    let sent = f64::from(u32::try_from(workload.asked() - asked).unwrap());
     // Once for six, or twice on a machine on which evaluations of one instant come half a second apart.
     assert!(sent <= evaluated / 3.0, "sent {sent} times for {evaluated} evaluations");
-    scene.set_load(MUCH).await;
+    workload.set_load(MUCH).await;
     eventually("all want five", DEADLINE, async || wanted().await == [Some(5)].into()).await;
 }

@@ -8,78 +8,78 @@ use autoscaler_testkit::wait::eventually;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::json;
 
-use super::scene::{LITTLE, MUCH, REPLICAS, Scene};
-use crate::world::{DEADLINE, Operator, World, assert_contains};
+use super::workload::{LITTLE, MUCH, REPLICAS, SteadyWorkload};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains};
 
 #[tokio::test]
 async fn a_source_that_refuses_connections_holds_the_size_until_it_is_back() {
-    let world = World::new("refused").await;
-    let operator = world.operator().await;
-    let scene = Scene::in_world(world, "web");
-    scene.begin(scene.spec()).await;
-    scene.world.proxy.refuse();
-    scene.set_load(LITTLE).await;
-    scene
+    let env = TestEnv::new("refused").await;
+    let operator = env.operator().await;
+    let workload = SteadyWorkload::in_env(env, "web");
+    workload.begin(workload.spec()).await;
+    workload.env.proxy.refuse();
+    workload.set_load(LITTLE).await;
+    workload
         .wait_unread(
             "SourceUnreachable",
             "Failed",
             "cannot be read: the source cannot be reached",
         )
         .await;
-    scene.is_held_during(several_evaluations(&operator), REPLICAS).await;
-    scene
+    workload.is_held_during(several_evaluations(&operator), REPLICAS).await;
+    workload
         .wait_unread(
             "SourceUnreachable",
             "Failed",
             "cannot be read: the source cannot be reached",
         )
         .await;
-    scene.world.proxy.clear();
-    scene.wait_replicas(1).await;
-    scene.is_well().await;
+    workload.env.proxy.clear();
+    workload.wait_replicas(1).await;
+    workload.is_well().await;
 }
 
 #[tokio::test]
 async fn a_prometheus_that_is_killed_and_started_again_is_used_again() {
-    let mut world = World::with_prometheus("killed", PrometheusOptions::default()).await;
-    world.source = Some(world.prometheus.url());
-    let operator = world.operator().await;
-    let scene = Scene::in_world(world, "web");
-    scene.begin(scene.spec()).await;
-    scene.world.prometheus.server.kill();
-    scene
+    let mut env = TestEnv::with_prometheus("killed", PrometheusOptions::default()).await;
+    env.source = Some(env.prometheus.url());
+    let operator = env.operator().await;
+    let workload = SteadyWorkload::in_env(env, "web");
+    workload.begin(workload.spec()).await;
+    workload.env.prometheus.server.kill();
+    workload
         .wait_unread(
             "SourceUnreachable",
             "Failed",
             "cannot be read: the source cannot be reached",
         )
         .await;
-    scene.is_held_during(several_evaluations(&operator), REPLICAS).await;
-    scene.world.prometheus.server.start().await.unwrap();
-    scene.set_load(MUCH).await;
-    scene.wait_replicas(5).await;
-    scene.is_well().await;
-    scene.set_load(LITTLE).await;
-    scene.wait_replicas(1).await;
+    workload.is_held_during(several_evaluations(&operator), REPLICAS).await;
+    workload.env.prometheus.server.start().await.unwrap();
+    workload.set_load(MUCH).await;
+    workload.wait_replicas(5).await;
+    workload.is_well().await;
+    workload.set_load(LITTLE).await;
+    workload.wait_replicas(1).await;
 }
 
 #[tokio::test]
 async fn without_a_source_the_operator_runs_and_says_so() {
-    let mut world = World::new("sourceless").await;
-    world.source = None;
-    let operator = world.operator().await;
-    let scene = Scene::in_world(world, "web");
-    scene.create(scene.spec()).await;
-    scene
+    let mut env = TestEnv::new("sourceless").await;
+    env.source = None;
+    let operator = env.operator().await;
+    let workload = SteadyWorkload::in_env(env, "web");
+    workload.create(workload.spec()).await;
+    workload
         .wait_unread("SourceNotConfigured", "Failed", "no source is configured")
         .await;
-    let summary = scene.status().await.summary.unwrap();
+    let summary = workload.status().await.summary.unwrap();
     assert!(
         summary.contains("set prometheus.url") && summary.ends_with(":8428 (VictoriaMetrics)"),
         "{summary}"
     );
-    scene.is_held_during(several_evaluations(&operator), REPLICAS).await;
-    scene
+    workload.is_held_during(several_evaluations(&operator), REPLICAS).await;
+    workload
         .wait_unread("SourceNotConfigured", "Failed", "no source is configured")
         .await;
 }
@@ -88,30 +88,30 @@ async fn without_a_source_the_operator_runs_and_says_so() {
 async fn r14_a_fallback_is_a_floor_after_its_time_and_its_end_a_new_start() {
     const AFTER: Duration = Duration::from_secs(2);
     const COOLDOWN: Duration = Duration::from_secs(3);
-    let scene = Scene::shared("fallback").await;
-    let mut spec = scene.spec();
+    let workload = SteadyWorkload::shared("fallback").await;
+    let mut spec = workload.spec();
     spec["fallback"] = json!({"afterSeconds": AFTER.as_secs(), "minReplicas": 5});
     spec["cooldown"] = json!({"scaleDownSeconds": COOLDOWN.as_secs()});
-    scene.begin(spec).await;
-    let trouble = scene.trouble(Fault::status(503));
-    scene.set_load(LITTLE).await;
-    scene.wait_replicas(5).await;
-    let message = scene
-        .world
-        .wait_condition(scene.name, "ScalingLimited", "True", "FallbackActive")
+    workload.begin(spec).await;
+    let trouble = workload.trouble(Fault::status(503));
+    workload.set_load(LITTLE).await;
+    workload.wait_replicas(5).await;
+    let message = workload
+        .env
+        .wait_condition(workload.name, "ScalingLimited", "True", "FallbackActive")
         .await;
     assert_contains(&message, "fallback.minReplicas (5) is in force");
-    scene
-        .world
-        .wait_condition(scene.name, "Ready", "False", "SourceUnavailable")
+    workload
+        .env
+        .wait_condition(workload.name, "Ready", "False", "SourceUnavailable")
         .await;
-    let status = scene.status().await;
+    let status = workload.status().await;
     let (since, grown) = (
         status.current_metrics[0].since.clone().unwrap(),
         status.last_scale_time.unwrap(),
     );
     assert!(grown.0 >= since.0 + AFTER, "unread since {since:?}, grown at {grown:?}");
-    scene.is_held(5).await;
+    workload.is_held(5).await;
 
     // The cooldown of the growth has passed: what holds the size now can only be the new start.
     eventually("the end of the cooldown", DEADLINE, async || {
@@ -120,9 +120,9 @@ async fn r14_a_fallback_is_a_floor_after_its_time_and_its_end_a_new_start() {
     .await;
     let over = Timestamp::now();
     trouble.lift();
-    scene.wait_replicas(1).await;
-    scene.is_well().await;
-    let shrunk = scene.world.wait_status(scene.name, "a shrink", |status| {
+    workload.wait_replicas(1).await;
+    workload.is_well().await;
+    let shrunk = workload.env.wait_status(workload.name, "a shrink", |status| {
         status.last_scale_time.clone().filter(|at| *at != grown)
     });
     // Status has whole seconds.

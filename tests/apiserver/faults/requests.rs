@@ -5,17 +5,17 @@ use std::fs;
 use autoscaler_testkit::fault_proxy::Recorded;
 use autoscaler_testkit::wait::eventually;
 
-use super::scene::{ENOUGH, LITTLE, MUCH, Scene, shared};
-use crate::world::{DEADLINE, World};
+use super::workload::{ENOUGH, LITTLE, MUCH, SteadyWorkload, shared};
+use crate::test_env::{DEADLINE, TestEnv};
 
 #[tokio::test]
 async fn r5_no_time_is_ever_sent() {
-    let scene = Scene::shared("timeless").await;
-    scene.begin(scene.spec()).await;
-    scene.set_load(MUCH).await;
-    scene.wait_replicas(5).await;
-    scene.set_load(LITTLE).await;
-    scene.wait_replicas(1).await;
+    let workload = SteadyWorkload::shared("timeless").await;
+    workload.begin(workload.spec()).await;
+    workload.set_load(MUCH).await;
+    workload.wait_replicas(5).await;
+    workload.set_load(LITTLE).await;
+    workload.wait_replicas(1).await;
     // Of all tests so far: queries, probes and proofs.
     let requests = shared().await.0.proxy.requests();
     let probes = |request: &&Recorded| request.query().is_some_and(|query| query.contains("timestamp("));
@@ -28,8 +28,8 @@ async fn r5_no_time_is_ever_sent() {
 
 #[tokio::test]
 async fn credentials_headers_and_parameters_go_with_every_question_and_a_token_is_read_again() {
-    let world = World::new("tenant").await;
-    let token = world.directory.join("token");
+    let env = TestEnv::new("tenant").await;
+    let token = env.directory.join("token");
     fs::write(&token, "first-token\n").unwrap();
     let flags = [
         "--prometheus-bearer-token-file",
@@ -39,29 +39,29 @@ async fn credentials_headers_and_parameters_go_with_every_question_and_a_token_i
         "--prometheus-query-parameter",
         "dedup=true",
     ];
-    let operator = world.operator_with("operator", &flags).await;
-    let scene = Scene::in_world(world, "tenant");
-    scene.begin(scene.spec()).await;
-    scene.set_load(MUCH).await;
-    scene.wait_replicas(5).await;
+    let operator = env.operator_with("operator", &flags).await;
+    let workload = SteadyWorkload::in_env(env, "tenant");
+    workload.begin(workload.spec()).await;
+    workload.set_load(MUCH).await;
+    workload.wait_replicas(5).await;
 
     // As the kubelet does it: the new content takes the place of the old one at once.
-    let next = scene.world.directory.join("next-token");
+    let next = workload.env.directory.join("next-token");
     fs::write(&next, "second-token\n").unwrap();
     fs::rename(&next, &token).unwrap();
     let carried = |token: &'static str| {
         let bearer = format!("Bearer {token}");
         move |request: &Recorded| request.header("authorization") == Some(&bearer)
     };
-    let latest = || scene.world.proxy.requests().into_iter().next_back();
+    let latest = || workload.env.proxy.requests().into_iter().next_back();
     eventually("the second token", DEADLINE, async || {
         latest().is_some_and(|request| carried("second-token")(&request))
     })
     .await;
-    scene.set_load(ENOUGH).await;
-    scene.wait_replicas(3).await;
+    workload.set_load(ENOUGH).await;
+    workload.wait_replicas(3).await;
 
-    let requests = scene.world.proxy.requests();
+    let requests = workload.env.proxy.requests();
     let (first, second) = requests.split_at(requests.partition_point(carried("first-token")));
     assert!(
         !first.is_empty() && second.iter().all(carried("second-token")),

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::using;
 use crate::shared::repository;
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 const HPA: &str = "HorizontalPodAutoscaler";
 const OLD_NAMES: [&str; 4] = [
@@ -32,12 +32,12 @@ async fn every_hpa_of_the_corpus_is_taken_and_decides_as_the_controller_or_has_o
     let Ok(files) = fs::read_dir(&directory) else {
         return println!("NOT TRIED: there is no {}", directory.display());
     };
-    let world = World::measured("corpus").await;
+    let env = TestEnv::measured("corpus").await;
     let (mut taken, mut refused) = (BTreeMap::new(), BTreeMap::new());
     for path in files.map(|file| file.unwrap().path()) {
         for (number, pasted) in pasted(&fs::read_to_string(&path).unwrap()).into_iter().enumerate() {
             let name = format!("hpa{}-{number}", path.file_stem().unwrap().display());
-            match world.typed("apply --dry-run=server -f -", &pasted.to_string()).await {
+            match env.typed("apply --dry-run=server -f -", &pasted.to_string()).await {
                 Ok(_) => drop(taken.insert(name, pasted["spec"].clone())),
                 Err(why) => drop(refused.insert(name, (pasted["spec"].to_string(), why))),
             }
@@ -93,35 +93,35 @@ struct Case {
 
 /// Asserts that both decide the same at so many percent of the targets. Returns how many of the decisions are changes.
 async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
-    let world = World::measured("twins").await;
+    let env = TestEnv::measured("twins").await;
     let cases: Vec<Case> = specs
         .iter()
         .map(|(name, spec)| Case::new(name, spec, percent))
         .collect();
     let served = cases.clone();
-    world.serve(move |asked| answer(&served, asked));
+    env.serve(move |asked| answer(&served, asked));
     for case in &cases {
-        world.requesting(&case.name, case.replicas, &case.containers()).await;
+        env.requesting(&case.name, case.replicas, &case.containers()).await;
     }
-    let operator = world.operator().await;
+    let operator = env.operator().await;
     let mut ours = Vec::new();
     for case in &cases {
-        world.wait_replicas("StatefulSet", &case.name, case.replicas).await;
+        env.wait_replicas("StatefulSet", &case.name, case.replicas).await;
     }
     for Case { name, spec, .. } in &cases {
         let mut spec = spec.clone();
         (spec["mode"], spec["intervalSeconds"]) = (json!("DryRun"), json!(5));
-        world.create(&world.beta("StatefulSet", name, spec)).await;
+        env.create(&env.beta("StatefulSet", name, spec)).await;
     }
     for Case { name, .. } in &cases {
-        let decided = world.wait_status(name, "every metric is read", |status| {
+        let decided = env.wait_status(name, "every metric is read", |status| {
             let are_read = status.current_metrics.iter().all(|metric| metric.reading == "Fresh");
             status.desired_replicas.filter(|_| are_read)
         });
         ours.push(u32::try_from(decided.await).unwrap());
     }
     drop(operator);
-    let theirs = decided_by_the_controller(&world, &cases).await;
+    let theirs = decided_by_the_controller(&env, &cases).await;
     for ((case, ours), theirs) in cases.iter().zip(&ours).zip(&theirs) {
         println!(
             "{} at {percent} %: from {} ours {ours}, the HPA {theirs}",
@@ -137,16 +137,15 @@ async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
 }
 
 /// The first count that the HPA controller writes for each, or the one that it leaves.
-async fn decided_by_the_controller(world: &World, cases: &[Case]) -> Vec<u32> {
+async fn decided_by_the_controller(env: &TestEnv, cases: &[Case]) -> Vec<u32> {
     for Case { name, spec, .. } in cases {
-        let metadata = json!({"name": name, "namespace": world.namespace});
-        world
-            .create(
-                &json!({"apiVersion": "autoscaling/v2", "kind": HPA, "metadata": metadata, "spec": spec}).to_string(),
-            )
-            .await;
+        let metadata = json!({"name": name, "namespace": env.namespace});
+        env.create(
+            &json!({"apiVersion": "autoscaling/v2", "kind": HPA, "metadata": metadata, "spec": spec}).to_string(),
+        )
+        .await;
     }
-    let api = world.api(HPA);
+    let api = env.api(HPA);
     for Case { name, .. } in cases {
         patiently(&format!("the HPA {name} has decided"), 3 * DEADLINE, || async {
             let status = api.get(name).await.unwrap().data["status"].to_string();
@@ -157,8 +156,8 @@ async fn decided_by_the_controller(world: &World, cases: &[Case]) -> Vec<u32> {
         .await;
         api.delete(name, &DeleteParams::default()).await.unwrap();
     }
-    let mut writes = world.audit_log().since(world.began).unwrap();
-    writes.retain(|request| request.namespace == world.namespace && request.code == 200);
+    let mut writes = env.audit_log().since(env.began).unwrap();
+    writes.retain(|request| request.namespace == env.namespace && request.code == 200);
     let first = |case: &Case| {
         writes
             .iter()

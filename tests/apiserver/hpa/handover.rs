@@ -5,7 +5,7 @@ use std::time::Instant;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::world::World;
+use crate::test_env::TestEnv;
 use crate::writers::{install_keda, rival};
 
 #[rstest]
@@ -13,33 +13,31 @@ use crate::writers::{install_keda, rival};
 #[case("ScaledObject")]
 #[tokio::test]
 async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_takes_one_window(#[case] kind: &str) {
-    let world = World::new("take-over").await;
-    install_keda(world.plane).await;
-    world.set_load(500.0).await;
-    world.workload("Deployment", "web", 3).await;
-    world.create(&rival(&world, kind)).await;
-    let operator = world.operator().await;
-    let metric = json!({"prometheus": {"query": world.load()}, "target": {"averageValue": 100}});
-    world
-        .create(&world.beta(
-            "Deployment",
-            "web",
-            json!({"metrics": [metric], "mode": "DryRun", "behavior": {}}),
-        ))
-        .await;
-    world
-        .wait_status("web", "it would scale up", |status| {
-            (status.desired_replicas == Some(5)).then_some(())
-        })
-        .await;
-    world.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    world.wait_condition("web", "Ready", "False", "TargetConflict").await;
+    let env = TestEnv::new("take-over").await;
+    install_keda(env.plane).await;
+    env.set_load(500.0).await;
+    env.workload("Deployment", "web", 3).await;
+    env.create(&rival(&env, kind)).await;
+    let operator = env.operator().await;
+    let metric = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    env.create(&env.beta(
+        "Deployment",
+        "web",
+        json!({"metrics": [metric], "mode": "DryRun", "behavior": {}}),
+    ))
+    .await;
+    env.wait_status("web", "it would scale up", |status| {
+        (status.desired_replicas == Some(5)).then_some(())
+    })
+    .await;
+    env.edit("web", json!({"spec": {"mode": "Active"}})).await;
+    env.wait_condition("web", "Ready", "False", "TargetConflict").await;
     operator.wait_evaluations(2).await;
-    assert_eq!(world.replicas("Deployment", "web").await, 3);
+    assert_eq!(env.replicas("Deployment", "web").await, 3);
 
-    world.typed(&format!("delete {kind} theirs"), "").await.unwrap();
+    env.typed(&format!("delete {kind} theirs"), "").await.unwrap();
     let deleted = Instant::now();
-    let began = world.wait_status("web", "it acts", |status| {
+    let began = env.wait_status("web", "it acts", |status| {
         let ready = status
             .conditions
             .iter()
@@ -52,8 +50,8 @@ async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_take
         deleted.elapsed()
     );
     assert_eq!(scaled.map(|at| at.0), Some(began), "in one evaluation");
-    world.set_load(100.0).await;
-    let next = world
+    env.set_load(100.0).await;
+    let next = env
         .wait_status("web", "it waits to scale down", |status| {
             status.next_change_time.clone()
         })

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{cpu, start, using};
 use crate::shared::operator_binary;
-use crate::world::{Operator, World};
+use crate::test_env::{Operator, TestEnv};
 
 const NAMESPACES: u32 = 10;
 const ROUNDS: u32 = 4;
@@ -25,16 +25,16 @@ async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
     // Of its own, for this operator looks after all namespaces.
     let (plane, metrics) = &*Box::leak(Box::new(Box::pin(start()).await));
     let fill = async |_| {
-        let world = World::on(plane, "many").await;
+        let env = TestEnv::on(plane, "many").await;
         let mut usage = Vec::new();
         for name in (0..count / NAMESPACES).map(|number| format!("web{number}")) {
             let mut fields = cpu();
             fields["intervalSeconds"] = json!(interval);
-            world.requesting(&name, 1, &["app"]).await;
-            world.create(&world.beta("StatefulSet", &name, fields)).await;
+            env.requesting(&name, 1, &["app"]).await;
+            env.create(&env.beta("StatefulSet", &name, fields)).await;
             usage.extend(using(&name, 1, &["app"], ["500m", "1Mi"]));
         }
-        world.serve(move |_| Answer::Usage(usage.clone()));
+        env.serve(move |_| Answer::Usage(usage.clone()));
     };
     join_all((0..NAMESPACES).map(fill)).await;
     let address = free_address();

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::cpu;
 use crate::shared::definition_file;
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// Fields of a spec, and after ` => ` a part of the refusal.
 const CASES: &str = "
@@ -37,15 +37,15 @@ minReplicas: 0 => a metric must be able to wake the target
 
 #[tokio::test]
 async fn what_an_hpa_may_say_is_taken_and_older_names_are_refused_with_what_to_write() {
-    let world = World::new("pasted").await;
+    let env = TestEnv::new("pasted").await;
     let dry_run = PostParams {
         dry_run: true,
         ..PostParams::default()
     };
     for case in CASES.trim().lines() {
         let (fields, refusal) = case.split_once(" => ").unwrap_or((case, "taken"));
-        let object = world.beta("StatefulSet", "web", serde_saphyr::from_str(fields).unwrap());
-        let told = world
+        let object = env.beta("StatefulSet", "web", serde_saphyr::from_str(fields).unwrap());
+        let told = env
             .api(KIND)
             .create(&dry_run, &serde_json::from_str(&object).unwrap())
             .await;
@@ -58,65 +58,58 @@ async fn what_an_hpa_may_say_is_taken_and_older_names_are_refused_with_what_to_w
 
 #[tokio::test]
 async fn an_exported_status_is_dropped_and_an_older_version_of_the_target_is_found() {
-    let world = World::new("exported").await;
-    world.workload("Deployment", "web", 1).await;
-    let mut exported: Value =
-        serde_json::from_str(&world.beta("Deployment", "web", json!({"minReplicas": 2}))).unwrap();
+    let env = TestEnv::new("exported").await;
+    env.workload("Deployment", "web", 1).await;
+    let mut exported: Value = serde_json::from_str(&env.beta("Deployment", "web", json!({"minReplicas": 2}))).unwrap();
     exported["spec"]["scaleTargetRef"]["apiVersion"] = json!("apps/v1beta1");
     exported["status"] = json!({
         "currentReplicas": 7, "desiredReplicas": 7, "currentCPUUtilizationPercentage": 3,
         "currentMetrics": [{"type": "Resource", "resource": {"name": "cpu", "current": {"averageValue": "1m"}}}, {"type": ""}],
     });
     for apply in ["apply --dry-run=server -f -", "apply --server-side -f -"] {
-        world.typed(apply, &exported.to_string()).await.unwrap();
+        env.typed(apply, &exported.to_string()).await.unwrap();
     }
-    assert_eq!(world.status("web").await.current_replicas, None);
-    let _operator = world.operator().await;
-    world.wait_wanted("Deployment", "web", 2).await;
+    assert_eq!(env.status("web").await.current_replicas, None);
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "web", 2).await;
 }
 
 #[tokio::test]
 async fn an_object_of_v1alpha1_moves_to_metrics_without_names_by_either_apply() {
-    let world = World::new("moves").await;
-    world.set_load(100.0).await;
-    let _operator = world.operator().await;
+    let env = TestEnv::new("moves").await;
+    env.set_load(100.0).await;
+    let _operator = env.operator().await;
     for (name, apply) in [
         ("client", "apply -f -"),
         ("server", "apply --server-side --field-manager=flux -f -"),
     ] {
-        world.workload("Deployment", name, 1).await;
-        let older = world.autoscaler_manifest(name, "Deployment", name, &world.default_spec(""));
-        world.typed(apply, &older).await.unwrap();
-        world.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
+        env.workload("Deployment", name, 1).await;
+        let older = env.autoscaler_manifest(name, "Deployment", name, &env.default_spec(""));
+        env.typed(apply, &older).await.unwrap();
+        env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
         if name == "server" {
             // As the guide says: first the version alone.
-            world.typed(apply, &older.replace("v1alpha1", "v1beta1")).await.unwrap();
+            env.typed(apply, &older.replace("v1alpha1", "v1beta1")).await.unwrap();
             eventually("the operator writes that version too", DEADLINE, || async {
-                let managers = json!(world.api(KIND).get(name).await.unwrap().metadata.managed_fields).to_string();
+                let managers = json!(env.api(KIND).get(name).await.unwrap().metadata.managed_fields).to_string();
                 (!managers.contains("v1alpha1")).then_some(()).ok_or(managers)
             })
             .await;
         }
-        world
-            .typed(apply, &world.beta("Deployment", name, cpu()))
-            .await
-            .unwrap();
-        let told = world
-            .wait_condition(name, "Ready", "False", "SourceNotConfigured")
-            .await;
+        env.typed(apply, &env.beta("Deployment", name, cpu())).await.unwrap();
+        let told = env.wait_condition(name, "Ready", "False", "SourceNotConfigured").await;
         assert_contains(
             &told,
             "metric cpu: cannot be read: the cluster has no API metrics.k8s.io: install metrics-server",
         );
         // The status that was written meanwhile has taken no field from its owner.
-        world
-            .typed(
-                apply,
-                &world.beta("Deployment", name, json!({"minReplicas": 2, "maxReplicas": 4})),
-            )
-            .await
-            .unwrap();
-        world.wait_wanted("Deployment", name, 2).await;
+        env.typed(
+            apply,
+            &env.beta("Deployment", name, json!({"minReplicas": 2, "maxReplicas": 4})),
+        )
+        .await
+        .unwrap();
+        env.wait_wanted("Deployment", name, 2).await;
     }
 }
 

@@ -7,7 +7,7 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::rendered::{Rendered, directory};
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// The row whose panels are about members: `crate::membership::panels`.
 pub(crate) const MEMBERS: &str = "Members of clusters";
@@ -48,11 +48,11 @@ fn filled_in(query: &str) -> String {
 }
 
 /// Waits until each has an answer.
-pub(crate) async fn all_show_something(world: &World, queries: &[Query]) {
+pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
     for Query { panel, text, .. } in queries {
         let query = filled_in(text);
         eventually(&format!("{panel}: {query}"), DEADLINE, || async {
-            let answer = world.prometheus.try_query(&query).await?;
+            let answer = env.prometheus.try_query(&query).await?;
             let series = answer["data"]["result"].as_array().map_or(0, Vec::len);
             (series > 0).then_some(()).ok_or(answer.to_string())
         })
@@ -62,32 +62,32 @@ pub(crate) async fn all_show_something(world: &World, queries: &[Query]) {
 
 #[tokio::test]
 async fn every_panel_shows_something() {
-    let world = World::with_prometheus("dashboard", PrometheusOptions::default()).await;
-    world.workload("Deployment", "web", 1).await;
-    world.set_load(300.0).await;
-    let operator = world.operator().await;
-    world.prometheus.add_target("operator", operator.address, &[]).unwrap();
-    world.autoscale("web", "Deployment", "web", "").await;
-    world.autoscale("nowhere", "Deployment", "nowhere", "").await;
+    let env = TestEnv::with_prometheus("dashboard", PrometheusOptions::default()).await;
+    env.workload("Deployment", "web", 1).await;
+    env.set_load(300.0).await;
+    let operator = env.operator().await;
+    env.prometheus.add_target("operator", operator.address, &[]).unwrap();
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.autoscale("nowhere", "Deployment", "nowhere", "").await;
     for name in ["high", "held"] {
-        world.workload("Deployment", name, 4).await;
+        env.workload("Deployment", name, 4).await;
     }
-    world.autoscale("high", "Deployment", "high", "").await;
-    world.edit("high", json!({"spec": {"maxReplicas": 2}})).await;
+    env.autoscale("high", "Deployment", "high", "").await;
+    env.edit("high", json!({"spec": {"maxReplicas": 2}})).await;
     let absent = "  - {name: absent, prometheus: {query: 'sum(no_such_series)'}, target: {averageValue: 1}}\n";
-    world.autoscale("held", "Deployment", "held", absent).await;
-    world.wait_replicas("Deployment", "web", 3).await;
+    env.autoscale("held", "Deployment", "held", absent).await;
+    env.wait_replicas("Deployment", "web", 3).await;
     let mut queries = queries();
     queries.retain(|query| query.row != MEMBERS);
     assert!(queries.len() > 20);
-    all_show_something(&world, &queries).await;
-    let replicas = world
+    all_show_something(&env, &queries).await;
+    let replicas = env
         .prometheus
         .query("metric_autoscaler_desired_replicas")
         .await
         .to_string();
     // As with `honorLabels`: it is the autoscaler's.
-    assert_contains(&replicas, &format!(r#""namespace":"{}""#, world.namespace));
+    assert_contains(&replicas, &format!(r#""namespace":"{}""#, env.namespace));
 }
 
 /// Where Grafana's sidecar looks.

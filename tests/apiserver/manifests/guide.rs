@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::shared::{plane, repository, yaml_blocks};
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 /// One of `config/overlays`.
 pub(super) fn overlay(name: &str) -> String {
@@ -124,14 +124,14 @@ fn objects(page: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn every_object_of_the_guides_is_taken_by_the_api_server() {
-    let world = World::new("guides").await;
+    let env = TestEnv::new("guides").await;
     let pages = ["docs/guide/coming-from-hpa.md", "docs/guide/stateful.md"];
     let mut kinds = Vec::new();
     for (number, mut object) in pages.into_iter().flat_map(objects).enumerate() {
         // Two pages may have the same name.
         object["metadata"]["name"] = json!(format!("object-{number}"));
-        object["metadata"]["namespace"] = json!(world.namespace);
-        world.create(&object.to_string()).await;
+        object["metadata"]["namespace"] = json!(env.namespace);
+        env.create(&object.to_string()).await;
         kinds.push(object["kind"].clone());
     }
     let ours = "MetricAutoscaler";

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::rendered::{Rendered, directory};
 use crate::access::object_in;
 use crate::shared::plane;
-use crate::world::{DEADLINE, assert_contains};
+use crate::test_env::{DEADLINE, assert_contains};
 
 async fn applies(namespace: &str, object: &Value) -> Output {
     let arguments = ["apply", "--as=adam", "--filename=-"];

@@ -4,7 +4,7 @@ use autoscaler_testkit::wait::eventually;
 
 use super::rendered::directory;
 use crate::shared::plane;
-use crate::world::DEADLINE;
+use crate::test_env::DEADLINE;
 
 #[tokio::test]
 async fn viewers_see_autoscalers_and_editors_and_admins_write_them() {

@@ -4,11 +4,11 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::rendered::Rendered;
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// May write autoscalers, and scale the StatefulSet `broker` and no other.
-async fn let_ann_scale_broker(world: &World) {
-    let metadata = json!({"name": "ann", "namespace": world.namespace});
+async fn let_ann_scale_broker(env: &TestEnv) {
+    let metadata = json!({"name": "ann", "namespace": env.namespace});
     let rules = json!([
         {"apiGroups": ["metricautoscaler.dev"], "resources": ["metricautoscalers"], "verbs": ["get", "create", "patch"]},
         {"apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["broker"], "verbs": ["patch"]},
@@ -23,14 +23,14 @@ async fn let_ann_scale_broker(world: &World) {
         "subjects": [{"apiGroup": api, "kind": "User", "name": "ann"}],
     });
     for object in [role, binding] {
-        world.plane.apply(&object.to_string()).await.unwrap();
+        env.plane.apply(&object.to_string()).await.unwrap();
     }
 }
 
 /// What the API server says to Ann; nothing where it lets her.
-async fn refusal(world: &World, api_version: &str, kind: &str, target: &str) -> Option<String> {
-    let spec = world.default_spec("");
-    let manifest = world.autoscaler_manifest(
+async fn refusal(env: &TestEnv, api_version: &str, kind: &str, target: &str) -> Option<String> {
+    let spec = env.default_spec("");
+    let manifest = env.autoscaler_manifest(
         &format!("{}-{target}", kind.to_lowercase()),
         "Deployment",
         target,
@@ -39,7 +39,7 @@ async fn refusal(world: &World, api_version: &str, kind: &str, target: &str) -> 
     let mut object: Value = serde_saphyr::from_str(&manifest).unwrap();
     object["spec"]["scaleTargetRef"] = json!({"apiVersion": api_version, "kind": kind, "name": target});
     let arguments = ["create", "--as=ann", "--dry-run=server", "--filename=-"];
-    let output = world
+    let output = env
         .plane
         .kubectl_with_input(&arguments, &object.to_string())
         .await
@@ -49,26 +49,26 @@ async fn refusal(world: &World, api_version: &str, kind: &str, target: &str) -> 
 
 #[tokio::test]
 async fn only_who_may_scale_a_target_may_autoscale_it() {
-    let world = World::new("policy").await;
-    let_ann_scale_broker(&world).await;
-    Rendered::of("strict").await.enforce("who-may-autoscale", &world).await;
+    let env = TestEnv::new("policy").await;
+    let_ann_scale_broker(&env).await;
+    Rendered::of("strict").await.enforce("who-may-autoscale", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let refused = refusal(&world, "apps/v1", "Deployment", "web").await;
+        let refused = refusal(&env, "apps/v1", "Deployment", "web").await;
         refused.filter(|said| said.contains("denied request"))
     })
     .await;
-    let said = refusal(&world, "apps/v1", "Deployment", "web").await.unwrap();
+    let said = refusal(&env, "apps/v1", "Deployment", "web").await.unwrap();
     assert_contains(
         &said,
         "to autoscale Deployment web you must be allowed to scale it: patch deployments/scale in the API group \"apps\"",
     );
-    assert!(refusal(&world, "apps/v1", "StatefulSet", "store").await.is_some());
-    assert_eq!(refusal(&world, "apps/v1", "StatefulSet", "broker").await, None);
+    assert!(refusal(&env, "apps/v1", "StatefulSet", "store").await.is_some());
+    assert_eq!(refusal(&env, "apps/v1", "StatefulSet", "broker").await, None);
     // The core group has no name.
-    assert_eq!(refusal(&world, "v1", "ReplicationController", "any").await, None);
+    assert_eq!(refusal(&env, "v1", "ReplicationController", "any").await, None);
     // The plural is guessed.
-    assert_eq!(refusal(&world, "example.com/v2", "Proxy", "any").await, None);
-    let said = refusal(&world, "example.com/v1", "Bus", "any").await.unwrap();
+    assert_eq!(refusal(&env, "example.com/v2", "Proxy", "any").await, None);
+    let said = refusal(&env, "example.com/v1", "Bus", "any").await.unwrap();
     assert_contains(&said, "patch buses/scale in the API group \"example.com\"");
 }
 
@@ -76,14 +76,14 @@ async fn only_who_may_scale_a_target_may_autoscale_it() {
 /// are annotations that act on members.
 #[tokio::test]
 async fn what_leaves_the_spec_alone_is_not_judged() {
-    let world = World::new("policy-updates").await;
-    world.autoscale("web", "Deployment", "web", "").await;
-    let_ann_scale_broker(&world).await;
-    Rendered::of("strict").await.enforce("who-may-autoscale", &world).await;
+    let env = TestEnv::new("policy-updates").await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let_ann_scale_broker(&env).await;
+    Rendered::of("strict").await.enforce("who-may-autoscale", &env).await;
     let patch = |patch: &'static str| {
-        let (patch, world) = (format!("--patch={patch}"), &world);
+        let (patch, env) = (format!("--patch={patch}"), &env);
         async move {
-            let namespace = format!("--namespace={}", world.namespace);
+            let namespace = format!("--namespace={}", env.namespace);
             // Not kept: once the spec were 9, to make it 9 would leave it alone.
             let dry = "--dry-run=server";
             let arguments = [
@@ -96,7 +96,7 @@ async fn what_leaves_the_spec_alone_is_not_judged() {
                 &namespace,
                 &patch,
             ];
-            world.plane.kubectl(&arguments).await.unwrap()
+            env.plane.kubectl(&arguments).await.unwrap()
         }
     };
     eventually("the policy is in force", DEADLINE, || async {

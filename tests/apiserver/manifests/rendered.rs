@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use crate::shared::{plane, repository};
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 /// Where a target is.
 pub(crate) fn directory(target: &str) -> PathBuf {
@@ -48,8 +48,8 @@ impl Rendered {
     }
 
     /// Brings the target's admission policy into force, for one namespace only: other tests share the plane.
-    pub(crate) async fn enforce(&self, policy: &str, world: &World) {
-        let name = format!("{policy}-{}", world.namespace);
+    pub(crate) async fn enforce(&self, policy: &str, env: &TestEnv) {
+        let name = format!("{policy}-{}", env.namespace);
         let shipped = json!(format!("{policy}.metricautoscaler.dev"));
         let named = |kind: &str| {
             let mut found = self
@@ -65,10 +65,10 @@ impl Rendered {
         let mut binding = named("ValidatingAdmissionPolicyBinding");
         binding["metadata"]["name"] = json!(name);
         binding["spec"]["policyName"] = json!(name);
-        let labels = json!({"kubernetes.io/metadata.name": world.namespace});
+        let labels = json!({"kubernetes.io/metadata.name": env.namespace});
         binding["spec"]["matchResources"] = json!({"namespaceSelector": {"matchLabels": labels}});
         for object in [policy, binding] {
-            world.plane.apply(&object.to_string()).await.unwrap();
+            env.plane.apply(&object.to_string()).await.unwrap();
         }
     }
 }

@@ -3,15 +3,15 @@
 use autoscaler_testkit::wait::patiently;
 use serde_json::json;
 
-use super::stage::PATIENCE;
+use super::member_cluster::PATIENCE;
+use super::walk::crash_case::CrashCase;
 use super::walk::point::{FORGET, HARD};
-use super::walk::site::Site;
 
-impl Site {
+impl CrashCase {
     /// Clients that have a session at one of so many pods.
     async fn clients(&self, pods: u32) -> Vec<String> {
         let mut clients = Vec::new();
-        for ordinal in self.stage.ordinals(pods) {
+        for ordinal in self.cluster.ordinals(pods) {
             let inside = self.broker(ordinal).unwrap().inside().await.unwrap();
             clients.extend(inside.queues.into_iter().map(|queue| queue.client));
         }
@@ -23,31 +23,31 @@ impl Site {
 /// VerneMQ strikes a member off at once, and then gives its sessions a new home: within the request, and only if nobody is down.
 #[tokio::test]
 async fn m10_the_clients_of_several_members_that_are_gone_for_good_find_a_new_home() {
-    let mut site = Site::of("homes", 5, 15, |options| options.has_claims = false).await;
-    site.stage.give_rights_to_the_cluster().await;
+    let mut case = CrashCase::of("homes", 5, 15, |options| options.has_claims = false).await;
+    case.cluster.give_rights_to_the_cluster().await;
     for number in 0..4 {
-        site.publish(4, &format!("another-{number}")).await;
+        case.publish(4, &format!("another-{number}")).await;
     }
-    let clients = site.clients(5).await;
+    let clients = case.clients(5).await;
     assert_eq!(clients.len(), 9);
     for ordinal in [0, 1] {
         // Longer than from one look to the next.
         let slow = json!({"queues_per_second": 1});
-        site.broker(ordinal).unwrap().turn(slow).await.unwrap();
+        case.broker(ordinal).unwrap().turn(slow).await.unwrap();
     }
-    site.stage.world.scale_by_hand("StatefulSet", "broker", 2).await;
-    site.stage.wait_pods(2).await;
-    let _operator = site.operator("operator").await;
-    site.autoscale().await;
+    case.cluster.env.scale_by_hand("StatefulSet", "broker", 2).await;
+    case.cluster.wait_pods(2).await;
+    let _operator = case.operator("operator").await;
+    case.autoscale().await;
     patiently("every client has a home", PATIENCE, || async {
-        let found = site.clients(2).await;
+        let found = case.clients(2).await;
         (found == clients).then_some(()).ok_or(format!("{found:?}"))
     })
     .await;
-    site.rests_with(2).await;
+    case.rests_with(2).await;
     // Each once, and those once more that were forgotten while others were down; again also where VerneMQ has cut its reply.
-    assert!(site.times(FORGET) >= 5, "{:#?}", site.story());
-    assert_eq!(site.times(HARD), 0);
-    let remembered = site.stage.world.status("broker").await.membership.unwrap();
+    assert!(case.times(FORGET) >= 5, "{:#?}", case.story());
+    assert_eq!(case.times(HARD), 0);
+    let remembered = case.cluster.env.status("broker").await.membership.unwrap();
     assert_eq!((remembered.unrepaired, remembered.forgotten), (Vec::new(), Vec::new()));
 }

@@ -8,10 +8,10 @@ use kube::api::{DeleteParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::json;
 
+use super::member_cluster::PATIENCE;
 use super::numbers;
-use super::stage::PATIENCE;
+use super::walk::crash_case::CrashCase;
 use super::walk::point::{COMMIT, REOPEN, RESIZE, SOFT, effect};
-use super::walk::site::Site;
 
 /// What happens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,10 +36,10 @@ pub(super) enum Happens {
     Netsplit,
 }
 
-impl Site {
+impl CrashCase {
     /// An operation that has closed the listeners of its member, and cannot store that it will make it leave for good.
     pub(super) async fn before_the_commit(&self) {
-        let log = self.stage.kubelet.log();
+        let log = self.cluster.kubelet.log();
         log.lose(Loss::Request, u32::MAX, |call| effect(call).as_deref() == Some(COMMIT));
         self.autoscale().await;
         self.shrink(2).await;
@@ -48,42 +48,42 @@ impl Site {
     }
 
     pub(super) async fn happens(&self, what: Happens) {
-        let world = &self.stage.world;
+        let env = &self.cluster.env;
         let template = json!({"metadata": {"annotations": {"rolled": "out"}}});
         match what {
             Happens::Rollout => {
                 let patch = Patch::Merge(json!({"spec": {"template": template}}));
-                let sets = world.api("StatefulSet");
+                let sets = env.api("StatefulSet");
                 sets.patch("broker", &PatchParams::default(), &patch).await.unwrap();
             }
             Happens::Eviction => {
-                let pods = self.stage.pods();
+                let pods = self.cluster.pods();
                 pods.delete("broker-2", &DeleteParams::default()).await.unwrap();
             }
             Happens::Deletion => self.delete().await,
-            Happens::Bounds => world.edit("broker", json!({"spec": {"minReplicas": 3}})).await,
+            Happens::Bounds => env.edit("broker", json!({"spec": {"minReplicas": 3}})).await,
             Happens::Profile => self.edit_profile(json!({"times": {"stallSeconds": 299}})).await,
             Happens::OtherProfile => {
                 let other = json!({"spec": {"membership": {"profileName": "vernemq"}}});
-                world.edit("broker", other).await;
+                env.edit("broker", other).await;
             }
-            Happens::Pause => world.edit("broker", json!({"spec": {"mode": "Paused"}})).await,
+            Happens::Pause => env.edit("broker", json!({"spec": {"mode": "Paused"}})).await,
             Happens::Membership => {
                 let plain = json!({"spec": {"membership": null, "mode": "Paused"}});
-                world.edit("broker", plain).await;
+                env.edit("broker", plain).await;
             }
-            Happens::Load => world.set_load(300.0).await,
-            Happens::Rival => world.create(&self.rival()).await,
-            Happens::Netsplit => self.stage.shut_the_gate().await,
+            Happens::Load => env.set_load(300.0).await,
+            Happens::Rival => env.create(&self.rival()).await,
+            Happens::Netsplit => self.cluster.shut_the_gate().await,
             Happens::Abort => {
-                let id = world.status("broker").await.operation.unwrap().id;
-                self.stage.annotate(&format!("metricautoscaler.dev/abort={id}")).await;
+                let id = env.status("broker").await.operation.unwrap().id;
+                self.cluster.annotate(&format!("metricautoscaler.dev/abort={id}")).await;
             }
         }
     }
 
     fn rival(&self) -> String {
-        let namespace = &self.stage.world.namespace;
+        let namespace = &self.cluster.env.namespace;
         let hpa = json!({
             "apiVersion": "autoscaling/v2",
             "kind": "HorizontalPodAutoscaler",
@@ -99,7 +99,7 @@ impl Site {
     /// What no operator keeps anywhere else.
     pub(super) async fn wipe_the_status(&self) {
         let nothing = Patch::Merge(json!({"status": {"operation": null, "membership": null}}));
-        let autoscalers = self.stage.world.autoscalers();
+        let autoscalers = self.cluster.env.autoscalers();
         autoscalers
             .patch_status("broker", &PatchParams::default(), &nothing)
             .await
@@ -107,15 +107,15 @@ impl Site {
     }
 
     async fn delete(&self) {
-        let autoscalers = self.stage.world.autoscalers();
+        let autoscalers = self.cluster.env.autoscalers();
         autoscalers.delete("broker", &DeleteParams::default()).await.unwrap();
     }
 
     /// Nothing is said of members any more.
     async fn wait_let_go(&self) {
         patiently("the operation is over", PATIENCE, || async {
-            let operation = self.stage.world.status("broker").await.operation;
-            let is_over = operation.is_none() && self.stage.finalizers().await.is_empty();
+            let operation = self.cluster.env.status("broker").await.operation;
+            let is_over = operation.is_none() && self.cluster.finalizers().await.is_empty();
             is_over.then_some(()).ok_or(format!("{operation:?}"))
         })
         .await;
@@ -123,7 +123,7 @@ impl Site {
 
     async fn wait_gone(&self) {
         patiently("the autoscaler is gone", PATIENCE, || async {
-            let found = self.stage.world.autoscalers().get_opt("broker").await;
+            let found = self.cluster.env.autoscalers().get_opt("broker").await;
             found.is_ok_and(|found| found.is_none())
         })
         .await;
@@ -145,32 +145,32 @@ impl Site {
 #[case::m19_a_gate_closes(Happens::Netsplit)]
 #[tokio::test]
 async fn what_happens_before_the_commit_takes_a_closed_door_back(#[case] what: Happens) {
-    let site = Site::new("midway", 3, 15).await;
-    let _operator = site.operator("operator").await;
-    site.before_the_commit().await;
-    site.happens(what).await;
+    let case = CrashCase::new("midway", 3, 15).await;
+    let _operator = case.operator("operator").await;
+    case.before_the_commit().await;
+    case.happens(what).await;
     let happened = Timestamp::now();
     match what {
-        Happens::Deletion => site.wait_gone().await,
-        Happens::Membership => site.wait_let_go().await,
-        _ => site.stage.wait_rest().await,
+        Happens::Deletion => case.wait_gone().await,
+        Happens::Membership => case.wait_let_go().await,
+        _ => case.cluster.wait_rest().await,
     }
-    site.stage.wait_members(3).await;
-    assert_eq!(site.listeners_that_do_not_run(3).await, Vec::<String>::new());
-    assert_eq!(site.stage.world.replicas("StatefulSet", "broker").await, 3);
-    assert_eq!((site.times(RESIZE), site.stage.calls("--kill_sessions")), (0, 0));
-    assert_eq!(site.broken(), Vec::<String>::new());
+    case.cluster.wait_members(3).await;
+    assert_eq!(case.listeners_that_do_not_run(3).await, Vec::<String>::new());
+    assert_eq!(case.cluster.env.replicas("StatefulSet", "broker").await, 3);
+    assert_eq!((case.times(RESIZE), case.cluster.calls("--kill_sessions")), (0, 0));
+    assert_eq!(case.broken(), Vec::<String>::new());
     if what != Happens::Deletion {
-        assert_eq!(site.stage.finalizers().await, Vec::<String>::new());
+        assert_eq!(case.cluster.finalizers().await, Vec::<String>::new());
     }
     // A pod that is made anew has new listeners.
     let is_made_anew = matches!(what, Happens::Rollout | Happens::Eviction);
-    assert!(is_made_anew || site.times(REOPEN) > 0, "{what:?}");
-    assert!(site.times(SOFT) == 1, "{what:?}");
-    let mut aborted = site.measured();
+    assert!(is_made_anew || case.times(REOPEN) > 0, "{what:?}");
+    assert!(case.times(SOFT) == 1, "{what:?}");
+    let mut aborted = case.measured();
     aborted.aborts = 1;
     if what == Happens::Netsplit {
-        let last = site
+        let last = case
             .calls()
             .into_iter()
             .rfind(|call| effect(call).as_deref() == Some(COMMIT));
@@ -181,21 +181,21 @@ async fn what_happens_before_the_commit_takes_a_closed_door_back(#[case] what: H
 
 #[tokio::test]
 async fn m13_an_autoscaler_that_is_deleted_after_the_commit_removes_the_member_first() {
-    let site = Site::new("deleted", 3, 15).await;
-    let log = site.stage.kubelet.log();
+    let case = CrashCase::new("deleted", 3, 15).await;
+    let log = case.cluster.kubelet.log();
     log.lose(Loss::Request, u32::MAX, |call| effect(call).as_deref() == Some(RESIZE));
-    let _operator = site.operator("operator").await;
-    site.autoscale().await;
-    site.shrink(2).await;
+    let _operator = case.operator("operator").await;
+    case.autoscale().await;
+    case.shrink(2).await;
     patiently("it would lower the replicas", PATIENCE, || async {
-        site.tried(RESIZE) > 0
+        case.tried(RESIZE) > 0
     })
     .await;
-    site.delete().await;
-    site.stage.kubelet.log().clear();
-    site.wait_gone().await;
-    site.stage.wait_members(2).await;
-    assert_eq!(site.broken(), Vec::<String>::new());
+    case.delete().await;
+    case.cluster.kubelet.log().clear();
+    case.wait_gone().await;
+    case.cluster.wait_members(2).await;
+    assert_eq!(case.broken(), Vec::<String>::new());
 }
 
 #[rstest]
@@ -203,18 +203,18 @@ async fn m13_an_autoscaler_that_is_deleted_after_the_commit_removes_the_member_f
 #[case::on_another_pod_for_a_person_has_added_one(4)]
 #[tokio::test]
 async fn m13_what_is_left_of_an_operation_is_found_and_taken_back_although_the_status_is_lost(#[case] members: u32) {
-    let site = Site::new("forgotten", 3, 15).await;
-    let operator = site.operator("operator").await;
-    site.before_the_commit().await;
+    let case = CrashCase::new("forgotten", 3, 15).await;
+    let operator = case.operator("operator").await;
+    case.before_the_commit().await;
     operator.process.kill();
-    site.wipe_the_status().await;
+    case.wipe_the_status().await;
     // Nobody wants another one after it.
-    site.shrink(members).await;
-    site.stage.world.scale_by_hand("StatefulSet", "broker", members).await;
-    site.let_lease_expire().await;
-    let _next = site.operator("next").await;
-    site.stage.wait_result("what an earlier operation had left of").await;
-    site.ends_whole(members).await;
-    assert!(site.times(REOPEN) > 0);
-    assert_eq!((site.times(RESIZE), site.stage.calls("--kill_sessions")), (0, 0));
+    case.shrink(members).await;
+    case.cluster.env.scale_by_hand("StatefulSet", "broker", members).await;
+    case.let_lease_expire().await;
+    let _next = case.operator("next").await;
+    case.cluster.wait_result("what an earlier operation had left of").await;
+    case.ends_whole(members).await;
+    assert!(case.times(REOPEN) > 0);
+    assert_eq!((case.times(RESIZE), case.cluster.calls("--kill_sessions")), (0, 0));
 }

@@ -33,7 +33,7 @@ use autoscaler_testkit::revisions::{PodEnd, PodEnds, Revision, Revisions, broken
 use autoscaler_testkit::vernemq::reading;
 use k8s_openapi::jiff::SignedDuration;
 
-use super::stage::Stage;
+use super::member_cluster::MemberCluster;
 
 /// What is put together in one table, and how many tests tell of it.
 const PARTS: [(&str, usize); 4] = [("cycle", 1), ("killed", 5), ("paused", 5), ("aborted", 12)];
@@ -48,8 +48,8 @@ pub(super) struct Record {
 }
 
 impl Record {
-    pub(super) async fn of(stage: &Stage) -> Self {
-        let (plane, namespace) = (stage.world.plane, &stage.world.namespace);
+    pub(super) async fn of(cluster: &MemberCluster) -> Self {
+        let (plane, namespace) = (cluster.env.plane, &cluster.env.namespace);
         Self {
             revisions: Revisions::watch(plane, namespace, "broker").await.unwrap(),
             ends: PodEnds::watch(plane, namespace).await.unwrap(),
@@ -57,18 +57,18 @@ impl Record {
     }
 
     /// What no final state shows.
-    pub(super) fn broken(&self, stage: &Stage) -> Vec<String> {
+    pub(super) fn broken(&self, cluster: &MemberCluster) -> Vec<String> {
         broken_rules(
             "broker",
-            stage.first,
+            cluster.first,
             &self.revisions.seen().unwrap(),
-            &stage.operators_calls(),
+            &cluster.operators_calls(),
             &reading(),
         )
     }
 
-    pub(super) fn measured(&self, stage: &Stage) -> Measured {
-        let calls = stage.operators_calls();
+    pub(super) fn measured(&self, cluster: &MemberCluster) -> Measured {
+        let calls = cluster.operators_calls();
         Measured::of(&self.revisions.seen().unwrap(), &calls, &self.ends.seen().unwrap())
     }
 }

@@ -17,14 +17,14 @@ use autoscaler_testkit::wait::eventually;
 use jiff::SignedDuration;
 use serde_json::Value;
 
-use super::stage::{PATIENCE, Stage};
+use super::member_cluster::{MemberCluster, PATIENCE};
 use contents::Contents;
 
 const CREDENTIAL: &str = "Bearer of-a-test";
 /// Where the sidecar listens itself: what the test asks is no call of the operator, and is not recorded.
 const SIDECAR: u16 = 25_680;
 
-impl Stage {
+impl MemberCluster {
     /// The same with real RabbitMQ.
     async fn rabbitmq(name: &str, members: u32) -> Self {
         let found = tokio::task::spawn_blocking(Rabbitmq::locate).await.unwrap();
@@ -36,9 +36,9 @@ impl Stage {
             };
             rabbitmq(options, files, &found, secrets).unwrap()
         };
-        let stage = Box::pin(Self::raise(name, members, "Delete", set)).await;
-        stage.give_rights().await;
-        stage
+        let cluster = Box::pin(Self::raise(name, members, "Delete", set)).await;
+        cluster.give_rights().await;
+        cluster
     }
 
     /// Waits until every node lists exactly the nodes that there are, and all of them run.
@@ -50,7 +50,7 @@ impl Stage {
             eventually(&format!("{pod} lists the pods"), PATIENCE, || async {
                 let address = self
                     .kubelet
-                    .address(&self.world.namespace, pod)
+                    .address(&self.env.namespace, pod)
                     .ok_or("it does not run")?;
                 let asked = client
                     .get(format!("http://{address}:{SIDECAR}/members"))
@@ -73,26 +73,26 @@ impl Stage {
 
 #[tokio::test]
 async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_session_and_message() {
-    let stage = Stage::rabbitmq("rabbitmq", 5).await;
-    stage.wait_nodes(5).await;
-    let contents = Contents::new(&stage);
+    let cluster = MemberCluster::rabbitmq("rabbitmq", 5).await;
+    cluster.wait_nodes(5).await;
+    let contents = Contents::new(&cluster);
     contents.fill(5).await;
 
-    let credentials = stage.world.directory.join("credentials");
+    let credentials = cluster.env.directory.join("credentials");
     std::fs::create_dir_all(&credentials).unwrap();
-    let file = format!("{}.rabbitmq-sidecar", stage.world.namespace);
+    let file = format!("{}.rabbitmq-sidecar", cluster.env.namespace);
     std::fs::write(credentials.join(file), CREDENTIAL).unwrap();
     let flags = ["--credentials-dir", &credentials.display().to_string()];
-    let _operator = stage.world.operator_with("operator", &flags).await;
-    let revisions = Revisions::watch(stage.world.plane, &stage.world.namespace, "broker")
+    let _operator = cluster.env.operator_with("operator", &flags).await;
+    let revisions = Revisions::watch(cluster.env.plane, &cluster.env.namespace, "broker")
         .await
         .unwrap();
-    stage.autoscale_by("rabbitmq", 300.0).await;
-    stage.wait_nodes(3).await;
-    stage.wait_rest().await;
-    stage.world.set_load(500.0).await;
-    stage.wait_nodes(5).await;
-    stage.wait_rest().await;
+    cluster.autoscale_by("rabbitmq", 300.0).await;
+    cluster.wait_nodes(3).await;
+    cluster.wait_rest().await;
+    cluster.env.set_load(500.0).await;
+    cluster.wait_nodes(5).await;
+    cluster.wait_rest().await;
 
     contents.assert_all_there(5).await;
     let revisions = revisions.seen().unwrap();
@@ -104,7 +104,7 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
         // It may be repeated, and is harmless.
         times: usize::MAX,
     };
-    let broken = broken_rules("broker", 0, &revisions, &stage.kubelet.log().calls(), &reading);
+    let broken = broken_rules("broker", 0, &revisions, &cluster.kubelet.log().calls(), &reading);
     assert_eq!(broken, Vec::<String>::new());
     assert!(
         revisions
@@ -112,7 +112,7 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
             .all(|pair| pair[0].replicas.abs_diff(pair[1].replicas) <= 1),
         "{revisions:?}"
     );
-    assert_eq!(stage.finalizers().await, Vec::<String>::new());
+    assert_eq!(cluster.finalizers().await, Vec::<String>::new());
 }
 
 /// The member that an answer is about, as long as there is something on it.

@@ -9,7 +9,7 @@ use autoscaler_testkit::rights::Right;
 use autoscaler_testkit::wait::eventually;
 use kube::api::DeleteParams;
 
-use super::stage::Stage;
+use super::member_cluster::MemberCluster;
 use crate::access::rights_in_file;
 use crate::manifests::guard;
 
@@ -17,37 +17,37 @@ const PATIENCE: Duration = Duration::from_mins(8);
 
 #[tokio::test]
 async fn every_right_to_work_on_members_is_used_and_none_is_missing() {
-    let stage = Stage::new("member-rights", 2).await;
-    stage.give_rights_to_the_cluster().await;
+    let cluster = MemberCluster::new("member-rights", 2).await;
+    cluster.give_rights_to_the_cluster().await;
     let rights = rights_in_file("membership_role.yaml");
-    let world = &stage.world;
-    world.wait_for_rights(&rights).await;
-    guard::enforce(world).await;
+    let env = &cluster.env;
+    env.wait_for_rights(&rights).await;
+    guard::enforce(env).await;
 
-    let mark = world.mark();
-    let _operator = world.operator().await;
-    stage.autoscale(300.0).await;
-    guard::wait_lowerable(world, "broker", 1, false).await;
-    stage.wait_members(3).await;
-    stage.wait_rest().await;
-    delete_in_the_middle_of_a_leave(&stage, async || ()).await;
-    stage.wait_members(2).await;
+    let mark = env.mark();
+    let _operator = env.operator().await;
+    cluster.autoscale(300.0).await;
+    guard::wait_lowerable(env, "broker", 1, false).await;
+    cluster.wait_members(3).await;
+    cluster.wait_rest().await;
+    delete_in_the_middle_of_a_leave(&cluster, async || ()).await;
+    cluster.wait_members(2).await;
     // Its autoscaler is deleted. Nobody drains it, and its claim goes with it: the other one is made to forget it.
-    guard::wait_lowerable(world, "broker", 1, true).await;
-    world.scale_by_hand("StatefulSet", "broker", 1).await;
-    stage.wait_pods(1).await;
-    stage.autoscale(100.0).await;
+    guard::wait_lowerable(env, "broker", 1, true).await;
+    env.scale_by_hand("StatefulSet", "broker", 1).await;
+    cluster.wait_pods(1).await;
+    cluster.autoscale(100.0).await;
     let nodes = Right::new("", "nodes", "list");
     eventually("the nodes are asked for", PATIENCE, || async {
-        let requests = world.all_requests_since(mark).await;
+        let requests = env.all_requests_since(mark).await;
         let asked = requests.iter().any(|request| nodes.allows(request));
         asked
             .then_some(())
-            .ok_or(format!("{:?}", world.status("broker").await.conditions))
+            .ok_or(format!("{:?}", env.status("broker").await.conditions))
     })
     .await;
 
-    let requests = world.all_requests_since(mark).await;
+    let requests = env.all_requests_since(mark).await;
     let refused: Vec<_> = requests.iter().filter(|request| request.code == 403).collect();
     assert!(refused.is_empty(), "{refused:#?}");
     let is_used = |right: &Right| requests.iter().any(|request| right.allows(request));
@@ -58,32 +58,32 @@ async fn every_right_to_work_on_members_is_used_and_none_is_missing() {
 /// The namespace controller deletes them in any order, and a finalizer would hold the namespace for ever.
 #[tokio::test]
 async fn m13_an_autoscaler_in_a_namespace_that_is_deleted_is_let_go_although_its_role_binding_went_first() {
-    let stage = Stage::new("member-namespace", 3).await;
-    stage.give_rights_to_the_cluster().await;
-    let world = &stage.world;
-    world.rights_are_missing();
-    let _operator = world.operator().await;
-    stage.autoscale(300.0).await;
-    stage.wait_rest().await;
+    let cluster = MemberCluster::new("member-namespace", 3).await;
+    cluster.give_rights_to_the_cluster().await;
+    let env = &cluster.env;
+    env.rights_are_missing();
+    let _operator = env.operator().await;
+    cluster.autoscale(300.0).await;
+    cluster.wait_rest().await;
     let go = async || {
         for object in ["rolebinding/metric-autoscaler-membership", "statefulset/broker"] {
-            let deleted = world.plane.kubectl(&["delete", object, "-n", &world.namespace]).await;
+            let deleted = env.plane.kubectl(&["delete", object, "-n", &env.namespace]).await;
             assert!(deleted.unwrap().success, "{object}");
         }
     };
-    delete_in_the_middle_of_a_leave(&stage, go).await;
+    delete_in_the_middle_of_a_leave(&cluster, go).await;
 }
 
 /// At the step that cannot be taken back: what holds the autoscaler is looked after until the leave has ended, and whether its
 /// namespace is going, too.
-async fn delete_in_the_middle_of_a_leave(stage: &Stage, and_before_it: impl AsyncFnOnce()) {
-    let world = &stage.world;
+async fn delete_in_the_middle_of_a_leave(cluster: &MemberCluster, and_before_it: impl AsyncFnOnce()) {
+    let env = &cluster.env;
     let is_leave = |call: &Call| call.path.contains("--kill_sessions");
-    let mut leave = stage.kubelet.log().hold(Side::Before, is_leave);
-    world.set_load(200.0).await;
+    let mut leave = cluster.kubelet.log().hold(Side::Before, is_leave);
+    env.set_load(200.0).await;
     leave.reached(PATIENCE).await.unwrap();
     and_before_it().await;
-    let autoscalers = world.autoscalers();
+    let autoscalers = env.autoscalers();
     autoscalers.delete("broker", &DeleteParams::default()).await.unwrap();
     leave.release();
     eventually("the autoscaler is let go", PATIENCE, || async {

@@ -8,12 +8,12 @@
 use autoscaler_testkit::wait::patiently;
 use serde_json::json;
 
-use super::stage::PATIENCE;
+use super::member_cluster::PATIENCE;
+use super::walk::crash_case::CrashCase;
 use super::walk::point::{HARD, REOPEN, RESIZE};
-use super::walk::site::Site;
-use crate::world::Operator;
+use crate::test_env::Operator;
 
-impl Site {
+impl CrashCase {
     /// One version ends, as a rollout ends it, and the next one comes.
     async fn upgrade(&self, operator: Operator) -> Operator {
         operator.process.terminate(PATIENCE).await.expect("it ends by itself");
@@ -28,25 +28,25 @@ impl Site {
 
 #[tokio::test]
 async fn m9_an_upgrade_before_the_commit_takes_a_closed_door_back() {
-    let site = Site::new("upgraded", 3, 15).await;
-    let operator = site.operator("operator").await;
-    site.before_the_commit().await;
-    let _next = site.upgrade(operator).await;
-    patiently("the door is open", PATIENCE, || async { site.times(REOPEN) > 0 }).await;
-    site.stage.wait_rest().await;
-    site.stage.wait_members(3).await;
-    assert_eq!(site.listeners_that_do_not_run(3).await, Vec::<String>::new());
-    assert_eq!((site.times(RESIZE), site.times(HARD)), (0, 0));
+    let case = CrashCase::new("upgraded", 3, 15).await;
+    let operator = case.operator("operator").await;
+    case.before_the_commit().await;
+    let _next = case.upgrade(operator).await;
+    patiently("the door is open", PATIENCE, || async { case.times(REOPEN) > 0 }).await;
+    case.cluster.wait_rest().await;
+    case.cluster.wait_members(3).await;
+    assert_eq!(case.listeners_that_do_not_run(3).await, Vec::<String>::new());
+    assert_eq!((case.times(RESIZE), case.times(HARD)), (0, 0));
 }
 
 #[tokio::test]
 async fn m9_an_upgrade_after_the_commit_finishes_by_the_steps_that_were_kept() {
-    let (site, operator) = Site::leaving_for_good("upgraded-late").await;
-    let next = site.upgrade(operator).await;
+    let (case, operator) = CrashCase::leaving_for_good("upgraded-late").await;
+    let next = case.upgrade(operator).await;
     next.wait_evaluations(3).await;
-    assert_eq!((site.times(RESIZE), site.times(REOPEN)), (0, 0));
-    site.let_leave(2).await;
-    site.stage.wait_result("shrank from 3 to 2: VerneMQ@broker-2.").await;
-    site.ends_whole(2).await;
-    assert_eq!(site.times(HARD), 1);
+    assert_eq!((case.times(RESIZE), case.times(REOPEN)), (0, 0));
+    case.let_leave(2).await;
+    case.cluster.wait_result("shrank from 3 to 2: VerneMQ@broker-2.").await;
+    case.ends_whole(2).await;
+    assert_eq!(case.times(HARD), 1);
 }

@@ -17,11 +17,11 @@
 //! operation two are killed, one of them up to the act that commits and one after it. `others.rs` walks through
 //! whatever else is done with members.
 
+pub(super) mod crash_case;
 mod cut;
 mod end;
 mod others;
 pub(super) mod point;
-pub(super) mod site;
 
 use std::panic::AssertUnwindSafe;
 
@@ -30,15 +30,15 @@ use futures::FutureExt;
 use futures::future::{join, join_all, join3};
 
 use super::numbers::{self, Measured};
+use crash_case::CrashCase;
 use cut::{Cut, Trouble};
 use end::End;
 use point::{EFFECTS, Point, first_effects, is_act};
-use site::Site;
 
 const MEMBERS: u32 = 5;
 const LEFT: u32 = 2;
 
-/// What a site came to: the end, and which rules were broken on the way.
+/// What a case came to: the end, and which rules were broken on the way.
 struct Walked {
     end: End,
     broken: Vec<String>,
@@ -76,28 +76,28 @@ fn is_patient(options: &mut SetOptions<'_>) {
 
 /// A run without any trouble but that the operator is killed when it is at rest.
 async fn undisturbed(name: &str) -> (End, Measured) {
-    let site = Site::of(name, MEMBERS, Cut::Killed.in_flight(), is_patient).await;
-    let operator = site.operator("undisturbed").await;
-    site.autoscale().await;
+    let case = CrashCase::of(name, MEMBERS, Cut::Killed.in_flight(), is_patient).await;
+    let operator = case.operator("undisturbed").await;
+    case.autoscale().await;
     for to in (LEFT..MEMBERS).rev() {
-        site.shrink(to).await;
-        site.rests_with(to).await;
+        case.shrink(to).await;
+        case.rests_with(to).await;
     }
-    let expected = site.end(LEFT).await;
-    assert_eq!(expected.messages, site.published, "{expected:#?}");
+    let expected = case.end(LEFT).await;
+    assert_eq!(expected.messages, case.published, "{expected:#?}");
     assert_eq!(expected.residue, Vec::<String>::new());
-    assert_eq!(site.broken(), Vec::<String>::new());
-    let effects = first_effects(&site.calls());
+    assert_eq!(case.broken(), Vec::<String>::new());
+    let effects = first_effects(&case.calls());
     assert_eq!(
         effects, EFFECTS,
         "the effects of an operation are not those of the walk"
     );
     operator.process.kill();
-    let next = site.operator_that_leads("next").await;
+    let next = case.operator_that_leads("next").await;
     next.wait_evaluations(3).await;
-    assert_eq!(first_effects(&site.calls()), EFFECTS, "something was done at rest");
-    assert_eq!(site.end(LEFT).await, expected);
-    (expected, site.measured())
+    assert_eq!(first_effects(&case.calls()), EFFECTS, "something was done at rest");
+    assert_eq!(case.end(LEFT).await, expected);
+    (expected, case.measured())
 }
 
 /// How a walk from some points ended; none if it panicked.
@@ -105,8 +105,8 @@ type Outcome<'a> = (&'a [Vec<Point>], Option<Result<Walked, String>>);
 
 /// Walks all of them.
 async fn walk(cut: Cut, operations: &[Vec<Point>]) -> Vec<Outcome<'_>> {
-    let sites = operations.chunks(cut.operations_of_a_site()).enumerate();
-    let walks = sites.map(|(number, points)| async move {
+    let cases = operations.chunks(cut.operations_of_a_case()).enumerate();
+    let walks = cases.map(|(number, points)| async move {
         let walked = in_time(cut, async |in_flight| {
             let name = format!("{cut:?}-{number}-{in_flight}").to_lowercase();
             walked(name, cut, points, in_flight).await
@@ -147,7 +147,7 @@ fn compare(outcomes: Vec<Outcome<'_>>, expected: &End) -> Measured {
     let told = wrong.join("\n");
     assert!(
         wrong.is_empty(),
-        "{} sites: {told}\nexpected {expected:#?}",
+        "{} cases: {told}\nexpected {expected:#?}",
         wrong.len()
     );
     measured
@@ -155,22 +155,22 @@ fn compare(outcomes: Vec<Outcome<'_>>, expected: &End) -> Measured {
 
 /// One member goes for each operation, and the leader is cut off at each of its points.
 async fn walked(name: String, cut: Cut, operations: &[Vec<Point>], in_flight: u32) -> Result<Walked, Trouble> {
-    let site = Site::of(&name, MEMBERS, in_flight, is_patient).await;
-    let mut leader = site.operator("leader").await;
-    site.autoscale().await;
+    let case = CrashCase::of(&name, MEMBERS, in_flight, is_patient).await;
+    let mut leader = case.operator("leader").await;
+    case.autoscale().await;
     for (number, to) in (LEFT..MEMBERS).rev().enumerate() {
         let points = operations.get(number).map_or(&[][..], Vec::as_slice);
-        let held = site.hold_all(points);
-        site.shrink(to).await;
+        let held = case.hold_all(points);
+        case.shrink(to).await;
         // Those before it are paused at most, and go on.
-        let mut leaders = cut.off_at_all(&site, leader, held, &number.to_string()).await?;
+        let mut leaders = cut.off_at_all(&case, leader, held, &number.to_string()).await?;
         leader = leaders.pop().expect("one leads");
-        site.rests_with(to).await;
+        case.rests_with(to).await;
     }
     Ok(Walked {
-        end: site.end(LEFT).await,
-        broken: site.broken(),
-        story: site.story(),
-        measured: site.measured(),
+        end: case.end(LEFT).await,
+        broken: case.broken(),
+        story: case.story(),
+        measured: case.measured(),
     })
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::gated;
 use crate::shared::{definition_file, install};
-use crate::world::{DEADLINE, World, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// The definition as it is released, with something changed in its schema.
 async fn install_variant(plane: &ControlPlane, change: impl Fn(&mut Value)) {
@@ -22,115 +22,107 @@ async fn install_variant(plane: &ControlPlane, change: impl Fn(&mut Value)) {
 }
 
 /// What the API server says to a status with this field, without storing it.
-async fn refuses_status(world: &World, name: &str, field: &str) -> bool {
+async fn refuses_status(env: &TestEnv, name: &str, field: &str) -> bool {
     let status = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": KIND, "status": {field: "x"}});
     let parameters = PatchParams::apply("somebody").force().dry_run();
-    let (api, patch) = (world.autoscalers(), Patch::Apply(status));
+    let (api, patch) = (env.autoscalers(), Patch::Apply(status));
     api.patch_status(name, &parameters, &patch).await.is_err()
 }
 
 #[tokio::test]
 async fn r23_an_object_that_slipped_past_the_schema_is_named_and_stops_no_other() {
     let (plane, _alone) = gated::plane_alone().await;
-    let world = World::on(plane, "lax").await;
+    let env = TestEnv::on(plane, "lax").await;
     let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     install_variant(plane, |schema| schema["spec"] = anything.clone()).await;
-    world.set_load(300.0).await;
-    world.workload("Deployment", "web", 1).await;
-    let good = world.default_spec("");
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
+    let good = env.default_spec("");
     let bad = [
         ("crossed", good.replace("minReplicas: 1", "minReplicas: 20")),
         ("worded", good.replace("maxReplicas: 10", "maxReplicas: ten")),
         ("nothing", good.replace("averageValue: 100", "averageValue: 0")),
     ];
     for (name, spec) in &bad {
-        let manifest = world.autoscaler_manifest(name, "Deployment", name, &format!("{spec}  mode: Active\n"));
+        let manifest = env.autoscaler_manifest(name, "Deployment", name, &format!("{spec}  mode: Active\n"));
         // The API server takes the new schema up a moment after it was applied.
         eventually(&format!("{name} slips past"), DEADLINE, || plane.apply(&manifest)).await;
     }
     let kind_of_later = good.replace("prometheus: {query:", "kafka: {topic:");
     for (name, spec) in [("later", &kind_of_later), ("web", &good)] {
         let spec = format!("{spec}  mode: Active\n");
-        world.apply_autoscaler(name, "Deployment", name, &spec).await;
+        env.apply_autoscaler(name, "Deployment", name, &spec).await;
     }
-    world.workload("Deployment", "later", 1).await;
+    env.workload("Deployment", "later", 1).await;
 
-    let _operator = world.operator().await;
-    world.wait_wanted("Deployment", "web", 3).await;
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "web", 3).await;
     for (name, message) in [
         ("crossed", "spec.minReplicas: "),
         ("worded", "spec.maxReplicas: "),
         ("nothing", "spec.metrics[0].target.averageValue: "),
     ] {
-        let said = world.wait_condition(name, "Ready", "False", "InvalidSpec").await;
+        let said = env.wait_condition(name, "Ready", "False", "InvalidSpec").await;
         assert!(said.starts_with(message), "{said}");
     }
-    let said = world
-        .wait_condition("later", "Ready", "False", "UnknownMetricKind")
-        .await;
+    let said = env.wait_condition("later", "Ready", "False", "UnknownMetricKind").await;
     assert_contains(&said, "metric load: cannot be read");
     // What is wrong is mended, and nothing else is needed.
-    world.edit("crossed", json!({"spec": {"minReplicas": 1}})).await;
-    world
-        .wait_condition("crossed", "Ready", "False", "TargetNotFound")
-        .await;
+    env.edit("crossed", json!({"spec": {"minReplicas": 1}})).await;
+    env.wait_condition("crossed", "Ready", "False", "TargetNotFound").await;
     install(plane).await;
 }
 
 #[tokio::test]
 async fn a_definition_without_a_field_of_the_status_is_named_until_it_is_updated() {
     let (plane, _alone) = gated::plane_alone().await;
-    let world = World::on(plane, "older").await;
-    world.set_load(300.0).await;
-    world.workload("Deployment", "web", 3).await;
-    world.autoscale("web", "Deployment", "web", "").await;
+    let env = TestEnv::on(plane, "older").await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 3).await;
+    env.autoscale("web", "Deployment", "web", "").await;
     install_variant(plane, |schema| {
         let fields = schema["status"]["properties"].as_object_mut().unwrap();
         fields.remove("targetUID").unwrap();
     })
     .await;
-    let refused = || refuses_status(&world, "web", "targetUID");
+    let refused = || refuses_status(&env, "web", "targetUID");
     eventually("the older definition is in force", DEADLINE, refused).await;
 
-    let operator = world.operator().await;
-    let message = world
-        .wait_condition("web", "Ready", "False", "OutdatedDefinition")
-        .await;
+    let operator = env.operator().await;
+    let message = env.wait_condition("web", "Ready", "False", "OutdatedDefinition").await;
     assert_contains(&message, "lacks status.targetUID");
     assert_contains(&message, "apply the one that belongs to this version of the operator");
-    world
-        .wait_condition("web", "ScalingActive", "False", "OutdatedDefinition")
+    env.wait_condition("web", "ScalingActive", "False", "OutdatedDefinition")
         .await;
-    world.set_load(500.0).await;
+    env.set_load(500.0).await;
     operator.wait_evaluations(3).await;
-    assert_eq!(world.replicas("Deployment", "web").await, 3);
+    assert_eq!(env.replicas("Deployment", "web").await, 3);
 
     install(plane).await;
-    world.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    world.wait_wanted("Deployment", "web", 5).await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    env.wait_wanted("Deployment", "web", 5).await;
 }
 
 #[tokio::test]
 async fn an_operator_goes_on_while_v1beta1_goes_from_the_definition_and_comes_back() {
     let (plane, _alone) = gated::plane_alone().await;
-    let world = World::on(plane, "alpha-only").await;
-    world.workload("Deployment", "web", 1).await;
-    world.autoscale("web", "Deployment", "web", "").await;
-    let _operator = world.operator().await;
+    let env = TestEnv::on(plane, "alpha-only").await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let _operator = env.operator().await;
     let follows = async |replicas: i32| {
-        world.set_load(100.0 * f64::from(replicas)).await;
-        world
-            .wait_status("web", "it is followed", |status| {
-                (status.last_replicas == Some(replicas)).then_some(())
-            })
-            .await;
+        env.set_load(100.0 * f64::from(replicas)).await;
+        env.wait_status("web", "it is followed", |status| {
+            (status.last_replicas == Some(replicas)).then_some(())
+        })
+        .await;
     };
     follows(2).await;
-    world.autoscale("edited", "Deployment", "other", "").await;
-    world.edit("edited", json!({"spec": {"maxReplicas": 9}})).await;
+    env.autoscale("edited", "Deployment", "other", "").await;
+    env.edit("edited", json!({"spec": {"maxReplicas": 9}})).await;
     let older = r#"patch crd metricautoscalers.metricautoscaler.dev --type=json -p [{"op":"remove","path":"/spec/versions/1"}]"#;
-    world.typed(older, "").await.unwrap();
-    let beta = world.api(KIND);
+    env.typed(older, "").await.unwrap();
+    let beta = env.api(KIND);
     eventually("the older definition is in force", DEADLINE, || async {
         beta.get("web").await.is_err()
     })
@@ -138,12 +130,11 @@ async fn an_operator_goes_on_while_v1beta1_goes_from_the_definition_and_comes_ba
     follows(3).await;
     // As the guide says of what was written as v1beta1.
     let forget = Patch::Merge(json!({"metadata": {"managedFields": [{}]}, "spec": {"mode": "Paused"}}));
-    world
-        .autoscalers()
+    env.autoscalers()
         .patch("edited", &PatchParams::default(), &forget)
         .await
         .unwrap();
-    world.wait_condition("edited", "Ready", "True", "Paused").await;
+    env.wait_condition("edited", "Ready", "True", "Paused").await;
     install(plane).await;
     eventually("the newer one is", DEADLINE, || beta.get("web")).await;
     follows(4).await;

@@ -6,7 +6,7 @@ use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::world::{DEADLINE, LOAD, World, assert_contains};
+use crate::test_env::{DEADLINE, LOAD, TestEnv, assert_contains};
 
 #[rstest]
 #[case::above_the_maximum(12, 10, "12 is above maxReplicas (10)")]
@@ -17,17 +17,16 @@ async fn a_count_outside_the_bounds_is_corrected_even_with_the_source_down(
     #[case] to: u32,
     #[case] why: &str,
 ) {
-    let world = World::new("bounds").await;
-    world.workload("Deployment", "web", from).await;
-    world.proxy.refuse();
-    let _operator = world.operator().await;
-    let spec = world.default_spec("").replace("minReplicas: 1", "minReplicas: 3");
-    world.apply_autoscaler("web", "Deployment", "web", &spec).await;
-    world.wait_wanted("Deployment", "web", to).await;
-    world
-        .wait_condition("web", "ScalingActive", "False", "SourceUnreachable")
+    let env = TestEnv::new("bounds").await;
+    env.workload("Deployment", "web", from).await;
+    env.proxy.refuse();
+    let _operator = env.operator().await;
+    let spec = env.default_spec("").replace("minReplicas: 1", "minReplicas: 3");
+    env.apply_autoscaler("web", "Deployment", "web", &spec).await;
+    env.wait_wanted("Deployment", "web", to).await;
+    env.wait_condition("web", "ScalingActive", "False", "SourceUnreachable")
         .await;
-    let status = world
+    let status = env
         .wait_status("web", "the correction", |status| {
             (status.current_replicas == i32::try_from(to).ok()).then(|| status.clone())
         })
@@ -37,26 +36,24 @@ async fn a_count_outside_the_bounds_is_corrected_even_with_the_source_down(
 
 #[tokio::test]
 async fn a_target_scaled_to_zero_is_left_alone_until_a_person_scales_it_up() {
-    let world = World::new("zero").await;
-    world.set_load(300.0).await;
-    world.workload("Deployment", "web", 2).await;
-    let operator = world.operator().await;
-    world.autoscale("web", "Deployment", "web", "").await;
-    world.wait_wanted("Deployment", "web", 3).await;
+    let env = TestEnv::new("zero").await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 3).await;
 
-    world.scale_by_hand("Deployment", "web", 0).await;
-    let message = world.wait_condition("web", "Ready", "True", "ScalingDisabled").await;
+    env.scale_by_hand("Deployment", "web", 0).await;
+    let message = env.wait_condition("web", "Ready", "True", "ScalingDisabled").await;
     assert_contains(&message, "spec.replicas 0, which pauses autoscaling");
-    world
-        .wait_condition("web", "ScalingActive", "False", "ScalingDisabled")
+    env.wait_condition("web", "ScalingActive", "False", "ScalingDisabled")
         .await;
     operator.wait_evaluations(3).await;
-    assert_eq!(world.replicas("Deployment", "web").await, 0);
+    assert_eq!(env.replicas("Deployment", "web").await, 0);
 
-    world.scale_by_hand("Deployment", "web", 1).await;
-    world.wait_wanted("Deployment", "web", 3).await;
-    world
-        .wait_condition("web", "ScalingActive", "True", "ValidMetricFound")
+    env.scale_by_hand("Deployment", "web", 1).await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    env.wait_condition("web", "ScalingActive", "True", "ValidMetricFound")
         .await;
 }
 
@@ -65,18 +62,18 @@ async fn a_target_scaled_to_zero_is_left_alone_until_a_person_scales_it_up() {
 #[case::of_the_installation("", &["--max-mode=dryrun"])]
 #[tokio::test]
 async fn a_dry_run_decides_and_reports_and_writes_nothing(#[case] mode: &str, #[case] flags: &[&str]) {
-    let world = World::new("dry-run").await;
-    world.set_load(500.0).await;
-    world.workload("Deployment", "web", 2).await;
-    let mark = world.mark();
-    let _operator = world.operator_with("operator", flags).await;
-    world.autoscale("web", "Deployment", "web", mode).await;
-    let message = world.wait_condition("web", "Ready", "True", "DryRun").await;
+    let env = TestEnv::new("dry-run").await;
+    env.set_load(500.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let mark = env.mark();
+    let _operator = env.operator_with("operator", flags).await;
+    env.autoscale("web", "Deployment", "web", mode).await;
+    let message = env.wait_condition("web", "Ready", "True", "DryRun").await;
     assert_contains(&message, "dry run, nothing is written: scaling up from 2 to 5");
-    world.wait_condition("web", "ScalingActive", "False", "DryRun").await;
-    world.wait_evaluations(4).await;
+    env.wait_condition("web", "ScalingActive", "False", "DryRun").await;
+    env.wait_evaluations(4).await;
 
-    let status = world.status("web").await;
+    let status = env.status("web").await;
     assert_eq!((status.current_replicas, status.desired_replicas), (Some(2), Some(5)));
     assert_eq!(status.last_scale_time, None);
     // Once, however often it is decided.
@@ -85,8 +82,8 @@ async fn a_dry_run_decides_and_reports_and_writes_nothing(#[case] mode: &str, #[
         &status.decisions[0],
         "2 -> 5 (dry run): metric load: 250 per replica, target 100",
     );
-    assert_eq!(world.replicas("Deployment", "web").await, 2);
-    assert_eq!(world.scale_writes_since(mark).await, []);
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
+    assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
 #[rstest]
@@ -94,68 +91,67 @@ async fn a_dry_run_decides_and_reports_and_writes_nothing(#[case] mode: &str, #[
 #[case::of_the_installation("", &["--max-mode=paused"], "--max-mode=paused")]
 #[tokio::test]
 async fn what_is_paused_asks_nobody_for_anything(#[case] mode: &str, #[case] flags: &[&str], #[case] why: &str) {
-    let world = World::new("paused").await;
-    world.set_load(500.0).await;
-    world.workload("Deployment", "web", 2).await;
-    let mark = world.mark();
-    let operator = world.operator_with("operator", flags).await;
-    world.autoscale("web", "Deployment", "web", mode).await;
-    let message = world.wait_condition("web", "Ready", "True", "Paused").await;
+    let env = TestEnv::new("paused").await;
+    env.set_load(500.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let mark = env.mark();
+    let operator = env.operator_with("operator", flags).await;
+    env.autoscale("web", "Deployment", "web", mode).await;
+    let message = env.wait_condition("web", "Ready", "True", "Paused").await;
     assert_contains(&message, why);
-    world.wait_condition("web", "ScalingActive", "False", "Paused").await;
+    env.wait_condition("web", "ScalingActive", "False", "Paused").await;
     operator.wait_evaluations(4).await;
-    assert_eq!(world.proxy.queries(), [""; 0]);
-    assert_eq!(world.scale_writes_since(mark).await, []);
+    assert_eq!(env.proxy.queries(), [""; 0]);
+    assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
 #[tokio::test]
 async fn an_interval_below_the_minimum_of_the_operator_is_clamped_and_said_so() {
-    let world = World::new("clamped").await;
-    world.set_load(200.0).await;
-    world.workload("Deployment", "web", 2).await;
-    let _operator = world.operator_with("operator", &["--min-interval", "3"]).await;
+    let env = TestEnv::new("clamped").await;
+    env.set_load(200.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let _operator = env.operator_with("operator", &["--min-interval", "3"]).await;
     let began = Instant::now();
-    world.autoscale("web", "Deployment", "web", "").await;
-    let message = world.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let message = env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_contains(
         &message,
         "intervalSeconds is below the operator's minimum: evaluated every 3 s",
     );
-    world.wait_evaluations(3).await;
+    env.wait_evaluations(3).await;
     // The first is at once, the second on the beat that suits it, half an interval later at least.
     assert!(began.elapsed() > Duration::from_secs(7), "{:?}", began.elapsed());
 }
 
 #[tokio::test]
 async fn an_edit_of_the_spec_is_evaluated_at_once() {
-    let world = World::new("edited").await;
-    world.set_load(500.0).await;
-    world.workload("Deployment", "web", 2).await;
-    let _operator = world.operator().await;
-    let hourly = world
+    let env = TestEnv::new("edited").await;
+    env.set_load(500.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let _operator = env.operator().await;
+    let hourly = env
         .default_spec("")
         .replace("intervalSeconds: 1\n", "intervalSeconds: 3600\n")
         .replace("maxReplicas: 10", "maxReplicas: 3");
-    world.apply_autoscaler("web", "Deployment", "web", &hourly).await;
+    env.apply_autoscaler("web", "Deployment", "web", &hourly).await;
     // The first evaluation is at once as well.
-    world.wait_wanted("Deployment", "web", 3).await;
-    world.edit("web", json!({"spec": {"maxReplicas": 4}})).await;
-    world.wait_wanted("Deployment", "web", 4).await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    env.edit("web", json!({"spec": {"maxReplicas": 4}})).await;
+    env.wait_wanted("Deployment", "web", 4).await;
     let asked = || {
-        let queries = world.proxy.queries();
+        let queries = env.proxy.queries();
         queries.iter().filter(|query| query.contains(LOAD)).count()
     };
     let before = asked();
-    world.edit("web", json!({"spec": {"maxReplicas": 6}})).await;
-    world.wait_wanted("Deployment", "web", 5).await;
+    env.edit("web", json!({"spec": {"maxReplicas": 6}})).await;
+    env.wait_wanted("Deployment", "web", 5).await;
     eventually("it was asked for the metric again", DEADLINE, || async {
         asked() > before
     })
     .await;
-    let generation = world.autoscalers().get("web").await.unwrap().metadata.generation;
-    world
-        .wait_status("web", "the edit is answered to", |status| {
-            (status.observed_generation == generation).then_some(())
-        })
-        .await;
+    let generation = env.autoscalers().get("web").await.unwrap().metadata.generation;
+    env.wait_status("web", "the edit is answered to", |status| {
+        (status.observed_generation == generation).then_some(())
+    })
+    .await;
 }

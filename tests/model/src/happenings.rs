@@ -75,7 +75,7 @@ impl Cluster {
     }
 
     pub fn actions_of_people(&self, actions: &mut Vec<Action>) {
-        let sizes = self.scene.floor..=self.most;
+        let sizes = self.env.floor..=self.most;
         let budget = self.budget;
         if budget.takeover > 0 {
             actions.push(Action::Takeover);
@@ -155,7 +155,7 @@ impl Cluster {
             Action::Pause => self.stop = self.stop.xor(Some(Stop::NotActive)),
             Action::Delete(at) => self.claims[at] = Claim::None,
             Action::Allow(at) => self.allowed |= 1 << at,
-            Action::AtLeast(size) => (self.scene.floor, self.desired) = (size, self.desired.max(size)),
+            Action::AtLeast(size) => (self.env.floor, self.desired) = (size, self.desired.max(size)),
             Action::AtMost(size) => (self.most, self.desired) = (size, self.desired.min(size)),
         }
     }

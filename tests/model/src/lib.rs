@@ -9,11 +9,11 @@
 )]
 
 mod ages;
+mod environment;
 pub mod faults;
 mod happenings;
 mod operator;
 mod rest;
-mod scene;
 pub mod script;
 mod view;
 
@@ -26,9 +26,9 @@ use jiff::Timestamp;
 use ages::{bounded, older};
 
 pub use ages::now;
+pub use environment::{Environment, Progress, profile};
 pub use operator::step;
 pub use rest::{Interleavings, comes_to_rest, left_alone};
-pub use scene::{Progress, Scene, profile};
 
 /// Ordinals there may be.
 pub const ORDINALS: usize = 5;
@@ -70,7 +70,7 @@ pub struct Cluster {
     pub allowed: u8,
     /// Why nothing may go on that can still be taken back.
     pub stop: Option<Stop>,
-    pub scene: Scene,
+    pub env: Environment,
     /// 0 or 1: edited or not.
     pub profile: u8,
     /// The stored operation, with times as ages.
@@ -309,7 +309,7 @@ impl Cluster {
             desired,
             allowed: 0,
             stop: None,
-            scene: Scene::USUAL,
+            env: Environment::USUAL,
             profile: 0,
             stored: None,
             wiped: None,
@@ -335,7 +335,7 @@ impl Cluster {
     /// The same with ordinals that begin elsewhere.
     #[must_use]
     pub fn from_ordinal(mut self, first: u8) -> Self {
-        self.scene.first = first;
+        self.env.first = first;
         self.members <<= first;
         self.pods.rotate_right(usize::from(first));
         for pod in self.pods.iter_mut().flatten() {
@@ -346,13 +346,13 @@ impl Cluster {
 
     /// The ordinals of the pods that the target should have.
     pub fn ordinals(&self) -> Range<usize> {
-        let first = usize::from(self.scene.first);
+        let first = usize::from(self.env.first);
         first..first + usize::from(self.replicas)
     }
 
     /// The profile as it is now.
     fn profile(&self) -> Profile {
-        self.scene.profile(self.system, self.profile)
+        self.env.profile(self.system, self.profile)
     }
 
     /// Its name comes on the list of those that get no data, or is taken off it.

@@ -38,7 +38,7 @@ impl Cluster {
         let Some(stored) = self.stored.clone() else {
             // While it is to stop, nothing begins, and nothing is taken up either.
             let adopted = self.adopted(&profile).filter(|_| self.stop.is_none()).map(bounded);
-            let begun = adopted.map_or_else(|| begin(&world, &profile, name, &self.scene.id(), now()), Ok);
+            let begun = adopted.map_or_else(|| begin(&world, &profile, name, &self.env.id(), now()), Ok);
             self.idle = begun.as_ref().err().cloned();
             self.stored = begun.ok().map(|begun| match self.system {
                 System::Leaves | System::IsForgotten => begun,
@@ -79,7 +79,7 @@ impl Cluster {
             if at < self.ordinals().start + usize::from(self.settled) {
                 world.residue.fill(Fact::No);
             }
-            adopt(&world, profile, ordinal, name, &self.scene.id(), now())
+            adopt(&world, profile, ordinal, name, &self.env.id(), now())
         })
     }
 

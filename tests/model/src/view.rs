@@ -99,20 +99,20 @@ impl Cluster {
         World {
             epoch: self.epoch,
             target: TargetState {
-                uid: format!("target-{}", self.scene.target),
+                uid: format!("target-{}", self.env.target),
                 replicas: Replicas::new(u32::from(self.replicas)),
-                first_ordinal: u32::from(self.scene.first),
-                is_settled: self.scene.is_settled,
-                is_going: self.scene.is_going,
+                first_ordinal: u32::from(self.env.first),
+                is_settled: self.env.is_settled,
+                is_going: self.env.is_going,
             },
             pods: pods.iter().map(|(at, pod)| pod_state(*at, *pod)).collect(),
             views,
             subject: self.subject_state(ordinal, subject),
-            gates: self.scene.gates(),
+            gates: self.env.gates(),
             done: vec![if is_shut_out { soft } else { soft.max(drained) }, drained],
             residue: vec![soft, Fact::No],
             drained,
-            progress: match self.scene.progress {
+            progress: match self.env.progress {
                 Some(Progress::Known(number)) => Some(i64::from(number)),
                 Some(Progress::Unknown) | None => None,
             },
@@ -139,7 +139,7 @@ impl Cluster {
             } else {
                 Fact::Unknown
             },
-            is_node_lost: subject.is_none() && !self.scene.is_node_cut_off,
+            is_node_lost: subject.is_none() && !self.env.is_node_cut_off,
             has_stale_claim: self.has_claim(ordinal),
         }
     }
@@ -148,13 +148,13 @@ impl Cluster {
         Wish {
             desired: Replicas::new(u32::from(self.desired)),
             at_any_rate: Replicas::new(u32::from(self.desired)),
-            asked: self.scene.is_fresh.then_some(Replicas::new(u32::from(self.desired))),
-            is_new: self.scene.is_new,
-            floor: self.scene.floor(),
+            asked: self.env.is_fresh.then_some(Replicas::new(u32::from(self.desired))),
+            is_new: self.env.is_new,
+            floor: self.env.floor(),
             ceiling: Replicas::new(u32::from(self.most)),
             stop: self.stop,
-            abort: self.scene.abort.clone(),
-            is_called_off: self.scene.is_called_off,
+            abort: self.env.abort.clone(),
+            is_called_off: self.env.is_called_off,
             forget: names(self.allowed),
             unrepaired: Vec::new(),
         }
@@ -179,7 +179,7 @@ impl Cluster {
     }
 
     pub(crate) fn is_one_mind(&self) -> bool {
-        self.members == ((1 << self.replicas) - 1) << self.scene.first
+        self.members == ((1 << self.replicas) - 1) << self.env.first
             && self.pods.iter().flatten().all(|pod| pod.view == self.members)
     }
 

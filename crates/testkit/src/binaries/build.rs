@@ -93,7 +93,7 @@ const KWOK: &str = "v0.8.0";
 const TEST_ADAPTER: &str = "v1.36.0";
 
 /// How one program is built.
-pub(super) struct Recipe {
+pub(super) struct GoBuild {
     program: Program,
     module: &'static Module,
     package: &'static str,
@@ -102,7 +102,7 @@ pub(super) struct Recipe {
     estimate: &'static str,
 }
 
-impl Recipe {
+impl GoBuild {
     pub(super) fn of(program: Program) -> Self {
         let (module, package, estimate) = match program {
             Program::Etcd => (&KUBERNETES, "go.etcd.io/etcd/server/v3", "a minute"),
@@ -295,7 +295,7 @@ mod tests {
     #[test]
     fn programs_of_one_module_share_a_folder_and_other_modules_do_not() {
         let folder = |program| {
-            Recipe::of(program)
+            GoBuild::of(program)
                 .cached(Path::new("/cache"))
                 .parent()
                 .map(Path::to_owned)

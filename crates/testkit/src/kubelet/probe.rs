@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::recipe::HttpProbe;
+use super::pod_command::HttpProbe;
 
 /// Asks for ever, and tells what changes.
 pub(super) async fn look(probe: HttpProbe, is_first: bool, address: Ipv4Addr, ready: watch::Sender<bool>) {

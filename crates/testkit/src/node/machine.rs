@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 use super::images::{Archive, PAUSE, import};
-use super::network::{PLUGINS, Site};
+use super::network::{NodeConfig, PLUGINS};
 use super::{NodeError, run};
 use crate::component::{Component, Probe};
 use crate::http::client;
@@ -45,27 +45,27 @@ pub struct Machine {
 impl Machine {
     /// Starts containerd, gives it the images, and then starts the kubelet.
     pub(super) async fn start(
-        site: Site,
+        node: NodeConfig,
         kubelet: &Path,
         plane: &ControlPlane,
         cgroup: &str,
         archives: &[Archive],
     ) -> Result<Self, NodeError> {
-        let containerd = spawn_containerd(&site)?;
-        wait_for_containerd(&containerd, &site).await?;
-        let socket = socket(&site).display().to_string();
+        let containerd = spawn_containerd(&node)?;
+        wait_for_containerd(&containerd, &node).await?;
+        let socket = socket(&node).display().to_string();
         for archive in archives {
             import(&socket, archive).await?;
         }
-        let cgroup = format!("{cgroup}/{}", site.name);
+        let cgroup = format!("{cgroup}/{}", node.name);
         for directory in cgroup_directories(&cgroup)? {
             fs::create_dir(&directory)?;
             inherit_cpuset(&directory)?;
         }
-        let kubelet = spawn_kubelet(&site, kubelet, plane, &cgroup)?;
+        let kubelet = spawn_kubelet(&node, kubelet, plane, &cgroup)?;
         kubelet.wait_ready().await?;
         Ok(Self {
-            name: site.name,
+            name: node.name,
             kubelet,
             cgroup,
             _containerd: containerd,
@@ -120,13 +120,13 @@ impl Machine {
     }
 }
 
-fn socket(site: &Site) -> PathBuf {
-    site.directory.join("containerd.sock")
+fn socket(node: &NodeConfig) -> PathBuf {
+    node.directory.join("containerd.sock")
 }
 
-fn spawn_containerd(site: &Site) -> Result<Process, NodeError> {
-    let below = |name: &str| site.directory.join(name).display().to_string();
-    let (socket, plugins) = (socket(site).display().to_string(), site.plugin_configuration());
+fn spawn_containerd(node: &NodeConfig) -> Result<Process, NodeError> {
+    let below = |name: &str| node.directory.join(name).display().to_string();
+    let (socket, plugins) = (socket(node).display().to_string(), node.plugin_configuration());
     // `restrict_oom_score_adj`: without CAP_SYS_RESOURCE a score cannot be lowered, and runc says no word about why it ends.
     let configuration = format!(
         r#"version = 2
@@ -150,17 +150,17 @@ config_path = "{registries}"
         state = below("containerd-state"),
         opt = below("opt"),
         plugins = plugins.display(),
-        registries = site.registries.display(),
+        registries = node.registries.display(),
     );
-    let file = site.directory.join("containerd.toml");
+    let file = node.directory.join("containerd.toml");
     fs::write(&file, configuration)?;
-    let spec = ProcessSpec::new("containerd", "containerd", site.directory.join("containerd.log"))
+    let spec = ProcessSpec::new("containerd", "containerd", node.directory.join("containerd.log"))
         .args(["--config".to_owned(), file.display().to_string()]);
     Ok(Process::spawn(&spec)?)
 }
 
-async fn wait_for_containerd(containerd: &Process, site: &Site) -> Result<(), ProcessError> {
-    let socket = socket(site).display().to_string();
+async fn wait_for_containerd(containerd: &Process, node: &NodeConfig) -> Result<(), ProcessError> {
+    let socket = socket(node).display().to_string();
     let answers = || async {
         let version = run("ctr", &["--address", &socket, "version"]).await;
         version.map(drop).map_err(|error| error.to_string())
@@ -168,39 +168,44 @@ async fn wait_for_containerd(containerd: &Process, site: &Site) -> Result<(), Pr
     containerd.wait_ready(READY, answers).await
 }
 
-fn spawn_kubelet(site: &Site, program: &Path, plane: &ControlPlane, cgroup: &str) -> Result<Component, NodeError> {
-    let below = |name: &str| site.directory.join(name);
+fn spawn_kubelet(
+    node: &NodeConfig,
+    program: &Path,
+    plane: &ControlPlane,
+    cgroup: &str,
+) -> Result<Component, NodeError> {
+    let below = |name: &str| node.directory.join(name);
     // What pods with the DNS of their node get: nobody to ask.
     fs::write(below("resolv.conf"), "search .\n")?;
-    fs::write(below("kubelet.json"), kubelet_configuration(site, cgroup).to_string())?;
+    fs::write(below("kubelet.json"), kubelet_configuration(node, cgroup).to_string())?;
     let spec = ProcessSpec::new("kubelet", program, below("kubelet.log")).args([
         format!("--config={}", below("kubelet.json").display()),
         format!("--kubeconfig={}", plane.kubelet_kubeconfig_path().display()),
         format!("--root-dir={}", below("kubelet").display()),
         format!("--cert-dir={}", below("kubelet-pki").display()),
-        format!("--hostname-override={}", site.name),
-        format!("--node-ip={}", site.address),
+        format!("--hostname-override={}", node.name),
+        format!("--node-ip={}", node.address),
     ]);
     let probe = Probe {
-        request: client(None).get(format!("http://{}:{HEALTH_PORT}/healthz", site.address)),
+        request: client(None).get(format!("http://{}:{HEALTH_PORT}/healthz", node.address)),
         contains: "ok".to_owned(),
     };
     Ok(Component::spawn(spec, probe)?)
 }
 
 /// A throwaway node in a network of its own: whoever reaches the kubelet may ask it anything.
-fn kubelet_configuration(site: &Site, cgroup: &str) -> serde_json::Value {
-    let below = |name: &str| site.directory.join(name);
+fn kubelet_configuration(node: &NodeConfig, cgroup: &str) -> serde_json::Value {
+    let below = |name: &str| node.directory.join(name);
     json!({
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
-        "address": site.address,
+        "address": node.address,
         "port": KUBELET_PORT,
-        "healthzBindAddress": site.address,
+        "healthzBindAddress": node.address,
         "healthzPort": HEALTH_PORT,
         "authentication": {"anonymous": {"enabled": true}, "webhook": {"enabled": false}},
         "authorization": {"mode": "AlwaysAllow"},
-        "containerRuntimeEndpoint": format!("unix://{}", socket(site).display()),
+        "containerRuntimeEndpoint": format!("unix://{}", socket(node).display()),
         "cgroupDriver": "cgroupfs",
         "cgroupRoot": format!("/{cgroup}"),
         "failCgroupV1": false,

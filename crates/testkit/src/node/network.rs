@@ -25,9 +25,9 @@ const PROXY_HEALTH: &str = "127.0.0.1:10256";
 /// Where Debian's containernetworking-plugins are.
 pub(super) const PLUGINS: &str = "/usr/lib/cni";
 
-/// One node's site in the network.
+/// One node's addresses and directories.
 #[derive(Debug)]
-pub(super) struct Site {
+pub(super) struct NodeConfig {
     pub(super) name: &'static str,
     pub(super) address: &'static str,
     /// Everything of the node lies here.
@@ -38,8 +38,8 @@ pub(super) struct Site {
     subnet: &'static str,
 }
 
-/// Makes the bridge, and a site for each node below `directory`.
-pub(super) async fn set_up(directory: &Path) -> Result<[Site; 2], NodeError> {
+/// Makes the bridge, and a configuration for each node below `directory`.
+pub(super) async fn set_up(directory: &Path) -> Result<[NodeConfig; 2], NodeError> {
     run("ip", &["link", "add", BRIDGE, "type", "bridge"]).await?;
     for address in [NODE_ADDRESS, SECOND_ADDRESS] {
         run("ip", &["address", "add", &format!("{address}/24"), "dev", BRIDGE]).await?;
@@ -47,25 +47,25 @@ pub(super) async fn set_up(directory: &Path) -> Result<[Site; 2], NodeError> {
     run("ip", &["link", "set", BRIDGE, "up"]).await?;
     // Addresses of Services are rewritten only after the machine has found a way to them.
     run("ip", &["route", "add", "default", "dev", BRIDGE]).await?;
-    let site = |name, address, subnet| Site {
+    let node = |name, address, subnet| NodeConfig {
         name,
         address,
         subnet,
         directory: directory.join(name),
         registries: Registry::hosts_directory(directory),
     };
-    let sites = [
-        site(NODES[0], NODE_ADDRESS, "10.244.0.0/24"),
-        site(NODES[1], SECOND_ADDRESS, "10.244.1.0/24"),
+    let nodes = [
+        node(NODES[0], NODE_ADDRESS, "10.244.0.0/24"),
+        node(NODES[1], SECOND_ADDRESS, "10.244.1.0/24"),
     ];
-    for site in &sites {
-        fs::create_dir_all(&site.directory)?;
-        site.configure_plugins()?;
+    for node in &nodes {
+        fs::create_dir_all(&node.directory)?;
+        node.configure_plugins()?;
     }
-    Ok(sites)
+    Ok(nodes)
 }
 
-impl Site {
+impl NodeConfig {
     pub(super) fn plugin_configuration(&self) -> PathBuf {
         self.directory.join("cni")
     }

@@ -5,24 +5,24 @@ use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::scene::{SOON, Scene};
+use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
 async fn three_real_etcds_form_a_cluster_and_keep_what_is_written() {
-    let scene = Scene::new("etcd").await;
+    let node = TestNode::new("etcd").await;
     let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
     let options = SetOptions {
         when_scaled: "Delete",
-        ..scene.options(1)
+        ..node.options(1)
     };
-    let files = scene.kubelet.directory().join("etcd");
-    scene.create(etcd(&options, &files, &program, None).unwrap()).await;
+    let files = node.kubelet.directory().join("etcd");
+    node.create(etcd(&options, &files, &program, None).unwrap()).await;
     for count in 1..=3 {
-        scene.scale(count).await;
-        scene.wait_ready(count).await;
+        node.scale(count).await;
+        node.wait_ready(count).await;
     }
     let ask = async |pod: &str, what: &str, body: Value| -> Result<Value, String> {
-        let address = scene.kubelet.address(&scene.namespace, pod).ok_or("no address")?;
+        let address = node.kubelet.address(&node.namespace, pod).ok_or("no address")?;
         autoscaler_testkit::install_crypto_provider();
         let request = reqwest::Client::new()
             .post(format!("http://{address}:2379/v3/{what}"))
@@ -60,19 +60,19 @@ async fn three_real_etcds_form_a_cluster_and_keep_what_is_written() {
     let remove = || ask("broker-0", "cluster/member/remove", json!({"ID": last["ID"]}));
     eventually("the removal", SOON, remove).await;
     eventually("a crash loop", SOON, || async {
-        scene.container("broker-2").await.restart_count >= 2
+        node.container("broker-2").await.restart_count >= 2
     })
     .await;
-    scene.scale(2).await;
-    scene.gone("broker-2").await;
-    let claims = scene.claims();
+    node.scale(2).await;
+    node.gone("broker-2").await;
+    let claims = node.claims();
     eventually("its claim gone", SOON, || async {
         claims.get_opt("data-broker-2").await.unwrap().is_none()
     })
     .await;
     // On new data it joins again, and has what was written.
-    scene.scale(3).await;
-    scene.wait_ready(3).await;
+    node.scale(3).await;
+    node.wait_ready(3).await;
     let read = eventually("the value", SOON, || ask("broker-2", "kv/range", json!({"key": key}))).await;
     assert_eq!(read["kvs"][0]["value"], value);
 }

@@ -4,5 +4,5 @@
 
 mod brokers;
 mod etcd;
-mod scene;
+mod test_node;
 mod walk;

@@ -10,31 +10,31 @@ use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::json;
 
-use crate::scene::{SOON, Scene, plane};
+use crate::test_node::{SOON, TestNode, plane};
 
 /// Somebody who shrinks a cluster by hand, as an operator does.
 struct Hand<'a> {
-    scene: &'a Scene,
+    node: &'a TestNode,
     client: Client,
     _api: RecordedApi,
 }
 
 impl<'a> Hand<'a> {
-    async fn of(scene: &'a Scene) -> Self {
+    async fn of(node: &'a TestNode) -> Self {
         let plane = plane().await;
-        let api = RecordedApi::start(plane, scene.kubelet.log().clone());
+        let api = RecordedApi::start(plane, node.kubelet.log().clone());
         let mut config = plane.config_for_token(plane.admin_token());
         config.cluster_url = format!("https://{}", api.address()).parse().unwrap();
         let client = Client::try_from(config).unwrap();
         Self {
-            scene,
+            node,
             client,
             _api: api,
         }
     }
 
     fn sets(&self) -> Api<StatefulSet> {
-        Api::namespaced(self.client.clone(), &self.scene.namespace)
+        Api::namespaced(self.client.clone(), &self.node.namespace)
     }
 
     async fn replicas(&self) -> Option<i32> {
@@ -42,9 +42,9 @@ impl<'a> Hand<'a> {
     }
 
     async fn leave(&self, ordinal: u32) {
-        let member = format!("VerneMQ@{}", self.scene.options(0).host(ordinal));
+        let member = format!("VerneMQ@{}", self.node.options(0).host(ordinal));
         let said = self
-            .scene
+            .node
             .broker(&format!("broker-{ordinal}"))
             .leave(&member)
             .await
@@ -55,7 +55,7 @@ impl<'a> Hand<'a> {
     /// Asks the survivors, and lowers the size when they agree.
     async fn lower(&self, to: u32) -> Result<(), kube::Error> {
         for survivor in 0..to {
-            self.scene
+            self.node
                 .wait_members(&format!("broker-{survivor}"), usize::try_from(to).unwrap())
                 .await;
         }
@@ -67,7 +67,7 @@ impl<'a> Hand<'a> {
     }
 
     fn hold_patch(&self, side: Side) -> Held {
-        self.scene
+        self.node
             .kubelet
             .log()
             .hold(side, |call| call.method == "PATCH" && call.path.contains("/scale"))
@@ -77,29 +77,29 @@ impl<'a> Hand<'a> {
     async fn broken(&self, revisions: &Revisions, size: u32) -> Vec<String> {
         let last = || async { revisions.seen().unwrap().last().map(|last| last.replicas) == Some(size) };
         eventually("the last revision", SOON, last).await;
-        let calls = self.scene.kubelet.log().calls();
+        let calls = self.node.kubelet.log().calls();
         broken_rules("broker", 0, &revisions.seen().unwrap(), &calls, &reading())
     }
 }
 
 #[tokio::test]
 async fn a_shrink_in_the_right_order_breaks_no_rule_at_any_revision_and_one_without_proof_does() {
-    let scene = Scene::new("walk").await;
-    scene.brokers(&scene.options(3)).await;
-    scene.wait_members("broker-0", 3).await;
-    let hand = Hand::of(&scene).await;
-    let revisions = Revisions::watch(plane().await, &scene.namespace, "broker")
+    let node = TestNode::new("walk").await;
+    node.brokers(&node.options(3)).await;
+    node.wait_members("broker-0", 3).await;
+    let hand = Hand::of(&node).await;
+    let revisions = Revisions::watch(plane().await, &node.namespace, "broker")
         .await
         .unwrap();
     hand.leave(2).await;
     hand.lower(2).await.unwrap();
-    scene.wait_ready(2).await;
+    node.wait_ready(2).await;
     assert_eq!(hand.broken(&revisions, 2).await, Vec::<String>::new());
     // The calls to the API server are in the same log.
     let is_patch = |call: &Call| call.callee.pod == "kube-apiserver" && call.sent.contains(r#""replicas":2"#);
-    assert!(scene.kubelet.log().calls().iter().any(is_patch));
+    assert!(node.kubelet.log().calls().iter().any(is_patch));
 
-    scene.scale(1).await;
+    node.scale(1).await;
     let broken = hand.broken(&revisions, 1).await;
     assert!(
         broken
@@ -115,10 +115,10 @@ async fn a_shrink_in_the_right_order_breaks_no_rule_at_any_revision_and_one_with
 
 #[tokio::test]
 async fn whoever_is_killed_before_a_write_has_not_written_and_after_it_has() {
-    let scene = Scene::new("sides").await;
-    scene.brokers(&scene.options(3)).await;
-    scene.wait_members("broker-0", 3).await;
-    let hand = Hand::of(&scene).await;
+    let node = TestNode::new("sides").await;
+    node.brokers(&node.options(3)).await;
+    node.wait_members("broker-0", 3).await;
+    let hand = Hand::of(&node).await;
     hand.leave(2).await;
     for (side, replicas) in [(Side::Before, 3), (Side::After, 2)] {
         let mut held = hand.hold_patch(side);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
-use super::super::stage::{PATIENCE, Stage};
+use super::super::member_cluster::{MemberCluster, PATIENCE};
 use super::mqtt::Client;
 
 const SESSIONS: u32 = 10;
@@ -15,14 +15,14 @@ const ORDERS: u32 = 50;
 
 /// See the module.
 pub(super) struct Contents<'a> {
-    stage: &'a Stage,
+    cluster: &'a MemberCluster,
     client: reqwest::Client,
 }
 
 impl<'a> Contents<'a> {
-    pub(super) fn new(stage: &'a Stage) -> Self {
+    pub(super) fn new(cluster: &'a MemberCluster) -> Self {
         let client = reqwest::Client::new();
-        Self { stage, client }
+        Self { cluster, client }
     }
 
     /// Sessions begin on each of so many nodes. Every message is acknowledged: a majority has it.
@@ -102,7 +102,7 @@ impl<'a> Contents<'a> {
 
     fn address(&self, node: u32) -> Result<std::net::Ipv4Addr, String> {
         let pod = format!("broker-{node}");
-        let address = self.stage.kubelet.address(&self.stage.world.namespace, &pod);
+        let address = self.cluster.kubelet.address(&self.cluster.env.namespace, &pod);
         address.ok_or_else(|| format!("{pod} does not run"))
     }
 }

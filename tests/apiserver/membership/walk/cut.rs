@@ -5,10 +5,10 @@ use std::time::Instant;
 use autoscaler_testkit::recorder::{Call, Held};
 use autoscaler_testkit::wait::patiently;
 
-use super::super::stage::PATIENCE;
+use super::super::member_cluster::PATIENCE;
+use super::crash_case::CrashCase;
 use super::point::Point;
-use super::site::Site;
-use crate::world::Operator;
+use crate::test_env::Operator;
 
 /// How the leader is cut off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) enum Cut {
     PausedAtWrite,
 }
 
-/// Why a site came to nothing.
+/// Why a case came to nothing.
 #[derive(Debug)]
 pub(super) enum Trouble {
     /// What was held was released so late that the profile's time for it may have been over: that breaks the assumption of M15, so
@@ -32,7 +32,7 @@ pub(super) enum Trouble {
 
 impl Cut {
     /// At most as many as members that go; less where each has to be waited for.
-    pub(super) fn operations_of_a_site(self) -> usize {
+    pub(super) fn operations_of_a_case(self) -> usize {
         match self {
             Self::Killed | Self::PausedAtWrite => 3,
             Self::PausedAtAct => 2,
@@ -50,7 +50,7 @@ impl Cut {
     /// Cuts the leader off at each of these points, and returns those that still run: the last one leads.
     pub(super) async fn off_at_all(
         self,
-        site: &Site,
+        case: &CrashCase,
         leader: Operator,
         points: Vec<(Point, Held)>,
         name: &str,
@@ -60,7 +60,7 @@ impl Cut {
             let call = match held.reached(PATIENCE).await {
                 Ok(call) => call,
                 Err(why) => {
-                    let (told, story) = (site.stage.describe().await, site.story());
+                    let (told, story) = (case.cluster.describe().await, case.story());
                     let never = format!("{point} is never reached: {why}\n{told}\n{story:#?}");
                     return Err(Trouble::Failed(never));
                 }
@@ -70,10 +70,10 @@ impl Cut {
             let held_since = Instant::now();
             let name = format!("{name}-{number}");
             let leader = leaders.last().expect("one leads");
-            let next = self.off(site, leader, (held, &call), &name).await;
+            let next = self.off(case, leader, (held, &call), &name).await;
             let (next, released) = next.map_err(Trouble::Failed)?;
             // It was intended some calls before it was held.
-            let is_in_time = released.duration_since(held_since) < site.in_flight * 2 / 3;
+            let is_in_time = released.duration_since(held_since) < case.in_flight * 2 / 3;
             if self == Self::PausedAtAct && !is_in_time {
                 return Err(Trouble::TooLate);
             }
@@ -85,24 +85,24 @@ impl Cut {
     /// Cuts a leader off whose call is held, and returns the one that takes over, and when what was held was let go.
     async fn off(
         self,
-        site: &Site,
+        case: &CrashCase,
         leader: &Operator,
         (held, call): (Held, &Call),
         name: &str,
     ) -> Result<(Operator, Instant), String> {
         if self == Self::Killed {
             leader.process.kill();
-            site.let_lease_expire().await;
-            return Ok((site.operator(name).await, Instant::now()));
+            case.let_lease_expire().await;
+            return Ok((case.operator(name).await, Instant::now()));
         }
         leader.process.pause().map_err(|error| error.to_string())?;
-        let next = site.operator_that_leads(name).await;
-        let before = site.looks();
-        patiently("it has looked twice", PATIENCE, || async { site.looks() >= before + 2 }).await;
+        let next = case.operator_that_leads(name).await;
+        let before = case.looks();
+        patiently("it has looked twice", PATIENCE, || async { case.looks() >= before + 2 }).await;
         let released = Instant::now();
         held.release();
         // What runs where it was asked ends with whoever asked: it would come to nothing, and rightly be sent again.
-        patiently("what was held is over", PATIENCE, || async { site.is_over(call) }).await;
+        patiently("what was held is over", PATIENCE, || async { case.is_over(call) }).await;
         leader.process.resume().map_err(|error| error.to_string())?;
         Ok((next, released))
     }

@@ -6,8 +6,8 @@ use autoscaler_testkit::wait::patiently;
 use kube::ResourceExt;
 use kube::api::ListParams;
 
-use super::super::stage::PATIENCE;
-use super::site::Site;
+use super::super::member_cluster::PATIENCE;
+use super::crash_case::CrashCase;
 
 /// See the module.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,15 +26,15 @@ pub(in super::super) struct End {
     finalizers: Vec<String>,
 }
 
-impl Site {
+impl CrashCase {
     /// Waits for the end with so many members, and tells it.
     pub(in super::super) async fn end(&self, left: u32) -> End {
         self.rests_with(left).await;
         let all = ListParams::default();
-        let set = self.stage.world.api("StatefulSet").get("broker").await.unwrap();
+        let set = self.cluster.env.api("StatefulSet").get("broker").await.unwrap();
         let templates = set.data["spec"]["volumeClaimTemplates"].as_array().map_or(0, Vec::len);
-        let wanted = self.stage.ordinals(left).len() * templates;
-        let claims = self.stage.claims();
+        let wanted = self.cluster.ordinals(left).len() * templates;
+        let claims = self.cluster.claims();
         let claims = patiently(&format!("{wanted} claims"), PATIENCE, || async {
             let listed = claims.list(&all).await.map_err(|error| error.to_string())?;
             let names = sorted(listed.iter().map(ResourceExt::name_any));
@@ -43,11 +43,11 @@ impl Site {
                 .ok_or(format!("{names:?}"))
         })
         .await;
-        let pods = self.stage.pods().list(&all).await.unwrap();
+        let pods = self.cluster.pods().list(&all).await.unwrap();
         let (mut members, mut sessions, mut messages) = (Vec::new(), Vec::new(), Vec::new());
-        for ordinal in self.stage.ordinals(left) {
+        for ordinal in self.cluster.ordinals(left) {
             let broker = self.broker(ordinal).unwrap();
-            let own = format!(".{}.", self.stage.world.namespace);
+            let own = format!(".{}.", self.cluster.env.namespace);
             let listed = broker.members().await.unwrap().into_keys();
             members.push(listed.map(|member| member.replace(&own, ".")).collect());
             let inside = broker.inside().await.unwrap();
@@ -57,14 +57,14 @@ impl Site {
             }
         }
         End {
-            replicas: self.stage.world.replicas("StatefulSet", "broker").await,
+            replicas: self.cluster.env.replicas("StatefulSet", "broker").await,
             pods: sorted(pods.iter().map(ResourceExt::name_any)),
             claims,
             members,
             sessions: sorted(sessions),
             messages: sorted(messages),
             residue: self.listeners_that_do_not_run(left).await,
-            finalizers: self.stage.finalizers().await,
+            finalizers: self.cluster.finalizers().await,
         }
     }
 }

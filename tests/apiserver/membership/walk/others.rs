@@ -8,14 +8,14 @@ use futures::future::{join, join_all};
 use rstest::rstest;
 use serde_json::json;
 
+use super::super::member_cluster::PATIENCE;
 use super::super::numbers::{self, Measured};
-use super::super::stage::PATIENCE;
+use super::crash_case::CrashCase;
 use super::cut::{Cut, Trouble};
 use super::end::End;
 use super::point::{END, FORGET, HARD, Point, REOPEN, RESIZE, first_effects, is_act};
-use super::site::Site;
 use super::{Walked, compare, in_time, point};
-use crate::world::Operator;
+use crate::test_env::Operator;
 
 /// What is done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,46 +69,46 @@ impl Work {
         }
     }
 
-    /// A site where it is about to begin.
-    async fn site(self, name: &str, in_flight: u32) -> (Site, Operator) {
+    /// A case where it is about to begin.
+    async fn case(self, name: &str, in_flight: u32) -> (CrashCase, Operator) {
         let members = match self {
             Self::Growth | Self::Withdrawal => 2,
             Self::Abort | Self::Forgetting => 3,
         };
-        let site = Site::new(name, members, in_flight).await;
-        let world = &site.stage.world;
+        let case = CrashCase::new(name, members, in_flight).await;
+        let env = &case.cluster.env;
         if self == Self::Forgetting {
-            site.stage.give_rights_to_the_cluster().await;
-            world.scale_by_hand("StatefulSet", "broker", 2).await;
-            site.stage.wait_pods(2).await;
+            case.cluster.give_rights_to_the_cluster().await;
+            env.scale_by_hand("StatefulSet", "broker", 2).await;
+            case.cluster.wait_pods(2).await;
         }
-        let operator = site.operator("leader").await;
+        let operator = case.operator("leader").await;
         match self {
             Self::Forgetting => {}
             Self::Growth => {
-                site.autoscale().await;
-                site.rests_with(2).await;
+                case.autoscale().await;
+                case.rests_with(2).await;
             }
             Self::Withdrawal => {
-                site.forbid_more_claims().await;
-                site.autoscale().await;
-                site.shrink(3).await;
+                case.forbid_more_claims().await;
+                case.autoscale().await;
+                case.shrink(3).await;
                 patiently("a third is wanted", PATIENCE, || async {
-                    world.replicas("StatefulSet", "broker").await == 3
+                    env.replicas("StatefulSet", "broker").await == 3
                 })
                 .await;
             }
-            Self::Abort => site.before_the_commit().await,
+            Self::Abort => case.before_the_commit().await,
         }
-        (site, operator)
+        (case, operator)
     }
 
     /// Whatever lets it begin.
-    async fn begin(self, site: &Site) {
+    async fn begin(self, case: &CrashCase) {
         match self {
-            Self::Growth | Self::Abort => site.shrink(3).await,
-            Self::Withdrawal => site.shrink(2).await,
-            Self::Forgetting => site.autoscale().await,
+            Self::Growth | Self::Abort => case.shrink(3).await,
+            Self::Withdrawal => case.shrink(2).await,
+            Self::Forgetting => case.autoscale().await,
         }
     }
 
@@ -118,11 +118,11 @@ impl Work {
     }
 
     /// What no final state shows.
-    fn broken(self, site: &Site) -> Vec<String> {
-        let mut broken = if self.is_proven() { site.broken() } else { Vec::new() };
+    fn broken(self, case: &CrashCase) -> Vec<String> {
+        let mut broken = if self.is_proven() { case.broken() } else { Vec::new() };
         // May be repeated once for a crash, and there are two.
         for (effect, most) in [(HARD, 0), (FORGET, 3), (REOPEN, 3)] {
-            let times = site.times(effect);
+            let times = case.times(effect);
             if times > most {
                 broken.push(format!("{effect}: {times} times"));
             }
@@ -131,17 +131,17 @@ impl Work {
     }
 }
 
-impl Site {
+impl CrashCase {
     /// Not even the one that a `StatefulSet` wants.
     async fn forbid_more_claims(&self) {
-        let world = &self.stage.world;
+        let env = &self.cluster.env;
         let quota = json!({
             "apiVersion": "v1",
             "kind": "ResourceQuota",
-            "metadata": {"name": "full", "namespace": world.namespace},
+            "metadata": {"name": "full", "namespace": env.namespace},
             "spec": {"hard": {"persistentvolumeclaims": "2"}},
         });
-        world.create(&quota.to_string()).await;
+        env.create(&quota.to_string()).await;
     }
 }
 
@@ -152,9 +152,9 @@ impl Site {
 #[case::forgetting(Work::Forgetting)]
 #[tokio::test]
 async fn an_operator_killed_at_any_effect_of_other_work_ends_where_it_would_have_ended(#[case] work: Work) {
-    let sites = point::operations(work.effects()).into_iter();
-    let sites: Vec<_> = sites.map(|points| (Cut::Killed, points)).collect();
-    numbers::tell("killed", walk(work, &sites).await);
+    let cases = point::operations(work.effects()).into_iter();
+    let cases: Vec<_> = cases.map(|points| (Cut::Killed, points)).collect();
+    numbers::tell("killed", walk(work, &cases).await);
 }
 
 #[rstest]
@@ -169,14 +169,14 @@ async fn m15_a_leader_paused_at_any_effect_of_other_work_ends_where_it_would_hav
     let acts = acts.map(|point| (Cut::PausedAtAct, vec![point]));
     let writes = point::operations(&writes).into_iter();
     let writes = writes.map(|points| (Cut::PausedAtWrite, points));
-    let sites: Vec<_> = acts.chain(writes).collect();
-    numbers::tell("paused", walk(work, &sites).await);
+    let cases: Vec<_> = acts.chain(writes).collect();
+    numbers::tell("paused", walk(work, &cases).await);
 }
 
-/// At each site the leader is cut off so at these points.
-async fn walk(work: Work, sites: &[(Cut, Vec<Point>)]) -> Measured {
-    let sites: Vec<_> = sites.iter().filter(|(_, points)| point::is_walked(points)).collect();
-    let walks = sites.iter().enumerate().map(|(number, (cut, points))| async move {
+/// In each case the leader is cut off so at these points.
+async fn walk(work: Work, cases: &[(Cut, Vec<Point>)]) -> Measured {
+    let cases: Vec<_> = cases.iter().filter(|(_, points)| point::is_walked(points)).collect();
+    let walks = cases.iter().enumerate().map(|(number, (cut, points))| async move {
         let walked = in_time(*cut, async |in_flight| {
             let name = format!("{work:?}-{cut:?}-{number}-{in_flight}").to_lowercase();
             walked(work, &name, (*cut, points), in_flight).await
@@ -188,34 +188,34 @@ async fn walk(work: Work, sites: &[(Cut, Vec<Point>)]) -> Measured {
     if !work.is_proven() {
         measured = Measured::default();
     }
-    measured.points = sites.iter().map(|(_, points)| points.len()).sum();
+    measured.points = cases.iter().map(|(_, points)| points.len()).sum();
     measured
 }
 
 async fn undisturbed(work: Work) -> End {
     let name = format!("{work:?}").to_lowercase();
-    let (site, _operator) = work.site(&name, Cut::Killed.in_flight()).await;
-    let before = site.calls().len();
-    work.begin(&site).await;
-    let end = site.end(work.left()).await;
-    let mut effects = first_effects(&site.calls()[before..]);
+    let (case, _operator) = work.case(&name, Cut::Killed.in_flight()).await;
+    let before = case.calls().len();
+    work.begin(&case).await;
+    let end = case.end(work.left()).await;
+    let mut effects = first_effects(&case.calls()[before..]);
     // Until then something else may be under way.
     let begins = effects.iter().position(|effect| effect == work.effects()[0]);
     effects.drain(..begins.expect("it has begun"));
     assert_eq!(effects, work.effects(), "the effects are not those of the walk");
-    assert_eq!(work.broken(&site), Vec::<String>::new());
+    assert_eq!(work.broken(&case), Vec::<String>::new());
     end
 }
 
 async fn walked(work: Work, name: &str, (cut, points): (Cut, &[Point]), in_flight: u32) -> Result<Walked, Trouble> {
-    let (site, leader) = work.site(name, in_flight).await;
-    let held = site.hold_all(points);
-    work.begin(&site).await;
-    let _leaders = cut.off_at_all(&site, leader, held, "next").await?;
+    let (case, leader) = work.case(name, in_flight).await;
+    let held = case.hold_all(points);
+    work.begin(&case).await;
+    let _leaders = cut.off_at_all(&case, leader, held, "next").await?;
     Ok(Walked {
-        end: site.end(work.left()).await,
-        broken: work.broken(&site),
-        story: site.story(),
-        measured: site.measured(),
+        end: case.end(work.left()).await,
+        broken: work.broken(&case),
+        story: case.story(),
+        measured: case.measured(),
     })
 }

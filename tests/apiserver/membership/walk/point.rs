@@ -62,7 +62,7 @@ pub(super) fn walked() -> Vec<&'static str> {
     walked.collect()
 }
 
-/// Whether a site of other work than a leave is walked: each, or with `CRASH_WALK=short` those that are cut off where something is
+/// Whether a case of other work than a leave is walked: each, or with `CRASH_WALK=short` those that are cut off where something is
 /// sent to a member or to the target. What is stored is stored as in a leave.
 pub(super) fn is_walked(points: &[Point]) -> bool {
     !is_short()

@@ -57,10 +57,10 @@ impl Operator {
 
     /// All looks of one second. There is one decision in it.
     pub(super) fn looks(&mut self, cluster: &mut Cluster, now: Timestamp) {
-        cluster.scene.is_new = true;
+        cluster.env.is_new = true;
         for _ in 0..LOOKS {
             self.seen = self.look(cluster, now);
-            cluster.scene.is_new = false;
+            cluster.env.is_new = false;
             if self.seen != Seen::LedOn {
                 break;
             }
@@ -69,7 +69,7 @@ impl Operator {
 
     fn look(&mut self, cluster: &mut Cluster, now: Timestamp) -> Seen {
         let last = self.last.as_ref().map(|(operation, _)| &operation.id);
-        cluster.scene.is_called_off = last.is_some() && cluster.scene.abort.as_ref() == last;
+        cluster.env.is_called_off = last.is_some() && cluster.env.abort.as_ref() == last;
         if self.must_wait(cluster, now) {
             return self.look_ahead(cluster);
         }
@@ -86,7 +86,7 @@ impl Operator {
                 cluster.stored = None;
                 return Seen::Rests(retry);
             }
-            cluster.scene.number += 1;
+            cluster.env.number += 1;
         }
         if cluster.flights.len() > sent {
             return Seen::Sends(cluster.flights[sent].effect);

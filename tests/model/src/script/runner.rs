@@ -45,7 +45,7 @@ fn start(scenario: &Scenario) -> Cluster {
     for setting in &scenario.settings {
         set(&mut cluster, setting);
     }
-    let (first, storage) = (cluster.scene.first, cluster.storage);
+    let (first, storage) = (cluster.env.first, cluster.storage);
     cluster.from_ordinal(first).on(storage)
 }
 
@@ -84,11 +84,11 @@ impl Run {
     }
 
     fn apply(&mut self, happening: &Happening) {
-        let scene = &mut self.cluster.scene;
+        let env = &mut self.cluster.env;
         match happening {
             Happening::Replicas(replicas) => self.cluster.set_replicas(*replicas),
             Happening::Wish { desired, is_fresh } => {
-                (scene.is_fresh, self.cluster.desired) = (*is_fresh, *desired);
+                (env.is_fresh, self.cluster.desired) = (*is_fresh, *desired);
             }
             Happening::Mishap(action) => self.cluster.act(*action, step),
             Happening::Autoscaler(stop) => {
@@ -102,22 +102,22 @@ impl Run {
                 set(&mut self.cluster, setting);
                 self.operator.let_retry(None);
             }
-            Happening::Gate(gate) => scene.gate = *gate,
-            Happening::Progress(progress) => scene.progress = Some(*progress),
-            Happening::Rollout { is_over } => scene.is_settled = *is_over,
+            Happening::Gate(gate) => env.gate = *gate,
+            Happening::Progress(progress) => env.progress = Some(*progress),
+            Happening::Rollout { is_over } => env.is_settled = *is_over,
             Happening::TargetRecreated => {
-                scene.target += 1;
+                env.target += 1;
                 // A patch carries the UID.
                 let is_patch = |effect| matches!(effect, Effect::Lower { .. } | Effect::Raise { .. });
                 self.cluster.flights.retain(|flight| !is_patch(flight.effect));
             }
-            Happening::TargetDeleted => scene.is_going = true,
-            Happening::Node { is_cut_off } => scene.is_node_cut_off = *is_cut_off,
+            Happening::TargetDeleted => env.is_going = true,
+            Happening::Node { is_cut_off } => env.is_node_cut_off = *is_cut_off,
             Happening::ShutOut(at) => self.cluster.shut_out(*at, true),
             Happening::Hold(held) => self.held.push(*held),
             Happening::Release(held) => self.held.retain(|other| other != held),
             Happening::Act(fate) => self.fate = Some(*fate),
-            Happening::Abort(id) => scene.abort = Some(id.clone()),
+            Happening::Abort(id) => env.abort = Some(id.clone()),
             Happening::Retry(id) => self.operator.let_retry(Some(id)),
             Happening::Restart(down) => self.starts = Some(self.now.saturating_add(down.get())),
         }
@@ -252,16 +252,16 @@ impl Held {
 
 fn set(cluster: &mut Cluster, setting: &Setting) {
     match setting {
-        Setting::Bounds { floor, ceiling } => (cluster.scene.floor, cluster.most) = (*floor, *ceiling),
-        Setting::Ordinals(first) => cluster.scene.first = *first,
+        Setting::Bounds { floor, ceiling } => (cluster.env.floor, cluster.most) = (*floor, *ceiling),
+        Setting::Ordinals(first) => cluster.env.first = *first,
         Setting::Members(system) => cluster.system = *system,
         Setting::Claims(storage) => cluster.storage = *storage,
         Setting::Pods { is_parallel } => cluster.is_parallel = *is_parallel,
-        Setting::Sizes(sizes) => cluster.scene.sizes = sizes.clone(),
-        Setting::Quorum(quorum) => cluster.scene.quorum = *quorum,
+        Setting::Sizes(sizes) => cluster.env.sizes = sizes.clone(),
+        Setting::Quorum(quorum) => cluster.env.quorum = *quorum,
     }
     let room = u8::try_from(ORDINALS)
         .unwrap_or(u8::MAX)
-        .saturating_sub(cluster.scene.first);
+        .saturating_sub(cluster.env.first);
     cluster.most = cluster.most.min(room);
 }

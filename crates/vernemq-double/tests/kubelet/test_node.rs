@@ -28,13 +28,13 @@ pub(crate) async fn plane() -> &'static ControlPlane {
 }
 
 /// A namespace and a node of its own.
-pub(crate) struct Scene {
+pub(crate) struct TestNode {
     pub(crate) namespace: String,
     pub(crate) kubelet: Kubelet,
     pub(crate) client: Client,
 }
 
-impl Scene {
+impl TestNode {
     pub(crate) async fn new(name: &str) -> Self {
         let plane = plane().await;
         let namespace = plane.namespace(name).await.unwrap();

@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::random::Random;
 use crate::shared::install;
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 const MAX: i64 = 12;
 const PHASES: usize = 6;
@@ -95,8 +95,8 @@ impl Pair {
         format!("{}-{side}", self.name)
     }
 
-    fn query(&self, world: &World) -> String {
-        format!("sum({}{{namespace=\"{}\"}})", self.series(), world.namespace)
+    fn query(&self, env: &TestEnv) -> String {
+        format!("sum({}{{namespace=\"{}\"}})", self.series(), env.namespace)
     }
 
     /// The load of a phase; a ratio is near the target more often than a total is.
@@ -108,7 +108,7 @@ impl Pair {
         }
     }
 
-    fn hpa(&self, world: &World) -> Value {
+    fn hpa(&self, env: &TestEnv) -> Value {
         let (name, amount) = if self.value {
             ("Value", "value")
         } else {
@@ -116,7 +116,7 @@ impl Pair {
         };
         json!({
             "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
-            "metadata": {"name": self.name, "namespace": world.namespace},
+            "metadata": {"name": self.name, "namespace": env.namespace},
             "spec": {
                 "scaleTargetRef": target(&self.deployment("hpa")), "minReplicas": 1, "maxReplicas": MAX,
                 "behavior": self.behavior(),
@@ -127,15 +127,15 @@ impl Pair {
         })
     }
 
-    fn autoscaler(&self, world: &World) -> Value {
+    fn autoscaler(&self, env: &TestEnv) -> Value {
         let amount = if self.value { "value" } else { "averageValue" };
         json!({
             "apiVersion": "metricautoscaler.dev/v1alpha1", "kind": "MetricAutoscaler",
-            "metadata": {"name": self.name, "namespace": world.namespace},
+            "metadata": {"name": self.name, "namespace": env.namespace},
             "spec": {
                 "scaleTargetRef": target(&self.deployment("ours")), "minReplicas": 1, "maxReplicas": MAX,
                 "intervalSeconds": 1, "behavior": self.behavior(),
-                "metrics": [{"name": "load", "prometheus": {"query": self.query(world)}, "target": {amount: 100}}],
+                "metrics": [{"name": "load", "prometheus": {"query": self.query(env)}, "target": {amount: 100}}],
             },
         })
     }
@@ -164,32 +164,32 @@ async fn plane() -> &'static ControlPlane {
 }
 
 /// Both sides under way.
-struct Twins {
-    world: World,
+struct LivePairs {
+    env: TestEnv,
     metrics: MetricsApi,
     deployments: Api<Deployment>,
 }
 
-impl Twins {
+impl LivePairs {
     async fn start() -> Self {
         let plane = plane().await;
-        let world = World::on(plane, "twins").await;
-        let exporter = Arc::clone(&world.exporter);
+        let env = TestEnv::on(plane, "twins").await;
+        let exporter = Arc::clone(&env.exporter);
         let metrics = MetricsApi::start(plane, move |asked| match exporter.value(&asked.metric) {
             Some(value) => Answer::value(format!("{value}")),
             None => Answer::Values(Vec::new()),
         });
-        let twins = Self {
+        let live = Self {
             metrics: metrics.await.unwrap(),
-            deployments: Api::namespaced(world.client.clone(), &world.namespace),
-            world,
+            deployments: Api::namespaced(env.client.clone(), &env.namespace),
+            env,
         };
         for pair in &PAIRS {
-            twins.world.exporter.set(&pair.series(), 100.0);
-            twins.world.workload("Deployment", &pair.deployment("hpa"), 1).await;
-            twins.world.workload("Deployment", &pair.deployment("ours"), 1).await;
+            live.env.exporter.set(&pair.series(), 100.0);
+            live.env.workload("Deployment", &pair.deployment("hpa"), 1).await;
+            live.env.workload("Deployment", &pair.deployment("ours"), 1).await;
         }
-        twins
+        live
     }
 
     /// Sizes by Deployment, once all of their pods are ready.
@@ -205,9 +205,9 @@ impl Twins {
 
     /// How often each side has looked at each load.
     fn looks(&self) -> Vec<usize> {
-        let queries = self.world.proxy.queries();
+        let queries = self.env.proxy.queries();
         let looks = PAIRS.iter().flat_map(|pair| {
-            let (series, query) = (pair.series(), pair.query(&self.world));
+            let (series, query) = (pair.series(), pair.query(&self.env));
             let hpa = self.metrics.count(|served| served.asked.metric == series);
             let ours = queries.iter().filter(|asked| **asked == query).count();
             [hpa, ours]
@@ -276,11 +276,11 @@ impl fmt::Display for End {
 
 /// Runs all phases.
 pub(crate) async fn run(seed: u64) -> Vec<End> {
-    let twins = Twins::start().await;
-    let _operator = twins.world.operator().await;
+    let live = LivePairs::start().await;
+    let _operator = live.env.operator().await;
     for pair in &PAIRS {
-        twins.world.create(&pair.hpa(&twins.world).to_string()).await;
-        twins.world.create(&pair.autoscaler(&twins.world).to_string()).await;
+        live.env.create(&pair.hpa(&live.env).to_string()).await;
+        live.env.create(&pair.autoscaler(&live.env).to_string()).await;
     }
     let mut random = Random::new(seed);
     let mut ends = Vec::new();
@@ -288,9 +288,9 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
         let loads = PAIRS.each_ref().map(|pair| pair.load(&mut random));
         for (pair, load) in PAIRS.iter().zip(loads) {
             let load = f64::from(i32::try_from(load).expect("a small load"));
-            twins.world.exporter.set(&pair.series(), load);
+            live.env.exporter.set(&pair.series(), load);
         }
-        let sizes = twins.settled().await;
+        let sizes = live.settled().await;
         ends.extend(PAIRS.iter().zip(loads).map(|(pair, load)| End {
             pair: pair.name,
             phase,

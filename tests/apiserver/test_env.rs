@@ -30,7 +30,7 @@ pub(crate) const DEADLINE: Duration = Duration::from_mins(1);
 pub(crate) const LOAD: &str = "load";
 
 /// See the module.
-pub(crate) struct World {
+pub(crate) struct TestEnv {
     pub(crate) plane: &'static ControlPlane,
     pub(crate) namespace: String,
     pub(crate) client: kube::Client,
@@ -44,7 +44,7 @@ pub(crate) struct World {
     pub(crate) directory: PathBuf,
     /// In the audit log.
     pub(crate) began: Mark,
-    /// Rights were taken away, or were never given, on purpose: see [`World::rights_are_missing`].
+    /// Rights were taken away, or were never given, on purpose: see [`TestEnv::rights_are_missing`].
     pub(crate) lacks_rights: Arc<AtomicBool>,
 }
 
@@ -55,7 +55,7 @@ async fn prometheus() -> Arc<Prometheus> {
     PROMETHEUS.get_or_init(start).await.clone()
 }
 
-impl World {
+impl TestEnv {
     /// A fresh namespace with the operator's service account and rights in it, and an exporter under scrape.
     pub(crate) async fn new(name: &str) -> Self {
         Self::over(plane().await, name, prometheus().await).await
@@ -81,7 +81,7 @@ impl World {
         let directory = plane.directory().join(&namespace);
         std::fs::create_dir_all(&directory).unwrap();
         let proxy = Arc::new(FaultProxy::start(prometheus.address()));
-        let world = Self {
+        let env = Self {
             client: plane.client_as_admin(),
             source: Some(proxy.url()),
             has_the_cluster: false,
@@ -94,11 +94,11 @@ impl World {
             began: AuditLog::new(plane.audit_log_path()).mark().unwrap(),
             lacks_rights: Arc::default(),
         };
-        world.grant_rights().await;
-        world
+        env.grant_rights().await;
+        env
     }
 
-    /// The same world for another test, which needs a client of its own: connections die with the runtime that made them.
+    /// The same test environment for another test, which needs a client of its own: connections die with the runtime that made them.
     pub(crate) fn for_another_test(&self) -> Self {
         Self {
             plane: self.plane,
@@ -153,7 +153,7 @@ impl World {
         api.create(&PostParams::default(), &object).await.unwrap();
     }
 
-    /// What things of this world that have no namespace are called.
+    /// What things of this test environment that have no namespace are called.
     pub(crate) fn cluster_name(&self) -> String {
         format!("metric-autoscaler-{}", self.namespace)
     }

@@ -32,14 +32,14 @@ pub struct Seen {
 
 /// What is noted. Keys and values are texts of digits whose length makes them valid base64, as the API has them.
 #[derive(Debug, Clone, Default)]
-pub struct Book {
+pub struct WriteLog {
     /// What was acknowledged.
     pub written: BTreeMap<String, String>,
     /// Each change of who belongs to the cluster.
     pub seen: Vec<Seen>,
 }
 
-impl Book {
+impl WriteLog {
     pub(super) fn see(&mut self, asked: Timestamp, members: Members) {
         match self.seen.last_mut() {
             Some(last) if last.members == members => last.until = asked,
@@ -119,12 +119,12 @@ mod tests {
         }
     }
 
-    fn book(seen: &[(i64, Members)]) -> Book {
-        let mut book = Book::default();
+    fn write_log(seen: &[(i64, Members)]) -> WriteLog {
+        let mut write_log = WriteLog::default();
         for (asked, members) in seen {
-            book.see(at(*asked), members.clone());
+            write_log.see(at(*asked), members.clone());
         }
-        book
+        write_log
     }
 
     fn revisions(sizes: &[(i64, u32)]) -> Vec<Revision> {
@@ -144,15 +144,18 @@ mod tests {
             (3, members(4, 4)),
             (4, members(3, 3)),
         ];
-        let book = book(&seen);
-        assert_eq!(book.sizes(), [3, 4, 4, 3]);
-        assert_eq!(book.broken(&revisions(&[(0, 3), (1, 4), (5, 3)])), Vec::<String>::new());
+        let write_log = write_log(&seen);
+        assert_eq!(write_log.sizes(), [3, 4, 4, 3]);
+        assert_eq!(
+            write_log.broken(&revisions(&[(0, 3), (1, 4), (5, 3)])),
+            Vec::<String>::new()
+        );
     }
 
     #[test]
     fn a_pod_that_goes_before_its_member_has_left_is_told() {
-        let book = book(&[(1, members(4, 4)), (6, members(4, 4)), (7, members(3, 3))]);
-        let broken = book.broken(&revisions(&[(0, 4), (5, 3)]));
+        let write_log = write_log(&[(1, members(4, 4)), (6, members(4, 4)), (7, members(3, 3))]);
+        let broken = write_log.broken(&revisions(&[(0, 4), (5, 3)]));
         assert_eq!(broken.len(), 1, "{broken:?}");
         assert!(
             broken[0].starts_with("3 pods at 5, and still Members { count: 4"),
@@ -162,8 +165,8 @@ mod tests {
 
     #[test]
     fn two_at_once_and_a_quorum_that_has_not_started_are_told() {
-        let broken =
-            book(&[(1, members(3, 3)), (2, members(5, 3)), (3, members(4, 2))]).broken(&revisions(&[(0, 3), (1, 5)]));
+        let broken = write_log(&[(1, members(3, 3)), (2, members(5, 3)), (3, members(4, 2))])
+            .broken(&revisions(&[(0, 3), (1, 5)]));
         for part in [
             "more than one newcomer",
             "no quorum",

@@ -9,7 +9,7 @@ use crate::System;
 /// See the module.
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Scene {
+pub struct Environment {
     /// `spec.ordinals.start`.
     pub first: u8,
     /// Told apart from a target of the same name that was deleted.
@@ -42,7 +42,7 @@ pub struct Scene {
 
 /// The profile of a system, edited or not, where nothing else is changed.
 pub fn profile(system: System, edition: u8) -> Profile {
-    Scene::USUAL.profile(system, edition)
+    Environment::USUAL.profile(system, edition)
 }
 
 /// A number that moves while a member leaves.
@@ -53,7 +53,7 @@ pub enum Progress {
     Unknown,
 }
 
-impl Scene {
+impl Environment {
     pub const USUAL: Self = Self {
         first: 0,
         target: 0,

@@ -9,11 +9,11 @@ use serde_json::json;
 
 use super::Notes;
 use crate::case::Case;
+use crate::hpa_cluster::{create_pod, patch_status, pod_name};
 use crate::pods::{PodState, Pods};
 use crate::random::Random;
-use crate::stage::{create_pod, patch_status, pod_name};
 
-pub(super) struct Crew {
+pub(super) struct PodSet {
     api: Api<Pod>,
     notes: Notes,
     case: Case,
@@ -22,8 +22,8 @@ pub(super) struct Crew {
     states: Vec<PodState>,
 }
 
-impl Crew {
-    /// As `stage` has made them.
+impl PodSet {
+    /// As `hpa_cluster` has made them.
     pub(super) fn new(api: Api<Pod>, notes: Notes, case: Case) -> Self {
         let mut random = case.random.clone();
         let states: Vec<PodState> = (0..case.max).map(|index| case.first_state(index)).collect();

@@ -55,28 +55,28 @@ spec:
 const CONCURRENCY: usize = 16;
 
 /// The plane with the cases on it.
-pub(crate) struct Stage {
+pub(crate) struct HpaCluster {
     pub(crate) plane: ControlPlane,
     pub(crate) namespace: String,
     pub(crate) metrics: MetricsApi,
 }
 
-impl Stage {
+impl HpaCluster {
     /// Starts a plane whose HPA controller looks every second and tells what it decides.
     pub(crate) async fn set(cases: &[Case]) -> Self {
         let plane = ControlPlane::start(options()).await.unwrap();
         plane.apply(WORKLOADS).await.unwrap();
         let namespace = plane.namespace("twins").await.unwrap();
         let metrics = MetricsApi::start(&plane, source(cases)).await.unwrap();
-        let stage = Self {
+        let cluster = Self {
             plane,
             namespace,
             metrics,
         };
-        stage.wait_until_pods_may_be_made().await;
-        let build = cases.iter().map(|case| stage.build(case));
+        cluster.wait_until_pods_may_be_made().await;
+        let build = cases.iter().map(|case| cluster.build(case));
         stream::iter(build).buffer_unordered(CONCURRENCY).collect::<()>().await;
-        stage
+        cluster
     }
 
     /// How often the HPA has looked so far, without those looks at which it did not read its first metric.

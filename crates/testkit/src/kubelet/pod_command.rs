@@ -24,7 +24,7 @@ const ABOVE: u16 = 10_000;
 
 /// Why a pod cannot be run here.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum RecipeError {
+pub(super) enum PodCommandError {
     #[error("a pod must have exactly one container here")]
     Containers,
     #[error("a container must have a command here, for there are no images")]
@@ -49,7 +49,7 @@ pub(super) struct HttpProbe {
 
 /// What one pod comes to.
 #[derive(Debug, Clone)]
-pub(super) struct Recipe {
+pub(super) struct PodCommand {
     pub(super) container: String,
     pub(super) image: String,
     pub(super) program: PathBuf,
@@ -71,11 +71,11 @@ pub(super) struct Place<'a> {
     pub(super) volumes: BTreeMap<String, PathBuf>,
 }
 
-impl Recipe {
-    pub(super) fn of(pod: &Pod, place: &Place<'_>) -> Result<Self, RecipeError> {
-        let spec = pod.spec.as_ref().ok_or(RecipeError::Containers)?;
+impl PodCommand {
+    pub(super) fn of(pod: &Pod, place: &Place<'_>) -> Result<Self, PodCommandError> {
+        let spec = pod.spec.as_ref().ok_or(PodCommandError::Containers)?;
         let [container] = spec.containers.as_slice() else {
-            return Err(RecipeError::Containers);
+            return Err(PodCommandError::Containers);
         };
         let recorded = recorded(pod)?;
         let annotations = pod.metadata.annotations.as_ref();
@@ -89,7 +89,7 @@ impl Recipe {
             .chain(container.args.iter().flatten())
             .map(expand)
             .collect();
-        let (program, arguments) = command.split_first().ok_or(RecipeError::NoCommand)?;
+        let (program, arguments) = command.split_first().ok_or(PodCommandError::NoCommand)?;
         let hook = container
             .lifecycle
             .as_ref()
@@ -113,7 +113,7 @@ impl Recipe {
     }
 }
 
-fn recorded(pod: &Pod) -> Result<Vec<(u16, u16)>, RecipeError> {
+fn recorded(pod: &Pod) -> Result<Vec<(u16, u16)>, PodCommandError> {
     let annotation = pod.metadata.annotations.as_ref().and_then(|all| all.get(RECORD));
     let ports = annotation
         .map_or("", String::as_str)
@@ -123,7 +123,7 @@ fn recorded(pod: &Pod) -> Result<Vec<(u16, u16)>, RecipeError> {
         let port: Option<u16> = port.trim().parse().ok();
         let inner = port.and_then(|port| port.checked_add(ABOVE));
         port.zip(inner)
-            .ok_or_else(|| RecipeError::Unsupported(format!("the annotation {RECORD}")))
+            .ok_or_else(|| PodCommandError::Unsupported(format!("the annotation {RECORD}")))
     };
     ports.map(parse).collect()
 }
@@ -184,8 +184,8 @@ fn readiness(
     container: &Container,
     recorded: &[(u16, u16)],
     is_at_once: bool,
-) -> Result<HttpProbe, RecipeError> {
-    let unsupported = || RecipeError::Unsupported("a readiness probe that is not httpGet".to_owned());
+) -> Result<HttpProbe, PodCommandError> {
+    let unsupported = || PodCommandError::Unsupported("a readiness probe that is not httpGet".to_owned());
     let http = probe.http_get.as_ref().ok_or_else(unsupported)?;
     let port = match &http.port {
         IntOrString::Int(port) => Some(*port),
@@ -230,7 +230,7 @@ mod tests {
 
     use super::*;
 
-    fn recipe(container: &serde_json::Value) -> Result<Recipe, RecipeError> {
+    fn pod_command(container: &serde_json::Value) -> Result<PodCommand, PodCommandError> {
         let pod = serde_json::from_value(json!({
             "metadata": {"name": "db-1", "namespace": "x", "uid": "u", "annotations": {RECORD: "2379"}},
             "spec": {"containers": [container]},
@@ -240,19 +240,19 @@ mod tests {
             hosts: Path::new("/hosts"),
             volumes: BTreeMap::from([("data".to_owned(), PathBuf::from("/claims/1"))]),
         };
-        Recipe::of(&pod.unwrap(), &place)
+        PodCommand::of(&pod.unwrap(), &place)
     }
 
     #[test]
     fn the_command_is_told_where_it_is_and_where_its_volumes_are() {
-        let recipe = recipe(&json!({
+        let pod_command = pod_command(&json!({
             "name": "db", "command": ["/bin/db", "--data=$(VOLUME_DATA)"], "args": ["--at=$(POD_IP):$(PORT_2379)", "$(ME)"],
             "env": [{"name": "ME", "value": "$(POD_NAME).svc"}],
         }));
-        let recipe = recipe.unwrap();
-        assert_eq!(recipe.program, Path::new("/bin/db"));
+        let pod_command = pod_command.unwrap();
+        assert_eq!(pod_command.program, Path::new("/bin/db"));
         assert_eq!(
-            recipe.arguments,
+            pod_command.arguments,
             ["--data=/claims/1", "--at=127.1.2.3:12379", "db-1.svc"]
         );
     }
@@ -261,8 +261,9 @@ mod tests {
     fn a_probe_goes_past_the_recorder_and_has_the_defaults_of_kubernetes() {
         let probe = json!({"httpGet": {"port": "client", "path": "/health"}});
         let ports = json!([{"name": "client", "containerPort": 2379}]);
-        let recipe = recipe(&json!({"name": "db", "command": ["db"], "ports": ports, "readinessProbe": probe}));
-        let probe = recipe.unwrap().readiness.unwrap();
+        let pod_command =
+            pod_command(&json!({"name": "db", "command": ["db"], "ports": ports, "readinessProbe": probe}));
+        let probe = pod_command.unwrap().readiness.unwrap();
         assert_eq!((probe.port, probe.path.as_str()), (12_379, "/health"));
         assert_eq!(
             (probe.period, probe.failures, probe.successes),
@@ -283,7 +284,7 @@ mod tests {
                 volumes: BTreeMap::new(),
             };
             let pod = serde_json::from_value(pod.clone()).unwrap();
-            let probe = Recipe::of(&pod, &place).unwrap().readiness.unwrap();
+            let probe = PodCommand::of(&pod, &place).unwrap().readiness.unwrap();
             (probe.first_delay.as_secs(), probe.delay.as_secs())
         };
         assert_eq!(delays(&pod), (90, 90));
@@ -293,8 +294,11 @@ mod tests {
 
     #[test]
     fn what_cannot_be_run_is_refused_with_a_reason() {
-        assert_eq!(recipe(&json!({"name": "db"})).unwrap_err(), RecipeError::NoCommand);
+        assert_eq!(
+            pod_command(&json!({"name": "db"})).unwrap_err(),
+            PodCommandError::NoCommand
+        );
         let exec = json!({"exec": {"command": ["true"]}});
-        assert!(recipe(&json!({"name": "db", "command": ["db"], "readinessProbe": exec})).is_err());
+        assert!(pod_command(&json!({"name": "db", "command": ["db"], "readinessProbe": exec})).is_err());
     }
 }

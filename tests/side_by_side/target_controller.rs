@@ -1,7 +1,7 @@
 //! What happens to targets besides the HPA: their status and pods follow their size, late for some, and for some somebody
 //! changes the size by hand.
 
-mod crew;
+mod pod_set;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,10 +18,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::case::{Case, Kind};
+use crate::hpa_cluster::{HpaCluster, patch_status, pod_name, set_ready};
 use crate::pods::Pods;
-use crate::stage::{Stage, patch_status, pod_name, set_ready};
 
-use crew::Crew;
+use pod_set::PodSet;
 
 /// Between two deliveries of a watch's end and its next beginning.
 const RESTART: Duration = Duration::from_millis(100);
@@ -68,14 +68,14 @@ impl Notes {
     }
 }
 
-/// The world around the targets, until it is dropped.
-pub(crate) struct Keeper {
+/// Keeps the status and the pods of all targets, until it is dropped.
+pub(crate) struct TargetController {
     ledger: Ledger,
     _tasks: JoinSet<()>,
 }
 
-impl Keeper {
-    pub(crate) fn start(stage: &Stage, cases: &[Case]) -> Self {
+impl TargetController {
+    pub(crate) fn start(cluster: &HpaCluster, cases: &[Case]) -> Self {
         let mut tasks = JoinSet::new();
         let ledger = Ledger::default();
         let mut followers = BTreeMap::new();
@@ -83,8 +83,8 @@ impl Keeper {
             let (sender, sizes) = unbounded_channel();
             followers.insert(case.name.clone(), sender);
             let follower = Follower {
-                workloads: stage.workloads(),
-                pods: stage.api(),
+                workloads: cluster.workloads(),
+                pods: cluster.api(),
                 notes: Notes {
                     ledger: Arc::clone(&ledger),
                     case: case.name.clone(),
@@ -93,10 +93,10 @@ impl Keeper {
             };
             tasks.spawn(follower.follow(sizes));
             if let Some(pause) = case.meddling {
-                tasks.spawn(meddle(stage.workloads(), case.clone(), pause));
+                tasks.spawn(meddle(cluster.workloads(), case.clone(), pause));
             }
         }
-        tasks.spawn(watch(stage.workloads(), followers));
+        tasks.spawn(watch(cluster.workloads(), followers));
         Self { ledger, _tasks: tasks }
     }
 
@@ -162,15 +162,15 @@ impl Follower {
 
     /// Each of them matters.
     async fn follow_with_each(self, mut sizes: UnboundedReceiver<(Instant, u32)>) {
-        let mut crew = Crew::new(self.pods.clone(), self.notes.clone(), self.case.clone());
+        let mut pod_set = PodSet::new(self.pods.clone(), self.notes.clone(), self.case.clone());
         loop {
             match timeout(REST, sizes.recv()).await {
                 Ok(Some(size)) => {
                     let size = self.come_to(size).await;
-                    crew.follow(size).await;
+                    pod_set.follow(size).await;
                 }
                 Ok(None) => return,
-                Err(_) => crew.go_on().await,
+                Err(_) => pod_set.go_on().await,
             }
         }
     }

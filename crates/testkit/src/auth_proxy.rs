@@ -29,12 +29,12 @@ pub struct Demand {
 
 /// See the module.
 #[derive(Debug)]
-pub struct Front {
+pub struct AuthProxy {
     _listener: Listener,
     passed: Arc<AtomicU64>,
 }
 
-impl Front {
+impl AuthProxy {
     /// Speaks plain HTTP on `address`, and passes on to `upstream`.
     pub fn start(address: SocketAddr, upstream: SocketAddr, demand: Demand) -> io::Result<Self> {
         let passed = Arc::new(AtomicU64::new(0));

@@ -17,11 +17,11 @@ use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use super::super::member_cluster::{MemberCluster, PATIENCE};
 use super::super::numbers::{Measured, Record};
 use super::super::profiles::shipped;
-use super::super::stage::{PATIENCE, Stage};
 use super::point::{END, Point, SOFT, effect, is_stored};
-use crate::world::Operator;
+use crate::test_env::Operator;
 
 /// So many at once: whoever is there mostly waits.
 static TURNS: LazyLock<Semaphore> = LazyLock::new(|| {
@@ -30,8 +30,8 @@ static TURNS: LazyLock<Semaphore> = LazyLock::new(|| {
 });
 
 /// See the module.
-pub(in super::super) struct Site {
-    pub(in super::super) stage: Stage,
+pub(in super::super) struct CrashCase {
+    pub(in super::super) cluster: MemberCluster,
     api: RecordedApi,
     record: Record,
     /// How long what is sent may be under way, by the profile.
@@ -41,7 +41,7 @@ pub(in super::super) struct Site {
     _turn: SemaphorePermit<'static>,
 }
 
-impl Site {
+impl CrashCase {
     /// So many members, each with a session; what is sent may be under way for so many seconds.
     pub(in super::super) async fn new(name: &str, members: u32, in_flight: u32) -> Self {
         Self::of(name, members, in_flight, |_| ()).await
@@ -55,21 +55,21 @@ impl Site {
         differ: impl Fn(&mut SetOptions<'_>),
     ) -> Self {
         let turn = TURNS.acquire().await.unwrap();
-        let stage = Stage::of(name, members, differ).await;
-        install_profile(&stage, in_flight).await;
-        let api = RecordedApi::start(stage.world.plane, stage.kubelet.log().clone());
-        let mut site = Self {
+        let cluster = MemberCluster::of(name, members, differ).await;
+        install_profile(&cluster, in_flight).await;
+        let api = RecordedApi::start(cluster.env.plane, cluster.kubelet.log().clone());
+        let mut case = Self {
             api,
-            record: Record::of(&stage).await,
-            stage,
+            record: Record::of(&cluster).await,
+            cluster,
             in_flight: Duration::from_secs(in_flight.into()),
             published: Vec::new(),
             _turn: turn,
         };
-        for ordinal in site.stage.ordinals(members) {
-            site.publish(ordinal, &format!("client-{ordinal}")).await;
+        for ordinal in case.cluster.ordinals(members) {
+            case.publish(ordinal, &format!("client-{ordinal}")).await;
         }
-        site
+        case
     }
 
     /// A session of a client that is away, at this member, with messages that wait for it.
@@ -84,8 +84,8 @@ impl Site {
     }
 
     pub(in super::super) fn broker(&self, ordinal: u32) -> Option<Broker> {
-        let (namespace, pod) = (&self.stage.world.namespace, format!("broker-{ordinal}"));
-        let address = self.stage.kubelet.address(namespace, &pod);
+        let (namespace, pod) = (&self.cluster.env.namespace, format!("broker-{ordinal}"));
+        let address = self.cluster.kubelet.address(namespace, &pod);
         address.map(|address| Broker::at(address.into()))
     }
 
@@ -96,15 +96,15 @@ impl Site {
 
     /// The same with further flags.
     pub(in super::super) async fn operator_with(&self, name: &str, flags: &[&str]) -> Operator {
-        let world = &self.stage.world;
+        let env = &self.cluster.env;
         let flags = [&["--lease-duration", "15"], flags].concat();
-        world.start_operator_via(self.api.address(), name, &flags).await
+        env.start_operator_via(self.api.address(), name, &flags).await
     }
 
     /// The same once it has the lease.
     pub(super) async fn operator_that_leads(&self, name: &str) -> Operator {
         let operator = self.operator(name).await;
-        let leases: Api<Lease> = Api::namespaced(self.stage.world.client.clone(), &self.stage.world.namespace);
+        let leases: Api<Lease> = Api::namespaced(self.cluster.env.client.clone(), &self.cluster.env.namespace);
         patiently(&format!("{name} leads"), PATIENCE, || async {
             let lease = leases
                 .get("metric-autoscaler")
@@ -120,8 +120,8 @@ impl Site {
 
     /// The lease of a leader that was killed ends in a second: nobody is left who would count on it.
     pub(in super::super) async fn let_lease_expire(&self) {
-        let world = &self.stage.world;
-        let leases: Api<Lease> = Api::namespaced(world.client.clone(), &world.namespace);
+        let env = &self.cluster.env;
+        let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
         let soon = Patch::Merge(json!({"spec": {"leaseDurationSeconds": 1}}));
         leases
             .patch("metric-autoscaler", &PatchParams::default(), &soon)
@@ -131,24 +131,24 @@ impl Site {
 
     /// An autoscaler that wants what there is, by a profile whose times are short.
     pub(in super::super) async fn autoscale(&self) {
-        let world = &self.stage.world;
-        let members = world.replicas("StatefulSet", "broker").await;
+        let env = &self.cluster.env;
+        let members = env.replicas("StatefulSet", "broker").await;
         self.shrink(members).await;
-        let more = format!("  membership: {{profileName: {}}}\n", world.namespace);
-        world.autoscale("broker", "StatefulSet", "broker", &more).await;
+        let more = format!("  membership: {{profileName: {}}}\n", env.namespace);
+        env.autoscale("broker", "StatefulSet", "broker", &more).await;
     }
 
     /// Asks for so many.
     pub(in super::super) async fn shrink(&self, to: u32) {
-        self.stage.world.set_load(f64::from(to) * 100.0).await;
+        self.cluster.env.set_load(f64::from(to) * 100.0).await;
     }
 
     /// Waits until there are so many, and nothing is under way.
     pub(in super::super) async fn rests_with(&self, members: u32) {
-        self.stage.wait_members(members).await;
-        self.stage.wait_rest().await;
+        self.cluster.wait_members(members).await;
+        self.cluster.wait_rest().await;
         patiently("no finalizer", PATIENCE, || async {
-            self.stage.finalizers().await.is_empty()
+            self.cluster.finalizers().await.is_empty()
         })
         .await;
     }
@@ -162,7 +162,7 @@ impl Site {
             has_begun.fetch_or(is_stored(&effect) && effect != END, Ordering::SeqCst);
             effect == point.effect && has_begun.load(Ordering::SeqCst)
         };
-        self.stage.kubelet.log().hold(point.side, is_it)
+        self.cluster.kubelet.log().hold(point.side, is_it)
     }
 
     /// The same for each of these.
@@ -171,7 +171,7 @@ impl Site {
     }
 
     pub(in super::super) fn calls(&self) -> Vec<Call> {
-        self.stage.operators_calls()
+        self.cluster.operators_calls()
     }
 
     /// How often this was sent, whether or not it arrived.
@@ -189,7 +189,7 @@ impl Site {
     /// Listeners of so many pods that are closed, or suspended.
     pub(in super::super) async fn listeners_that_do_not_run(&self, pods: u32) -> Vec<String> {
         let mut found = Vec::new();
-        for ordinal in self.stage.ordinals(pods) {
+        for ordinal in self.cluster.ordinals(pods) {
             let inside = self.broker(ordinal).unwrap().inside().await.unwrap();
             let rows = inside.listeners.iter().filter(|row| row["status"] != "running");
             found.extend(rows.map(|row| format!("broker-{ordinal}: {row}")));
@@ -197,20 +197,20 @@ impl Site {
         found
     }
 
-    /// The steps of the profile of this site.
+    /// The steps of the profile of this case.
     pub(in super::super) async fn drain(&self) -> Vec<ProfileStep> {
-        let profiles: Api<MembershipProfile> = Api::all(self.stage.world.client.clone());
-        let profile = profiles.get(&self.stage.world.namespace).await.unwrap();
+        let profiles: Api<MembershipProfile> = Api::all(self.cluster.env.client.clone());
+        let profile = profiles.get(&self.cluster.env.namespace).await.unwrap();
         profile.spec.drain.expect("steps")
     }
 
-    /// Edits the profile of this site, as its admin does.
+    /// Edits the profile of this case, as its admin does.
     pub(in super::super) async fn edit_profile(&self, spec: Value) {
-        let world = &self.stage.world;
-        let profiles: Api<MembershipProfile> = Api::all(world.client.clone());
+        let env = &self.cluster.env;
+        let profiles: Api<MembershipProfile> = Api::all(env.client.clone());
         let patch = Patch::Merge(json!({"spec": spec}));
         profiles
-            .patch(&world.namespace, &PatchParams::default(), &patch)
+            .patch(&env.namespace, &PatchParams::default(), &patch)
             .await
             .unwrap();
     }
@@ -220,7 +220,7 @@ impl Site {
         let is_it = |known: &&Call| (known.at, &known.path, &known.caller) == (call.at, &call.path, &call.caller);
         let is_answered = self.calls().iter().filter(is_it).any(|known| known.answered.is_some());
         let Callee { namespace, pod, .. } = &call.callee;
-        let is_gone = pod.starts_with("broker-") && self.stage.kubelet.address(namespace, pod).is_none();
+        let is_gone = pod.starts_with("broker-") && self.cluster.kubelet.address(namespace, pod).is_none();
         is_answered || is_gone
     }
 
@@ -232,7 +232,7 @@ impl Site {
 
     /// What no final state shows.
     pub(in super::super) fn broken(&self) -> Vec<String> {
-        let mut broken = self.record.broken(&self.stage);
+        let mut broken = self.record.broken(&self.cluster);
         // What may be repeated is, at most once for a crash; to leave for good is `broken_rules`' own.
         let too_often = self.soft_leaves().into_iter().filter(|(_, times)| *times > 2);
         broken.extend(too_often.map(|(pod, times)| format!("{pod} was made to leave softly {times} times")));
@@ -265,7 +265,7 @@ impl Site {
 
     /// What this operation adds to the numbers.
     pub(in super::super) fn measured(&self) -> Measured {
-        let mut measured = self.record.measured(&self.stage);
+        let mut measured = self.record.measured(&self.cluster);
         let most = self.soft_leaves().into_values().max().unwrap_or(0);
         measured.most_repeats = most.saturating_sub(1);
         measured
@@ -273,8 +273,8 @@ impl Site {
 }
 
 /// VerneMQ's own profile, for a cluster whose times are a twentieth of VerneMQ's.
-async fn install_profile(stage: &Stage, in_flight: u32) {
-    let namespace = &stage.world.namespace;
+async fn install_profile(cluster: &MemberCluster, in_flight: u32) {
+    let namespace = &cluster.env.namespace;
     let mut profile = shipped();
     for (slow, quick) in [
         ("  name: vernemq\nspec:", format!("  name: {namespace}\nspec:")),
@@ -289,5 +289,5 @@ async fn install_profile(stage: &Stage, in_flight: u32) {
         assert!(profile.contains(slow), "{slow}");
         profile = profile.replace(slow, &quick);
     }
-    stage.world.create(&profile).await;
+    cluster.env.create(&profile).await;
 }

@@ -17,7 +17,7 @@ use crate::installation::{DEADLINE, Installation, installation, installed};
 pub(crate) const OPERATOR: &str = "system:serviceaccount:metric-autoscaler:metric-autoscaler";
 
 /// See the module.
-pub(crate) struct Scene {
+pub(crate) struct TestNamespace {
     pub(crate) installation: &'static Installation,
     pub(crate) namespace: String,
     /// Who the operator is to the API server: [`OPERATOR`], but for the one that looks after a namespace alone.
@@ -27,27 +27,27 @@ pub(crate) struct Scene {
 
 /// Runs a test in a namespace of its own, with this version of the operator installed. Nothing that the operator asks may be
 /// refused for want of a right. Of a failure everything that the cluster knows is kept.
-pub(crate) async fn scene(name: &'static str, test: impl AsyncFnOnce(&Scene)) {
-    let checked = async |scene: &Scene| {
-        test(scene).await;
-        scene.nothing_was_forbidden();
+pub(crate) async fn with_namespace(name: &'static str, test: impl AsyncFnOnce(&TestNamespace)) {
+    let checked = async |ns: &TestNamespace| {
+        test(ns).await;
+        ns.nothing_was_forbidden();
     };
-    unchecked_scene(name, checked).await;
+    with_unchecked_namespace(name, checked).await;
 }
 
 /// The same for a test that itself checks what was refused.
-pub(crate) async fn unchecked_scene(name: &'static str, test: impl AsyncFnOnce(&Scene)) {
+pub(crate) async fn with_unchecked_namespace(name: &'static str, test: impl AsyncFnOnce(&TestNamespace)) {
     let acts = async {
         let installation = installation().await;
         installation.install().await;
-        let scene = Scene {
+        let ns = TestNamespace {
             namespace: installation.cluster.plane.namespace(name).await.unwrap(),
             operator: OPERATOR.to_owned(),
             began: installation.audit.mark().unwrap(),
             installation,
         };
-        test(&scene).await;
-        scene.end().await;
+        test(&ns).await;
+        ns.end().await;
     };
     if let Err(failure) = AssertUnwindSafe(Box::pin(acts)).catch_unwind().await {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cluster").join(name);
@@ -71,7 +71,7 @@ async fn keep(directory: &Path) -> io::Result<()> {
     }
 }
 
-impl Scene {
+impl TestNamespace {
     /// The same installation and time, in another namespace.
     pub(crate) fn of(&self, namespace: &str) -> Self {
         Self {
@@ -97,7 +97,7 @@ impl Scene {
         }
     }
 
-    /// The requests of the operator since the scene began.
+    /// The requests of the operator since the test began.
     pub(crate) fn requests(&self) -> Vec<Request> {
         let all = self.installation.audit.since(self.began).unwrap();
         all.into_iter()
@@ -105,14 +105,14 @@ impl Scene {
             .collect()
     }
 
-    /// Asserts that no right was missing since the scene began.
+    /// Asserts that no right was missing since the test began.
     pub(crate) fn nothing_was_forbidden(&self) {
         let mut forbidden = self.requests();
         forbidden.retain(|request| request.is_forbidden);
         assert!(forbidden.is_empty(), "{forbidden:#?}");
     }
 
-    /// The counts that the operator has written to a workload since the scene began, in their order.
+    /// The counts that the operator has written to a workload since the test began, in their order.
     pub(crate) fn sizes(&self, workload: &str) -> Vec<u32> {
         let own = |request: &Request| {
             (request.namespace == self.namespace && request.name == workload).then_some(request.replicas)
@@ -182,7 +182,7 @@ impl Scene {
         self.wait_condition("web", "Ready", "True").await;
     }
 
-    /// More load for what [`Scene::followed`] has made, and its pods.
+    /// More load for what [`TestNamespace::followed`] has made, and its pods.
     pub(crate) async fn grow_to(&self, hundreds: u32) {
         self.load(100.0 * f64::from(hundreds)).await;
         self.wait_ready("StatefulSet", "web", hundreds).await;

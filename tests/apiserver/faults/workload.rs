@@ -1,4 +1,4 @@
-//! The play that most of these tests stage: a Deployment of three replicas whose load asks for exactly three, and a source
+//! What most of these tests begin with: a Deployment of three replicas whose load asks for exactly three, and a source
 //! that begins to lie when the load sinks.
 
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use kube::api::PostParams;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use crate::world::{DEADLINE, LOAD, Operator, World, assert_contains};
+use crate::test_env::{DEADLINE, LOAD, Operator, TestEnv, assert_contains};
 
 /// The size at the beginning.
 pub(super) const REPLICAS: u32 = 3;
@@ -34,8 +34,8 @@ const QUERY_TIMEOUT: &str = "600";
 const QUESTIONS: usize = 4;
 
 /// One workload with an autoscaler and a series of its own.
-pub(super) struct Scene {
-    pub(super) world: World,
+pub(super) struct SteadyWorkload {
+    pub(super) env: TestEnv,
     /// Of the Deployment, of the autoscaler, and the label `case` of the series.
     pub(super) name: &'static str,
     /// What the autoscaler asks.
@@ -46,33 +46,31 @@ pub(super) struct Scene {
 pub(super) struct Trouble(Arc<AtomicBool>);
 
 /// The operator whose source troubles single queries, for all tests that need no more.
-pub(super) async fn shared() -> &'static (World, Operator) {
-    static SHARED: OnceCell<(World, Operator)> = OnceCell::const_new();
+pub(super) async fn shared() -> &'static (TestEnv, Operator) {
+    static SHARED: OnceCell<(TestEnv, Operator)> = OnceCell::const_new();
     let start = || async {
-        let world = World::new("faults").await;
-        let operator = world
-            .operator_with("operator", &["--query-timeout", QUERY_TIMEOUT])
-            .await;
-        (world, operator)
+        let env = TestEnv::new("faults").await;
+        let operator = env.operator_with("operator", &["--query-timeout", QUERY_TIMEOUT]).await;
+        (env, operator)
     };
     SHARED.get_or_init(start).await
 }
 
-impl Scene {
-    /// In the shared world.
+impl SteadyWorkload {
+    /// In the shared test environment.
     pub(super) async fn shared(name: &'static str) -> Self {
-        Self::in_world(shared().await.0.for_another_test(), name)
+        Self::in_env(shared().await.0.for_another_test(), name)
     }
 
-    /// In a world where the whole source can be troubled.
-    pub(super) fn in_world(world: World, name: &'static str) -> Self {
-        let query = format!("sum({})", selector(&world, name));
-        Self { world, name, query }
+    /// In a test environment where the whole source can be troubled.
+    pub(super) fn in_env(env: TestEnv, name: &'static str) -> Self {
+        let query = format!("sum({})", selector(&env, name));
+        Self { env, name, query }
     }
 
     /// With another query, made of the selector of the series.
     pub(super) fn asking(mut self, query: impl Fn(&str) -> String) -> Self {
-        self.query = query(&selector(&self.world, self.name));
+        self.query = query(&selector(&self.env, self.name));
         self
     }
 
@@ -83,13 +81,13 @@ impl Scene {
 
     /// Sets the load and waits until Prometheus knows.
     pub(super) async fn set_load(&self, value: f64) {
-        self.world.exporter.set(&self.series(""), value);
-        let sum = format!("sum({})", selector(&self.world, self.name));
+        self.env.exporter.set(&self.series(""), value);
+        let sum = format!("sum({})", selector(&self.env, self.name));
         let seen = |seen: f64| (seen - value).abs() < 1e-9 || seen.total_cmp(&value).is_eq();
-        self.world.prometheus.wait_for(&sum, seen).await;
+        self.env.prometheus.wait_for(&sum, seen).await;
     }
 
-    /// One metric that asks this scene's query, 1 to 10 replicas, every second, free of windows.
+    /// One metric that asks this workload's query, 1 to 10 replicas, every second, free of windows.
     pub(super) fn spec(&self) -> Value {
         let at_once = json!([{"type": "Pods", "value": 100, "periodSeconds": 1}]);
         json!({
@@ -107,17 +105,17 @@ impl Scene {
 
     /// Creates the workload and the autoscaler.
     pub(super) async fn create(&self, spec: Value) {
-        self.world.workload("Deployment", self.name, REPLICAS).await;
+        self.env.workload("Deployment", self.name, REPLICAS).await;
         self.autoscale(self.name, &spec).await;
     }
 
     /// Creates an autoscaler.
     pub(super) async fn autoscale(&self, name: &str, spec: &Value) {
-        let metadata = json!({"name": name, "namespace": self.world.namespace});
+        let metadata = json!({"name": name, "namespace": self.env.namespace});
         let group = format!("{}/{}", autoscaler_api::GROUP, autoscaler_api::VERSION);
         let object = json!({"apiVersion": group, "kind": autoscaler_api::KIND, "metadata": metadata, "spec": spec});
         let object: MetricAutoscaler = serde_json::from_value(object).unwrap();
-        self.world
+        self.env
             .autoscalers()
             .create(&PostParams::default(), &object)
             .await
@@ -134,13 +132,13 @@ impl Scene {
     /// The size follows the metrics.
     pub(super) async fn is_well(&self) {
         let reason = "ValidMetricFound";
-        self.world
+        self.env
             .wait_condition(self.name, "ScalingActive", "True", reason)
             .await;
-        self.world.wait_condition(self.name, "Ready", "True", reason).await;
+        self.env.wait_condition(self.name, "Ready", "True", reason).await;
     }
 
-    /// The source meets questions about this scene with a fault.
+    /// The source meets questions about this workload with a fault.
     pub(super) fn trouble(&self, fault: Fault) -> Trouble {
         let case = self.case();
         self.trouble_where(move |query| query.contains(&case), fault)
@@ -160,20 +158,20 @@ impl Scene {
         let on = Arc::new(AtomicBool::new(true));
         let trouble = Trouble(on.clone());
         let meets = move |query: &str| on.load(Ordering::Relaxed) && meets(query);
-        self.world
+        self.env
             .proxy
             .inject_where(move |request| request.query().is_some_and(&meets), fault);
         trouble
     }
 
-    /// What is in every question about this scene.
+    /// What is in every question about this workload.
     fn case(&self) -> String {
         format!("case=\"{}\"", self.name)
     }
 
-    /// How often the query of this scene has been asked.
+    /// How often the query of this workload has been asked.
     pub(super) fn asked(&self) -> usize {
-        self.world
+        self.env
             .proxy
             .queries()
             .iter()
@@ -201,7 +199,7 @@ impl Scene {
 
     /// Waits until the workload has this size.
     pub(super) async fn wait_replicas(&self, replicas: u32) {
-        self.world.wait_replicas("Deployment", self.name, replicas).await;
+        self.env.wait_replicas("Deployment", self.name, replicas).await;
     }
 
     /// Over several further evaluations the size is this one, and not even touched.
@@ -212,7 +210,7 @@ impl Scene {
     /// The same, for where evaluations are counted otherwise. Every write of the size would make a new generation.
     pub(super) async fn is_held_during(&self, several_evaluations: impl Future<Output = ()>, replicas: u32) {
         let size = async || {
-            let deployment = self.world.api("Deployment").get(self.name).await.unwrap();
+            let deployment = self.env.api("Deployment").get(self.name).await.unwrap();
             (
                 deployment.data["spec"]["replicas"].as_u64(),
                 deployment.metadata.generation,
@@ -226,14 +224,14 @@ impl Scene {
 
     /// No metric can be read: the conditions say so with this reason and text, and one event does.
     pub(super) async fn wait_unread(&self, reason: &str, class: &str, text: &str) {
-        self.world.wait_condition(self.name, "Ready", "False", reason).await;
+        self.env.wait_condition(self.name, "Ready", "False", reason).await;
         let message = self
-            .world
+            .env
             .wait_condition(self.name, "ScalingActive", "False", reason)
             .await;
         assert_contains(&message, text);
         let message = self
-            .world
+            .env
             .wait_condition(self.name, "ScalingLimited", "True", "NoUsableMetric")
             .await;
         assert_contains(&message, "nothing scales up or down: no metric has been usable since ");
@@ -248,7 +246,7 @@ impl Scene {
     pub(super) async fn wait_warning(&self, reason: &str, text: &str) {
         let what = format!("{}: one event {reason}", self.name);
         let one = || async {
-            let events = self.world.events(self.name, reason).await;
+            let events = self.env.events(self.name, reason).await;
             <[Event; 1]>::try_from(events).map_err(|events| format!("{events:#?}"))
         };
         let [event] = eventually(&what, DEADLINE, one).await;
@@ -258,7 +256,7 @@ impl Scene {
 
     /// The status as it is.
     pub(super) async fn status(&self) -> MetricAutoscalerStatus {
-        self.world.status(self.name).await
+        self.env.status(self.name).await
     }
 }
 
@@ -274,6 +272,6 @@ pub(super) fn metric(name: &str, query: &str) -> Value {
     json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": 100}})
 }
 
-fn selector(world: &World, name: &str) -> String {
-    format!("{LOAD}{{namespace=\"{}\",case=\"{name}\"}}", world.namespace)
+fn selector(env: &TestEnv, name: &str) -> String {
+    format!("{LOAD}{{namespace=\"{}\",case=\"{name}\"}}", env.namespace)
 }

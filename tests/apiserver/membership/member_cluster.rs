@@ -1,4 +1,4 @@
-//! A world with a broker of so many members on a node of its own.
+//! A test environment with a broker of so many members on a node of its own.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,20 +14,20 @@ use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
 
 use crate::shared::operator_binary;
-use crate::world::World;
+use crate::test_env::TestEnv;
 
 /// An operation takes as long as its profile says, and the machine may be busy.
 pub(super) const PATIENCE: Duration = Duration::from_mins(15);
 
 /// See the module.
-pub(super) struct Stage {
-    pub(super) world: World,
+pub(super) struct MemberCluster {
+    pub(super) env: TestEnv,
     pub(super) kubelet: Kubelet,
     /// `spec.ordinals.start`.
     pub(super) first: u32,
 }
 
-impl Stage {
+impl MemberCluster {
     pub(super) async fn new(name: &str, members: u32) -> Self {
         Self::of(name, members, |_| ()).await
     }
@@ -39,16 +39,16 @@ impl Stage {
 
     /// The same without the role that operations need.
     pub(super) async fn without_rights(name: &str, members: u32) -> Self {
-        let stage = Self::brokers(name, members, |_| ()).await;
-        stage.world.rights_are_missing();
-        stage
+        let cluster = Self::brokers(name, members, |_| ()).await;
+        cluster.env.rights_are_missing();
+        cluster
     }
 
     /// A set of brokers that differs from a usual one.
     pub(super) async fn of(name: &str, members: u32, differ: impl Fn(&mut SetOptions<'_>)) -> Self {
-        let stage = Self::brokers(name, members, differ).await;
-        stage.give_rights().await;
-        stage
+        let cluster = Self::brokers(name, members, differ).await;
+        cluster.give_rights().await;
+        cluster
     }
 
     async fn brokers(name: &str, members: u32, differ: impl Fn(&mut SetOptions<'_>)) -> Self {
@@ -61,13 +61,13 @@ impl Stage {
             differ(&mut options);
             vernemq(&options, &program)
         };
-        let stage = Box::pin(Self::raise(name, members, "Delete", set)).await;
-        stage.set_netsplits(0.0).await;
-        stage.wait_members(members).await;
-        stage
+        let cluster = Box::pin(Self::raise(name, members, "Delete", set)).await;
+        cluster.set_netsplits(0.0).await;
+        cluster.wait_members(members).await;
+        cluster
     }
 
-    /// A world with this set, whose pods are ready. What the pods have mounted elsewhere lies in the directory that `set` is
+    /// A test environment with this set, whose pods are ready. What the pods have mounted elsewhere lies in the directory that `set` is
     /// given.
     pub(super) async fn raise(
         name: &str,
@@ -75,25 +75,25 @@ impl Stage {
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
-        let world = World::new(name).await;
-        let kubelet = Kubelet::start(world.plane, &world.namespace).await.unwrap();
-        let mut options = SetOptions::new("broker", &world.namespace, kubelet.node(), members);
+        let env = TestEnv::new(name).await;
+        let kubelet = Kubelet::start(env.plane, &env.namespace).await.unwrap();
+        let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
         let set = set(&options, &kubelet.directory().join("files"));
         let set: StatefulSet = serde_json::from_value(set).unwrap();
         let ordinals = set.spec.as_ref().and_then(|spec| spec.ordinals.as_ref());
         let first = ordinals.and_then(|ordinals| ordinals.start).unwrap_or_default();
-        let sets: Api<StatefulSet> = Api::namespaced(world.client.clone(), &world.namespace);
+        let sets: Api<StatefulSet> = Api::namespaced(env.client.clone(), &env.namespace);
         sets.create(&PostParams::default(), &set).await.unwrap();
         let first = u32::try_from(first).unwrap();
-        let stage = Self { world, kubelet, first };
-        stage.wait_pods(members).await;
-        stage
+        let cluster = Self { env, kubelet, first };
+        cluster.wait_pods(members).await;
+        cluster
     }
 
     /// What `docs/guide/stateful.md` says to bind.
     pub(super) async fn give_rights(&self) {
-        self.world.give_rights_to_members().await;
+        self.env.give_rights_to_members().await;
     }
 
     /// And for what is in no namespace.
@@ -101,13 +101,13 @@ impl Stage {
         let binding = json!({
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "ClusterRoleBinding",
-            "metadata": {"name": format!("{}-membership", self.world.cluster_name())},
+            "metadata": {"name": format!("{}-membership", self.env.cluster_name())},
             "roleRef": {
                 "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "metric-autoscaler-membership-cluster",
             },
-            "subjects": [{"kind": "ServiceAccount", "name": "metric-autoscaler", "namespace": self.world.namespace}],
+            "subjects": [{"kind": "ServiceAccount", "name": "metric-autoscaler", "namespace": self.env.namespace}],
         });
-        self.world.plane.apply(&binding.to_string()).await.unwrap();
+        self.env.plane.apply(&binding.to_string()).await.unwrap();
     }
 
     /// An autoscaler with 100 of this load per member.
@@ -117,9 +117,9 @@ impl Stage {
 
     /// The same by another profile.
     pub(super) async fn autoscale_by(&self, profile: &str, load: f64) {
-        self.world.set_load(load).await;
+        self.env.set_load(load).await;
         let more = format!("  membership: {{profileName: {profile}}}\n");
-        self.world.autoscale("broker", "StatefulSet", "broker", &more).await;
+        self.env.autoscale("broker", "StatefulSet", "broker", &more).await;
     }
 
     /// A netsplit was seen a moment ago.
@@ -127,16 +127,16 @@ impl Stage {
         self.set_netsplits(1.0).await;
         let query = format!(
             "sum(increase(vernemq_netsplit_detected{{namespace=\"{}\",pod=~\"broker-[0-9]+\"}}[5m]))",
-            self.world.namespace
+            self.env.namespace
         );
-        self.world.prometheus.wait_for(&query, |seen| seen > 0.0).await;
+        self.env.prometheus.wait_for(&query, |seen| seen > 0.0).await;
     }
 
     async fn set_netsplits(&self, count: f64) {
         let series = "vernemq_netsplit_detected{pod=\"broker-0\"}";
-        self.world.exporter.set(series, count);
-        let query = format!("vernemq_netsplit_detected{{namespace=\"{}\"}}", self.world.namespace);
-        self.world
+        self.env.exporter.set(series, count);
+        let query = format!("vernemq_netsplit_detected{{namespace=\"{}\"}}", self.env.namespace);
+        self.env
             .prometheus
             .wait_for(&query, |seen| (seen - count).abs() < 1e-9)
             .await;
@@ -148,7 +148,7 @@ impl Stage {
     }
 
     pub(super) async fn wait_pods(&self, count: u32) {
-        let sets: Api<StatefulSet> = Api::namespaced(self.world.client.clone(), &self.world.namespace);
+        let sets: Api<StatefulSet> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         patiently(&format!("{count} ready pods"), PATIENCE, || async {
             let status = sets.get("broker").await.unwrap().status.unwrap_or_default();
             let seen = (status.replicas, status.ready_replicas.unwrap_or_default());
@@ -156,7 +156,7 @@ impl Stage {
             if seen == (wanted, wanted) {
                 return Ok(());
             }
-            let autoscaler = self.world.autoscalers().get_opt("broker").await.ok().flatten();
+            let autoscaler = self.env.autoscalers().get_opt("broker").await.ok().flatten();
             let told = autoscaler.and_then(|autoscaler| autoscaler.status).unwrap_or_default();
             Err(format!("{seen:?}, {:?} {:?}", told.conditions, told.membership))
         })
@@ -165,7 +165,7 @@ impl Stage {
 
     /// Waits until what runs in a pod was started again, and is Ready.
     pub(super) async fn wait_started_again(&self, ordinal: u32) {
-        let pods: Api<Pod> = Api::namespaced(self.world.client.clone(), &self.world.namespace);
+        let pods: Api<Pod> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         let name = format!("broker-{ordinal}");
         patiently(&format!("{name} is started again"), PATIENCE, || async {
             let status = pods.get(&name).await.unwrap().status.unwrap_or_default();
@@ -184,7 +184,7 @@ impl Stage {
         for ordinal in self.ordinals(count) {
             let name = format!("broker-{ordinal}");
             patiently(&format!("{name} lists {count} members"), PATIENCE, || async {
-                let address = self.kubelet.address(&self.world.namespace, &name);
+                let address = self.kubelet.address(&self.env.namespace, &name);
                 let address = address.ok_or_else(|| "it does not run".to_owned())?;
                 // What it knows, and not what its API tells: that may want a key.
                 let members = Broker::at(address.into()).inside().await?.members;
@@ -198,7 +198,7 @@ impl Stage {
     /// Waits until no operation is under way.
     pub(super) async fn wait_rest(&self) {
         patiently("no operation is under way", PATIENCE, || async {
-            let status = self.world.status("broker").await;
+            let status = self.env.status("broker").await;
             let stable = status.conditions.iter().find(|found| found.type_ == "MembershipStable");
             let rests = status.operation.is_none() && stable.is_some_and(|stable| stable.status == "True");
             rests.then_some(()).ok_or(format!("{:?} {stable:?}", status.operation))
@@ -216,7 +216,7 @@ impl Stage {
 
     async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
         patiently(&format!("{condition}={status}/{reason}"), PATIENCE, || async {
-            let found = self.world.status("broker").await.conditions;
+            let found = self.env.status("broker").await.conditions;
             let of = found.iter().find(|found| found.type_ == condition);
             let fits = of.filter(|found| found.status == status && found.reason == reason);
             fits.map(|found| found.message.clone()).ok_or(format!("{of:?}"))
@@ -234,9 +234,9 @@ impl Stage {
     }
 
     pub(super) async fn describe(&self) -> String {
-        let namespace = &self.world.namespace;
+        let namespace = &self.env.namespace;
         let described = self
-            .world
+            .env
             .plane
             .kubectl(&["describe", "mas", "broker", "-n", namespace])
             .await;
@@ -250,18 +250,18 @@ impl Stage {
             "mas",
             "broker",
             "-n",
-            &self.world.namespace,
+            &self.env.namespace,
             "--overwrite",
             annotation,
         ];
-        let annotated = self.world.plane.kubectl(&arguments).await.unwrap();
+        let annotated = self.env.plane.kubectl(&arguments).await.unwrap();
         assert!(annotated.success, "{}", annotated.stderr);
     }
 
     /// Waits until an operation has ended so.
     pub(super) async fn wait_result(&self, beginning: &str) {
         patiently(&format!("an operation ends: {beginning}"), PATIENCE, || async {
-            let status = self.world.status("broker").await;
+            let status = self.env.status("broker").await;
             let last = status
                 .membership
                 .and_then(|membership| membership.last_result)
@@ -273,7 +273,7 @@ impl Stage {
     }
 
     pub(super) async fn finalizers(&self) -> Vec<String> {
-        let autoscaler = self.world.autoscalers().get("broker").await.unwrap();
+        let autoscaler = self.env.autoscalers().get("broker").await.unwrap();
         autoscaler.metadata.finalizers.unwrap_or_default()
     }
 
@@ -295,10 +295,10 @@ impl Stage {
     }
 
     pub(super) fn pods(&self) -> Api<Pod> {
-        Api::namespaced(self.world.client.clone(), &self.world.namespace)
+        Api::namespaced(self.env.client.clone(), &self.env.namespace)
     }
 
     pub(super) fn claims(&self) -> Api<PersistentVolumeClaim> {
-        Api::namespaced(self.world.client.clone(), &self.world.namespace)
+        Api::namespaced(self.env.client.clone(), &self.env.namespace)
     }
 }

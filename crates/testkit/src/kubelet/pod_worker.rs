@@ -1,4 +1,4 @@
-//! The life of one pod: from the moment it is placed here until its process is gone and its object removed.
+//! Runs one pod, from the moment it is placed here until its process is gone and its object removed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,8 +14,8 @@ use kube::Api;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::pod_command::{Place, PodCommand};
 use super::probe::look;
-use super::recipe::{Place, Recipe};
 use super::status::{Container, Object, Status};
 use super::{Order, Shared};
 use crate::process::{Process, ProcessSpec, Signal};
@@ -35,7 +35,7 @@ enum Stopped {
 }
 
 /// A pod that is being run.
-pub(super) struct Life {
+pub(super) struct PodWorker {
     shared: Arc<Shared>,
     pod: Pod,
     address: Ipv4Addr,
@@ -47,7 +47,7 @@ pub(super) struct Life {
     volumes: BTreeMap<String, PathBuf>,
 }
 
-impl Life {
+impl PodWorker {
     pub(super) fn new(shared: Arc<Shared>, pod: Pod, orders: watch::Receiver<Order>) -> Self {
         let (name, namespace) = (text(pod.metadata.name.as_ref()), text(pod.metadata.namespace.as_ref()));
         let uid = text(pod.metadata.uid.as_ref());
@@ -78,7 +78,7 @@ impl Life {
     pub(super) async fn run(mut self) {
         let order = match self.prepare().await {
             Err(order) => order,
-            Ok((recipe, ports)) => self.live(&recipe, &ports).await,
+            Ok((pod_command, ports)) => self.live(&pod_command, &ports).await,
         };
         // A later pod of the same name may have the name already.
         let is_ours = |host: &&String| self.shared.hosts.get(host) == Some(self.address.into());
@@ -91,7 +91,7 @@ impl Life {
     }
 
     /// Everything that must be there before the process starts.
-    async fn prepare(&mut self) -> Result<(Recipe, Vec<RecordedPort>), Order> {
+    async fn prepare(&mut self) -> Result<(PodCommand, Vec<RecordedPort>), Order> {
         let mut orders = self.orders.clone();
         let prepared = async {
             self.volumes = loop {
@@ -109,19 +109,19 @@ impl Life {
                 hosts: self.shared.hosts.directory(),
                 volumes: self.volumes.clone(),
             };
-            let recipe = match Recipe::of(&self.pod, &place) {
-                Ok(recipe) => recipe,
+            let pod_command = match PodCommand::of(&self.pod, &place) {
+                Ok(pod_command) => pod_command,
                 Err(error) => loop {
                     self.wait_for("RunContainerError", &error.to_string()).await;
                 },
             };
             let ports = loop {
-                match self.ports(&recipe) {
+                match self.ports(&pod_command) {
                     Ok(ports) => break ports,
                     Err(error) => self.wait_for("RunContainerError", &error.to_string()).await,
                 }
             };
-            (recipe, ports)
+            (pod_command, ports)
         };
         tokio::select! {
             order = told(&mut orders) => Err(order),
@@ -164,7 +164,7 @@ impl Life {
         Ok(volumes)
     }
 
-    fn ports(&self, recipe: &Recipe) -> io::Result<Vec<RecordedPort>> {
+    fn ports(&self, pod_command: &PodCommand) -> io::Result<Vec<RecordedPort>> {
         let callee = Callee {
             namespace: text(self.pod.metadata.namespace.as_ref()),
             pod: self.object.name.clone(),
@@ -174,23 +174,23 @@ impl Life {
             let (outer, inner) = ((self.address, *outer).into(), (self.address, *inner).into());
             RecordedPort::closed(outer, inner, callee.clone(), self.shared.log.clone())
         };
-        recipe.recorded.iter().map(port).collect()
+        pod_command.recorded.iter().map(port).collect()
     }
 
     /// Starts the process again and again, until it is told to end.
-    async fn live(&mut self, recipe: &Recipe, ports: &[RecordedPort]) -> Order {
-        self.status.name.clone_from(&recipe.container);
-        self.status.image.clone_from(&recipe.image);
+    async fn live(&mut self, pod_command: &PodCommand, ports: &[RecordedPort]) -> Order {
+        self.status.name.clone_from(&pod_command.container);
+        self.status.image.clone_from(&pod_command.image);
         let mut back_off = None;
         loop {
             let since = Timestamp::now();
-            let stopped = match self.start(recipe) {
+            let stopped = match self.start(pod_command) {
                 Ok(process) => {
                     ports.iter().for_each(RecordedPort::open);
-                    let stopped = self.watch(recipe, &process, since).await;
+                    let stopped = self.watch(pod_command, &process, since).await;
                     let stopped = match stopped {
                         Stopped::Told(Order::Delete) => {
-                            self.stop(recipe, &process).await;
+                            self.stop(pod_command, &process).await;
                             Stopped::Told(Order::Delete)
                         }
                         other => other,
@@ -206,8 +206,8 @@ impl Life {
                 Stopped::Told(order) => return order,
                 Stopped::Exited(code) => code,
             };
-            self.exited(code, since, recipe.restarts);
-            if !recipe.restarts {
+            self.exited(code, since, pod_command.restarts);
+            if !pod_command.restarts {
                 return told(&mut self.orders).await;
             }
             let pause = back_off.map_or(Duration::ZERO, |last: Duration| {
@@ -222,13 +222,13 @@ impl Life {
     }
 
     /// An exit code if there is no such program.
-    fn start(&mut self, recipe: &Recipe) -> Result<Arc<Process>, i32> {
+    fn start(&mut self, pod_command: &PodCommand) -> Result<Arc<Process>, i32> {
         let directory = self.shared.root.join("logs");
         // Without a log there is no process either.
         let _ = fs::create_dir_all(&directory);
         let log = directory.join(format!("{}.{}.log", self.object.name, self.object.uid));
-        let mut spec = ProcessSpec::new(&self.object.name, &recipe.program, log).args(&recipe.arguments);
-        for (name, value) in &recipe.environment {
+        let mut spec = ProcessSpec::new(&self.object.name, &pod_command.program, log).args(&pod_command.arguments);
+        for (name, value) in &pod_command.environment {
             spec = spec.env(name, value);
         }
         let process = Arc::new(Process::spawn(&spec).map_err(|_| 127)?);
@@ -238,14 +238,14 @@ impl Life {
     }
 
     /// Tells whether it is ready, until it has ended or is to end.
-    async fn watch(&mut self, recipe: &Recipe, process: &Process, since: Timestamp) -> Stopped {
+    async fn watch(&mut self, pod_command: &PodCommand, process: &Process, since: Timestamp) -> Stopped {
         self.status.now = Container::Running { since };
         self.status.phase = "Running";
-        let (ready, mut readiness) = watch::channel(recipe.readiness.is_none());
-        self.set_ready(recipe.readiness.is_none());
+        let (ready, mut readiness) = watch::channel(pod_command.readiness.is_none());
+        self.set_ready(pod_command.readiness.is_none());
         let is_first = self.status.restarts == 0;
         let probing = async {
-            match recipe.readiness.clone() {
+            match pod_command.readiness.clone() {
                 Some(probe) => look(probe, is_first, self.address, ready).await,
                 None => std::future::pending().await,
             }
@@ -269,12 +269,12 @@ impl Life {
     }
 
     /// preStop, SIGTERM, and SIGKILL when the grace period is over.
-    async fn stop(&self, recipe: &Recipe, process: &Process) {
+    async fn stop(&self, pod_command: &PodCommand, process: &Process) {
         let grace = self.shared.grace_of(&self.object.uid).unwrap_or(30);
         let end = Instant::now() + Duration::from_secs(grace);
-        if let Some((program, arguments)) = recipe.pre_stop.as_ref().and_then(|command| command.split_first()) {
+        if let Some((program, arguments)) = pod_command.pre_stop.as_ref().and_then(|command| command.split_first()) {
             let mut hook = tokio::process::Command::new(program);
-            hook.args(arguments).envs(&recipe.environment).kill_on_drop(true);
+            hook.args(arguments).envs(&pod_command.environment).kill_on_drop(true);
             // A hook that fails does not keep a pod.
             let _ = timeout(end - Instant::now(), hook.output()).await;
         }
