@@ -9,17 +9,20 @@
 )]
 
 pub mod audit;
+pub mod auth_proxy;
 pub mod binaries;
 pub mod certificates;
 pub mod elasticsearch;
 pub mod etcd;
 pub mod exporter;
 pub mod fault_proxy;
-pub mod front;
 pub mod hosts;
+pub mod http;
+pub mod http_server;
 pub mod isolation;
 pub mod kubelet;
 pub mod label_proxy;
+pub mod listener;
 pub mod metrics_api;
 pub mod node;
 pub mod plane;
@@ -30,6 +33,7 @@ pub mod rabbitmq;
 pub mod recorder;
 pub mod revisions;
 pub mod rights;
+pub mod shape;
 pub mod tcp_proxy;
 pub mod vernemq;
 pub mod wait;
@@ -37,11 +41,7 @@ pub mod wait;
 mod background;
 mod cache;
 mod component;
-mod http;
-mod http_server;
-mod listener;
 mod packages;
 mod scratch;
-mod shape;
 
 pub use http::install_crypto_provider;

@@ -1,0 +1,82 @@
+//! Answers: what would the containers of the examples show to Prometheus, if they ran?
+//!
+//! The pods are real objects, but nothing runs in them. So each Ready pod of `metrics-app` and `vernemq` gets its series here,
+//! with the numbers that its program would show: the sinusoid of the `ConfigMap` `fake-load`, and the messages of the Ready
+//! pods of `mqtt-publisher`. Whoever edits these objects changes the load.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Error};
+use autoscaler_testkit::wait::within;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use kube::api::{Api, ListParams, ResourceExt};
+
+use crate::cluster::{Cluster, PATIENCE};
+
+/// One message in five seconds, as the script in `load.yaml` sends them.
+const MESSAGES_PER_PUBLISHER: f64 = 0.2;
+
+/// MQTT clients keep their connection: a broker gets its share only some time after it has become Ready.
+const SETTLING: Duration = Duration::from_secs(5);
+
+/// Follows the pods until it is dropped; returns only why it cannot go on.
+pub(crate) async fn export(cluster: &Cluster) -> anyhow::Result<()> {
+    let pods = Api::<Pod>::namespaced(cluster.plane.client_as_admin(), "default");
+    let maps = Api::<ConfigMap>::namespaced(cluster.plane.client_as_admin(), "default");
+    let ([apps, brokers], all) = (&cluster.exporters, ListParams::default());
+    let (mut ready_since, mut swings_since) = (BTreeMap::<String, Instant>::new(), None);
+    loop {
+        let read = || async { tokio::try_join!(pods.list(&all), maps.get_opt("fake-load")) };
+        let read = within(PATIENCE, read).await.map_err(Error::msg);
+        let (pods, settings) = read.context("failed to read the pods, so there is no load")?;
+        let now = Instant::now();
+        let ready: Vec<_> = pods.into_iter().filter(is_ready).map(|pod| pod.name_any()).collect();
+        for (gone, _) in ready_since.extract_if(.., |pod, _| !ready.contains(pod)) {
+            apps.remove(&app_series(&gone));
+            brokers.remove(&broker_series(&gone));
+        }
+        for pod in ready {
+            ready_since.entry(pod).or_insert(now);
+        }
+        let pods_of = |name: &'static str| ready_since.iter().filter(move |(pod, _)| pod.starts_with(name));
+
+        swings_since = settings.as_ref().and(swings_since.or(Some(now)));
+        let value = sinusoid(&settings.unwrap_or_default(), now - swings_since.unwrap_or(now));
+        pods_of("metrics-app-").for_each(|(pod, _)| apps.set(&app_series(pod), value));
+
+        let messages: f64 = pods_of("mqtt-publisher-").map(|_| MESSAGES_PER_PUBLISHER).sum();
+        let oldest = pods_of("vernemq-").map(|(_, since)| *since).min();
+        let share = |since: Instant| f64::from(now - since >= SETTLING || Some(since) == oldest);
+        let shares: f64 = pods_of("vernemq-").map(|(_, since)| share(*since)).sum();
+        for (pod, since) in pods_of("vernemq-") {
+            brokers.set_rate(&broker_series(pod), messages * share(*since) / shares);
+        }
+        tokio::time::sleep(Duration::from_millis(250)).await;
+    }
+}
+
+fn is_ready(pod: &Pod) -> bool {
+    let conditions = pod.status.as_ref().and_then(|status| status.conditions.as_ref());
+    let ready = conditions.is_some_and(|all| all.iter().any(|one| one.type_ == "Ready" && one.status == "True"));
+    ready && pod.metadata.deletion_timestamp.is_none()
+}
+
+/// What `metrics_app.py` computes, from the moment the settings are there: rising first.
+fn sinusoid(settings: &ConfigMap, elapsed: Duration) -> f64 {
+    let setting = |name: &str, default: f64| {
+        let text = settings.data.as_ref().and_then(|data| data.get(name));
+        text.and_then(|text| text.trim().parse().ok()).unwrap_or(default)
+    };
+    let angle = std::f64::consts::TAU * elapsed.as_secs_f64() / setting("periodSeconds", 1.0);
+    setting("middle", 0.0) + setting("amplitude", 0.0) * angle.sin()
+}
+
+fn app_series(pod: &str) -> String {
+    format!("fake_load{{pod=\"{pod}\"}}")
+}
+
+fn broker_series(pod: &str) -> String {
+    let node = format!("VerneMQ@{pod}.vernemq-headless.default.svc.cluster.local");
+    format!("vernemq_mqtt_publish_received{{mqtt_version=\"4\",node=\"{node}\",pod=\"{pod}\"}}")
+}
