@@ -95,7 +95,7 @@ test-apiserver: binaries ## The operator against real etcd, kube-apiserver, kube
 .PHONY: test-membership
 test-membership: binaries ## The same with clusters: members that leave and come under the real controllers (FILTER=name)
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
-		$(or $(FILTER),membership::)
+		--skip membership::previous $(or $(FILTER),membership::)
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## The operator killed, and paused, at every effect of what is done with members, on a real API server (CRASH_WALK=short for a part)
@@ -129,7 +129,7 @@ test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is sup
 	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(PROGRAMS)/demo
 
 # What runs while the nodes wait.
-BESIDE ?= test-membership test-rabbitmq
+BESIDE ?= test-membership test-takeover test-rabbitmq
 # These get nodes of their own after that, so that both sides end at about the same time.
 SECOND_NODES := release:: upgrade::
 
@@ -295,6 +295,11 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 		TIMESTAMP=$$(git log -1 --format=%ct $(PREVIOUS)) CARGO_TARGET_DIR=$(abspath $(BUILT))
 	@$(CARGO) clean --quiet --workspace --release --target $(RUST_TARGET)
 	@mv $@.new/source/dist/image.tar $@.new/ && mv $@.new $@
+
+.PHONY: test-takeover
+test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## The operator of the version before is replaced in the middle of a leave
+	PREVIOUS_OPERATOR=$(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler \
+		$(CARGO) test --locked --workspace --test apiserver -- membership::previous
 
 .PHONY: image-reproducible
 image-reproducible: image ## Build the image once more from a clone elsewhere, and compare the digests

@@ -13,6 +13,7 @@ mod numbers;
 mod overtaken;
 mod panels;
 mod people;
+mod previous;
 pub(crate) mod profiles;
 mod rabbitmq;
 mod rights;

@@ -8,7 +8,6 @@ use autoscaler_testkit::ports::free_address;
 use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::wait::eventually;
 
-use crate::shared::operator_binary;
 use crate::test_env::{DEADLINE, TestEnv};
 
 /// A running operator.
@@ -53,7 +52,7 @@ impl TestEnv {
     pub(crate) fn spawn_operator(&self, name: &str, kubeconfig: &Path, flags: &[&str]) -> Operator {
         let address = free_address();
         let log = self.directory.join(format!("{name}.log"));
-        let spec = ProcessSpec::new(name, operator_binary(), log)
+        let spec = ProcessSpec::new(name, &self.program, log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
             .args(self.source.iter().flat_map(|url| ["--prometheus-url", url.as_str()]))
             .env(

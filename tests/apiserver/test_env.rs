@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
 pub(crate) use crate::operator::Operator;
-use crate::shared::{plane, rbac_file};
+use crate::shared::{operator_binary, plane, rbac_file};
 
 /// How long anything may take before the test gives up: generous, since the machine may be busy.
 pub(crate) const DEADLINE: Duration = Duration::from_mins(1);
@@ -39,6 +39,8 @@ pub(crate) struct TestEnv {
     pub(crate) proxy: Arc<FaultProxy>,
     /// What operators are given as `--prometheus-url`: the proxy.
     pub(crate) source: Option<String>,
+    /// What its operators run.
+    pub(crate) program: PathBuf,
     /// Its operators watch all namespaces: only on a plane of its own.
     pub(crate) has_the_cluster: bool,
     pub(crate) directory: PathBuf,
@@ -84,6 +86,7 @@ impl TestEnv {
         let env = Self {
             client: plane.client_as_admin(),
             source: Some(proxy.url()),
+            program: operator_binary(),
             has_the_cluster: false,
             proxy,
             plane,
@@ -108,6 +111,7 @@ impl TestEnv {
             prometheus: self.prometheus.clone(),
             proxy: self.proxy.clone(),
             source: self.source.clone(),
+            program: self.program.clone(),
             has_the_cluster: self.has_the_cluster,
             directory: self.directory.clone(),
             began: self.audit_log().mark().unwrap(),

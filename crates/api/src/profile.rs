@@ -1,7 +1,7 @@
 //! The `MembershipProfile` resource: how one kind of clustered system lets a member go and takes one in, as data.
 //!
 //! Only shapes and bounds stand here. What the templates and expressions mean is `docs/reference/profiles.md`; they are
-//! compiled, under bounds, by `autoscaler-members`, and the status says whether that worked. Every list is ordered, and so
+//! compiled, under bounds, by `autoscaler-member-client`, and the status says whether that worked. Every list is ordered, and so
 //! are the parts of a query: to VerneMQ their order matters.
 
 #![expect(

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::autoscaler::Autoscaler;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::spec::EffectiveMode;
-use crate::autoscaler::unconfirmed_scale::UnconfirmedScale;
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::observe::Blocked;
@@ -107,8 +107,8 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
     }
 }
 
-fn of_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> UnconfirmedScale {
-    UnconfirmedScale {
+fn of_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
+    ScaleAttempt {
         target_uid: seen.target.uid.clone(),
         from,
         to,
@@ -118,9 +118,9 @@ fn of_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, 
     }
 }
 
-fn of_restoration(target: &TargetView, Restoration { change, at }: Restoration) -> UnconfirmedScale {
+fn of_restoration(target: &TargetView, Restoration { change, at }: Restoration) -> ScaleAttempt {
     let why = explain::corrected(change);
-    UnconfirmedScale {
+    ScaleAttempt {
         target_uid: target.uid.clone(),
         from: change.from,
         to: change.to,
@@ -132,16 +132,11 @@ fn of_restoration(target: &TargetView, Restoration { change, at }: Restoration) 
 
 /// Writes the size, unless the pods are members of a cluster, which go and come one at a time; and unless the autoscaler is being deleted:
 /// whoever shares its target does not see it any more (R22).
-async fn write(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    target: &TargetView,
-    attempt: UnconfirmedScale,
-) -> Effect {
+async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
-    let UnconfirmedScale { from, to, at, .. } = attempt;
+    let ScaleAttempt { from, to, at, .. } = attempt;
     if to == Replicas::ZERO {
         // Whoever finds no replica then knows that it is no pause (R25).
         let mut asleep = autoscaler.status.newest().clone();

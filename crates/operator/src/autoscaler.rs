@@ -4,9 +4,9 @@
 pub(crate) mod membership;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
+pub(crate) mod scale_attempt;
 pub(crate) mod spec;
 pub(crate) mod status;
-pub(crate) mod unconfirmed_scale;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,9 +19,9 @@ use tokio::sync::watch;
 
 use self::membership::MembershipState;
 use self::memory::{Memory, Resumption};
+use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::StoredStatus;
-use self::unconfirmed_scale::UnconfirmedScale;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{Clock, Correction};
 use crate::sources::Sources;
@@ -37,7 +37,7 @@ pub(crate) struct Autoscaler {
     pub snapshot: Arc<Snapshot>,
     /// What its spec comes down to.
     pub spec: Result<CompiledSpec, SpecError>,
-    /// Evaluations change it.
+    /// Evaluations change it. An operation on a member adds its own change of size.
     pub memory: Memory,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
@@ -205,11 +205,11 @@ impl Autoscaler {
 }
 
 /// The last term may have changed the size for an operation and not lived to remember it.
-fn unfinished(membership: &MembershipState, now: Timestamp) -> Option<UnconfirmedScale> {
+fn unfinished(membership: &MembershipState, now: Timestamp) -> Option<ScaleAttempt> {
     let (from, to) = membership.unfinished_change()?;
     let operation = membership.operation()?;
     let why = explain::membership::operation(operation);
-    Some(UnconfirmedScale {
+    Some(ScaleAttempt {
         target_uid: operation.target.clone(),
         from,
         to,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_core::Continuity;
-use autoscaler_members::Members;
+use autoscaler_member_client::Members;
 use kube::core::DynamicObject;
 use serde_json::json;
 use tokio::sync::watch;

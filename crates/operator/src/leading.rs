@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use autoscaler_members::Members;
+use autoscaler_member_client::Members;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 

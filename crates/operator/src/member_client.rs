@@ -1,10 +1,10 @@
 //! The members as the driver sees them: they are asked, and acted on. The one implementation outside tests is
-//! `autoscaler-members`.
+//! `autoscaler-member-client`.
 
 use std::time::Duration;
 
 use autoscaler_core::membership::Reply;
-use autoscaler_members::{ActRequest, Found, LookRequest, Members, Questions};
+use autoscaler_member_client::{ActRequest, Found, LookRequest, Members, Questions};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 

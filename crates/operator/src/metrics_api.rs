@@ -40,7 +40,7 @@ const KINDS: Duration = Duration::from_hours(1);
 pub(crate) struct MetricsApi {
     client: Client,
     /// One for each [`Api`].
-    gates: [ApiGuard; 3],
+    guards: [ApiGuard; 3],
     answers: Arc<Share<Result<Arc<Answer>, Failure>>>,
     plurals: Arc<Share<Result<String, Failure>>>,
 }
@@ -61,7 +61,7 @@ impl MetricsApi {
     pub(crate) fn new(client: Client, guard: &ApiGuard) -> Self {
         Self {
             client,
-            gates: std::array::from_fn(|_| guard.with_own_places(IN_FLIGHT)),
+            guards: std::array::from_fn(|_| guard.with_own_places(IN_FLIGHT)),
             answers: Share::new(),
             plurals: Share::new(),
         }
@@ -104,7 +104,7 @@ impl MetricsApi {
 
     /// One request, unless somebody has made it no longer ago than this.
     async fn get(&self, api: Api, path: String, age: Duration) -> Result<Arc<Answer>, Failure> {
-        let (client, guard) = (self.client.clone(), self.gates[api as usize].clone());
+        let (client, guard) = (self.client.clone(), self.guards[api as usize].clone());
         let asked = self.answers.ask(
             &path.as_str().into(),
             within(age),
@@ -127,7 +127,7 @@ impl MetricsApi {
             // The autoscaler's own, whatever the name says: others may be other people's.
             return Ok("metrics".to_owned());
         }
-        let (client, guard) = (self.client.clone(), self.gates[Api::Custom as usize].clone());
+        let (client, guard) = (self.client.clone(), self.guards[Api::Custom as usize].clone());
         let (group, kind) = (group(object).to_owned(), object.kind.clone());
         let asked = self.plurals.ask(
             &format!("{kind}.{group}").into(),

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use autoscaler_api::status::MAX_STORED_PROFILE;
 use autoscaler_api::{MembershipProfile, MembershipProfileSpec, SpecError};
-use autoscaler_members::{Compiled, built_in};
+use autoscaler_member_client::{Compiled, built_in};
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher;

@@ -87,7 +87,8 @@ async fn evaluate(
         now,
     };
     let observed = Box::pin(observe(context, input, &mut autoscaler.memory, &mut autoscaler.pods));
-    let mut seen = match stop.run_until_cancelled(observed).await? {
+    let observed = stop.run_until_cancelled(observed).await;
+    let mut seen = match observed.filter(|_| !stop.is_cancelled())? {
         Ok(seen) => seen,
         Err(blocked) => {
             return Some(Plan::blocked(

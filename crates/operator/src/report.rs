@@ -15,9 +15,8 @@ use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
-use crate::autoscaler::memory::Memory;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
-use crate::autoscaler::unconfirmed_scale::UnconfirmedScale;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
@@ -32,18 +31,9 @@ pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted
     log(autoscaler, &acted, &changes);
     gauge(context, autoscaler, &acted, &next.conditions);
     // First what is to be remembered.
-    let is_unsaid = write(context, autoscaler, &next, now).await;
-    tell(
-        context,
-        &autoscaler.snapshot,
-        &autoscaler.memory,
-        &mut autoscaler.membership,
-        &acted,
-        &changes,
-        now,
-    )
-    .await;
-    if is_unsaid {
+    let refusal = write(context, autoscaler, &next, now).await;
+    tell(context, autoscaler, &acted, &changes).await;
+    if let Some(Unsaid) = refusal {
         say_refused(context, autoscaler, now).await;
     }
     outcome(&acted)
@@ -61,10 +51,10 @@ pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) 
         conditions,
         operation(&autoscaler.membership),
     );
-    let is_unsaid = write(context, autoscaler, &next, now).await;
+    let refusal = write(context, autoscaler, &next, now).await;
     let events = events(&mut autoscaler.membership, &changes);
     tell_all(context, &autoscaler.snapshot, events, now).await;
-    if is_unsaid {
+    if let Some(Unsaid) = refusal {
         say_refused(context, autoscaler, now).await;
     }
 }
@@ -99,7 +89,7 @@ fn why(acted: &Acted, to: Replicas) -> String {
 /// One line for every act and every change of a condition; nothing at rest.
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
-    if let Some(UnconfirmedScale { from, to, why, .. }) = &autoscaler.memory.confirmed {
+    if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         tracing::info!(%namespace, %name, %from, %to, %why, "scaled, although no answer had come");
     }
     match (acted.effect(), acted.decided()) {
@@ -117,8 +107,8 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
 
 fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[ConditionChange]) {
     let (namespace, name) = (&snapshot.namespace, &snapshot.name);
-    for event_note in membership.report().into_iter().flat_map(|report| &report.events) {
-        tracing::info!(%namespace, %name, what = event_note.note(), "members");
+    for event in membership.report().into_iter().flat_map(|report| &report.events) {
+        tracing::info!(%namespace, %name, what = event.note(), "members");
     }
     for change in changes {
         let (condition, reason, detail) = (change.condition.as_str(), &change.reason, &change.message);
@@ -182,23 +172,15 @@ fn condition(of: &Condition) -> ConditionGauge {
 }
 
 /// Events for a change of size, and for conditions that people wait for.
-async fn tell(
-    context: &Context,
-    snapshot: &Snapshot,
-    memory: &Memory,
-    membership: &mut MembershipState,
-    acted: &Acted,
-    changes: &[ConditionChange],
-    now: Timestamp,
-) {
-    let mut events = events(membership, changes);
-    if let Some(UnconfirmedScale { from, to, why, .. }) = &memory.confirmed {
+async fn tell(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
+    let mut events = events(&mut autoscaler.membership, changes);
+    if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
     }
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
     }
-    tell_all(context, snapshot, events, now).await;
+    tell_all(context, &autoscaler.snapshot, events, acted.at()).await;
 }
 
 /// Conditions that people wait for, and what happened to members, each once.
@@ -212,35 +194,42 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
 
 async fn tell_all(context: &Context, snapshot: &Snapshot, events: Vec<EventNote>, now: Timestamp) {
     let related = snapshot.spec().map(|spec| &spec.scale_target_ref);
-    for event_note in events {
+    for event in events {
         context
             .events
-            .send(&context.metrics, snapshot, related, event_note, now)
+            .send(&context.metrics, snapshot, related, event, now)
             .await;
     }
 }
 
-/// Writes the status if it says something new, or if an earlier attempt came to nothing. Returns whether it was refused for what the
-/// definition lacks, and nobody has been told yet.
-async fn write(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+/// A status was refused for what the definition lacks, and nobody has been told yet.
+struct Unsaid;
+
+/// Writes the status if it says something new, or if an earlier attempt came to nothing.
+async fn write(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    next: &MetricAutoscalerStatus,
+    now: Timestamp,
+) -> Option<Unsaid> {
     let news = is_worth_writing(&autoscaler.status.accepted, next, now);
     if !autoscaler.status.is_due(news, context.clock.boot()) {
         if news {
             autoscaler.status.keep(next);
         }
-        return false;
+        return None;
     }
     let Some(refused) = autoscaler.status.outdated_crd.take() else {
         send(context, autoscaler, next).await;
-        return autoscaler.status.outdated_crd.is_some();
+        return autoscaler.status.outdated_crd.is_some().then_some(Unsaid);
     };
     // The definition may have been updated meanwhile.
     if send(context, autoscaler, &refused.again(next)).await {
-        return false;
+        return None;
     }
     autoscaler.status.outdated_crd = Some(refused);
     let said = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
-    !said
+    (!said).then_some(Unsaid)
 }
 
 /// Says that the status was refused, with what was accepted before.
@@ -261,16 +250,7 @@ async fn say_refused(context: &Context, autoscaler: &mut Autoscaler, now: Timest
     send(context, autoscaler, &accepted).await;
     // What matters is still to be stored.
     autoscaler.status.owe();
-    tell(
-        context,
-        &autoscaler.snapshot,
-        &autoscaler.memory,
-        &mut autoscaler.membership,
-        &acted,
-        &changes,
-        now,
-    )
-    .await;
+    tell(context, autoscaler, &acted, &changes).await;
 }
 
 #[cfg(test)]

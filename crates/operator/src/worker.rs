@@ -36,7 +36,7 @@ const ABSENCE: Duration = Duration::from_mins(5);
 pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace>, stop: CancellationToken) -> bool {
     let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
     let evaluation: Evaluation = |context, autoscaler, turn, stop| Box::pin(take_turn(context, autoscaler, turn, stop));
-    let flushed = Box::pin(look_after(&context, autoscaler, &pace, &stop, evaluation)).await;
+    let flushed = Box::pin(take_turns(&context, autoscaler, &pace, &stop, evaluation)).await;
     context.metrics.forget(&name, &uid);
     flushed
 }
@@ -45,7 +45,7 @@ pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace
 type Evaluation =
     for<'a> fn(&'a Context, &'a mut Autoscaler, Turn, &'a CancellationToken) -> BoxFuture<'a, EvaluationOutcome>;
 
-async fn look_after(
+async fn take_turns(
     context: &Context,
     mut autoscaler: Autoscaler,
     pace: &Pace,
@@ -71,13 +71,13 @@ async fn look_after(
             () = context.clock.sleep_until(next) => {}
         }
         if context.clock.boot() < due {
-            evaluate(context, &mut autoscaler, &mut panics, Turn::Look, stop, evaluation).await;
+            catch_panics(context, &mut autoscaler, &mut panics, Turn::Look, stop, evaluation).await;
             continue;
         }
         earliest = context.clock.boot().plus(context.settings.min_interval);
         let began = context.clock.boot();
         let lateness = began.since(due);
-        let outcome = evaluate(context, &mut autoscaler, &mut panics, Turn::Evaluate, stop, evaluation).await;
+        let outcome = catch_panics(context, &mut autoscaler, &mut panics, Turn::Evaluate, stop, evaluation).await;
         let took = context.clock.boot().since(began);
         context.metrics.evaluated(outcome, lateness, took);
         due = next_due(context, &autoscaler, panics);
@@ -103,7 +103,7 @@ fn next_turn(stored: &StoredStatus, membership: &MembershipState, panics: u32, e
 }
 
 /// One evaluation, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
-async fn evaluate(
+async fn catch_panics(
     context: &Context,
     autoscaler: &mut Autoscaler,
     panics: &mut u32,
@@ -213,7 +213,7 @@ mod tests {
             let (context, stop) = (context.clone(), stop.clone());
             tasks.spawn(async move {
                 let _newest = newest;
-                Box::pin(look_after(&context, autoscaler, &pace, &stop, evaluation)).await
+                Box::pin(take_turns(&context, autoscaler, &pace, &stop, evaluation)).await
             });
         }
         tokio::time::sleep(Duration::from_mins(10)).await;

@@ -64,7 +64,7 @@ fn forbidden<'a>(path: &str, source: &'a str) -> Vec<&'a str> {
     let code = lines.filter(|line| !line.trim_start().starts_with("//"));
     let paths = code.flat_map(|line| line.split("crate::").skip(1));
     // `crate::{a, b}` is no module's name, and is refused too.
-    let modules = paths.filter_map(|path| path.split([':', ';']).next());
+    let modules = paths.filter_map(|path| path.split([':', ';', ')']).next());
     modules
         .filter(|module| *module != own && !allowed.contains(module))
         .collect()

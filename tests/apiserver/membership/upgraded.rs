@@ -1,4 +1,4 @@
-//! The operator is upgraded while a member leaves. There is no two versions' worth of binaries: one process ends as a rollout ends
+//! The operator is upgraded while a member leaves. Both run the same program (`previous.rs` has two): one process ends as a rollout ends
 //! it, the profile is another one, whose steps have other names, and the next process begins. The operation goes on by the steps
 //! with which it began, which are kept in status.
 //!

@@ -2,7 +2,7 @@
 //! the process panic, abort or stall. What compiles has one digest.
 
 use autoscaler_api::MembershipProfileSpec;
-use autoscaler_members::Compiled;
+use autoscaler_member_client::Compiled;
 use serde_json::json;
 
 /// Compiles a profile whose proof is the first line of the input, and whose path is the rest.

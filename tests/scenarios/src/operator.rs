@@ -1,5 +1,5 @@
 //! What the operator does around the core, in its order: observe, decide, probe and decide again, act, write status
-//! (`crates/operator/src/reconcile`). Everything else of it is left to the suites that run it.
+//! (`crates/operator/src/reconcile.rs`). Everything else of it is left to the suites that run it.
 
 use autoscaler_core::decision::Rescale;
 use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};

@@ -55,7 +55,7 @@ pub(crate) struct Cache<V> {
 impl<V> fmt::Debug for Cache<V> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter
-            .debug_struct("Mirror")
+            .debug_struct("Cache")
             .field("first", &*self.first.borrow())
             .finish_non_exhaustive()
     }

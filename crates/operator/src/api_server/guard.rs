@@ -207,7 +207,7 @@ impl ApiGuard {
         }
     }
 
-    /// The same gate with a line of its own: what waits there takes no place from anybody else.
+    /// The same guard with a line of its own: what waits there takes no place from anybody else.
     #[must_use]
     pub(crate) fn with_own_places(&self, places: usize) -> Self {
         Self {

@@ -203,6 +203,7 @@ fn silence(open: Arc<()>, end: impl Future<Output = ()> + Send + 'static) -> Res
 
 fn refusal(status: u16) -> Response<Body> {
     let (reason, message) = match status {
+        403 => ("Forbidden", "x"),
         404 => ("NotFound", "there is no such thing"),
         _ => ("InternalError", "etcd is away"),
     };

@@ -5,7 +5,7 @@ use autoscaler_core::history::{Readiness, Stored};
 use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
-use super::unconfirmed_scale::UnconfirmedScale;
+use super::scale_attempt::ScaleAttempt;
 use crate::sources::Chosen;
 use crate::workload::shortage::Shortage;
 
@@ -19,9 +19,9 @@ pub(crate) struct Memory {
     /// The sources whose numbers it is made of. Held here, a tenant's client keeps what it knows between evaluations.
     pub sources: Chosen,
     /// A write of the size that may have been carried out, for all we were told.
-    pub unconfirmed: Option<UnconfirmedScale>,
+    pub unconfirmed: Option<ScaleAttempt>,
     /// The same, found by the present evaluation to be carried out.
-    pub confirmed: Option<UnconfirmedScale>,
+    pub confirmed: Option<ScaleAttempt>,
     /// When the present rollout of the target last went on, and how many replicas were updated then.
     pub rollout_since: Option<(Timestamp, Replicas)>,
     /// Fewer replicas of the target are Ready than it should have.
@@ -78,13 +78,13 @@ impl Memory {
 
     /// A change that we tried to make, and whose answer was lost, is ours if that is what is found now. Returns it then.
     pub(crate) fn confirm(&mut self, uid: &str, found: Replicas, now: Timestamp) -> Option<Change> {
-        let (write, known) = (self.unconfirmed.take()?, self.history.last_replicas);
-        let change = write.carried_out(uid, known, now, found);
+        let (attempt, known) = (self.unconfirmed.take()?, self.history.last_replicas);
+        let change = attempt.carried_out(uid, known, now, found);
         if change.is_some() {
-            self.confirmed = Some(write);
-        } else if known == Some(found) && !write.is_over(now) {
+            self.confirmed = Some(attempt);
+        } else if known == Some(found) && !attempt.is_over(now) {
             // It may still happen.
-            self.unconfirmed = Some(write);
+            self.unconfirmed = Some(attempt);
         }
         change
     }

@@ -75,7 +75,7 @@ impl Plan {
     /// Remembers that nothing could be decided.
     pub(crate) fn blocked(blocked: Box<Blocked>, spec: Option<&CompiledSpec>, memory: &mut Memory) -> Self {
         // What is found after that may be anybody's.
-        memory.unconfirmed.take_if(|write| write.is_over(blocked.now));
+        memory.unconfirmed.take_if(|attempt| attempt.is_over(blocked.now));
         let history = &mut memory.history;
         if !(blocked.is_passing && history.acting) {
             // Whatever the reason, from here on we do not act: acting again starts the clocks anew (R14), so what others

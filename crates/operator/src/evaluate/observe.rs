@@ -36,7 +36,7 @@ pub(crate) struct Input<'a> {
     pub now: Timestamp,
 }
 
-/// Everything that a decision needs.
+/// Everything that a decision needs, once the readings are added.
 #[derive(Debug)]
 pub(crate) struct Seen {
     /// For the core.
@@ -53,7 +53,7 @@ pub(crate) struct Seen {
     pub reference: ScaleTargetRef,
     /// Where it is.
     pub namespace: String,
-    /// What is compiled of the spec.
+    /// The compiled spec.
     pub spec: CompiledSpec,
     /// What may be done.
     pub mode: EffectiveMode,
@@ -184,7 +184,7 @@ async fn seen(
     let shortage = shortage::describe(&context.targets, &mut memory.shortage, named, &target, went_on, now);
     spec.notes.extend(shortage.await);
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
-        own_pods(context, watch, &namespace, &target).await.map(Some)
+        watch_pods(context, watch, &namespace, &target).await.map(Some)
     } else {
         *watch = None;
         Ok(None)
@@ -217,7 +217,7 @@ async fn seen(
 }
 
 /// The target's own pods, watched from the first evaluation that needs them to the first that does not.
-async fn own_pods(
+async fn watch_pods(
     context: &Context,
     watch: &mut Option<TargetPods>,
     namespace: &str,

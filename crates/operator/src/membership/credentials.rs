@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use autoscaler_members::{Compiled, Credential, Tls, TlsError};
+use autoscaler_member_client::{Compiled, Credential, Tls, TlsError};
 use autoscaler_promql::typed;
 
 /// Longest credential in bytes.
@@ -153,7 +153,7 @@ impl<'a> Files<'a> {
 
 #[cfg(test)]
 mod tests {
-    use autoscaler_members::built_in;
+    use autoscaler_member_client::built_in;
 
     use super::*;
 

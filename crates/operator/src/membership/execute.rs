@@ -13,7 +13,7 @@ use autoscaler_core::membership::{
     begin as core_begin, step,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
-use autoscaler_members::{ActRequest, Members};
+use autoscaler_member_client::{ActRequest, Members};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Api;
@@ -30,8 +30,8 @@ use crate::api_server::snapshot::Requests;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
-use crate::autoscaler::unconfirmed_scale::UnconfirmedScale;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::metrics::ScaleWriteOutcome;
@@ -303,7 +303,7 @@ fn note_resize(
             report.line = Some(line);
         }
         ScaleWrite::Unknown => {
-            autoscaler.memory.unconfirmed = Some(UnconfirmedScale {
+            autoscaler.memory.unconfirmed = Some(ScaleAttempt {
                 target_uid: look.live.target.uid.clone(),
                 from,
                 to,

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{Fact, Gate, GateTime, TargetState};
-use autoscaler_members::{Cluster, Container, Credential, Pod, Tls};
+use autoscaler_member_client::{Cluster, Container, Credential, Pod, Tls};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1;
 use k8s_openapi::api::core::v1::{Namespace, Node, PersistentVolumeClaim};
@@ -79,7 +79,7 @@ pub(super) struct Reader<'a> {
 
 impl Reader<'_> {
     /// Everything but what only some operations need. None if there is no such target.
-    pub(super) async fn live(
+    pub(super) async fn live_target(
         &self,
         domain: &str,
         credential: Option<Credential>,

@@ -8,7 +8,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
 };
-use autoscaler_members::{Compiled, Found, LookRequest, Members};
+use autoscaler_member_client::{Compiled, Found, LookRequest, Members};
 use jiff::Timestamp;
 
 use super::credentials;
@@ -112,7 +112,7 @@ pub(super) async fn look(
     let credential = credentials::read(directory, namespace, &profile.compiled).await?;
     let tls = credentials::read_tls(directory, namespace, &profile.compiled).await?;
     let reader = reader(context, namespace, &reference.name);
-    let live = reader.live(&settings.cluster_domain, credential, tls).await?;
+    let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
     let live = live.ok_or_else(|| Obstacle::NoTarget(reference.name.clone()))?;
     let operation = autoscaler.membership.operation();
     let about = match operation {
@@ -300,7 +300,7 @@ fn world(
 }
 
 fn pods(live: &LiveTarget, profile: &Compiled) -> Vec<PodState> {
-    let state = |pod: &autoscaler_members::Pod| PodState {
+    let state = |pod: &autoscaler_member_client::Pod| PodState {
         ordinal: pod.ordinal,
         uid: pod.uid.clone(),
         member: Members::name(profile, &live.cluster, pod.ordinal),

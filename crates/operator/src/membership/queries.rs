@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_core::Reading;
-use autoscaler_members::Questions;
+use autoscaler_member_client::Questions;
 use autoscaler_promql::{PlannedQuery, Prometheus};
 use futures::FutureExt;
 use futures::future::BoxFuture;

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use autoscaler_members::built_in;
+use autoscaler_member_client::built_in;
 use serde_json::{Value, json};
 
 use super::*;

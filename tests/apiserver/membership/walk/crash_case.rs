@@ -102,7 +102,7 @@ impl CrashCase {
     }
 
     /// The same once it has the lease.
-    pub(super) async fn operator_that_leads(&self, name: &str) -> Operator {
+    pub(in super::super) async fn operator_that_leads(&self, name: &str) -> Operator {
         let operator = self.operator(name).await;
         let leases: Api<Lease> = Api::namespaced(self.cluster.env.client.clone(), &self.cluster.env.namespace);
         patiently(&format!("{name} leads"), PATIENCE, || async {

@@ -1,5 +1,5 @@
 //! The operator around the machine, as far as it counts here: it looks every second, and again at once where a look has only led on
-//! (`crates/operator/src/membership/tend.rs`); after a shrink that was taken back it rests (`memory.rs` beside it); and a new leader
+//! (`crates/operator/src/membership/driver.rs`); after a shrink that was taken back it rests (`PastOperations`); and a new leader
 //! sends nothing to members before what the last one sent has arrived (`takeover.rs`).
 
 use autoscaler_core::explain::membership as explain;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
-use autoscaler_members::{ActRequest, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions};
+use autoscaler_member_client::{ActRequest, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::Value;

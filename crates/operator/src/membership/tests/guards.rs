@@ -63,9 +63,7 @@ async fn m6_an_abort_starts_the_cooldown_of_a_shrink() {
     cluster.until(2, works_at(WOULD_COMMIT)).await;
     let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
     cluster.annotate("abort", &id);
-    cluster
-        .until(2, |current| matches!(current, CurrentOperation::Nothing))
-        .await;
+    cluster.until(2, |held| matches!(held, CurrentOperation::Nothing)).await;
     let mut rested = 0;
     while !cluster.autoscaler.membership.is_busy() {
         cluster.turn(2).await;
@@ -112,13 +110,13 @@ async fn m13_an_autoscaler_is_let_go_at_the_deadline_and_the_target_told_what_is
     cluster.server.serve("/api/v1/namespaces/default", namespace);
     cluster.until(2, works_at(Work::Leave(Leave::Patched))).await;
     cluster.server.edit("web", delete);
-    let mut current = 0;
+    let mut held = 0;
     while cluster.object()["metadata"]["finalizers"] != json!([]) {
         cluster.turn(2).await;
-        current += 1;
-        assert!(current < 3_700, "it is held for ever");
+        held += 1;
+        assert!(held < 3_700, "it is held for ever");
     }
-    assert!(current > 3_400, "{current} s");
+    assert!(held > 3_400, "{held} s");
     let events = cluster.server.events();
     let is_abandoned = |event: &&Value| event["reason"] == reason::OPERATION_ABANDONED;
     let report = events.iter().find(is_abandoned).expect("an event tells of it");

@@ -59,7 +59,7 @@ async fn m9_a_spec_that_cannot_be_read_takes_nothing_of_an_operation_away() {
 async fn m9_a_report_that_comes_before_any_look_keeps_the_profile_and_what_is_remembered() {
     let mut cluster = TestCluster::new(3);
     cluster
-        .until(2, |current| matches!(current, CurrentOperation::Operation(_)))
+        .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
         .await;
     cluster.turn(2).await;
     cluster
@@ -80,7 +80,7 @@ async fn m9_a_report_that_comes_before_any_look_keeps_the_profile_and_what_is_re
 async fn what_has_happened_to_a_member_is_told_once() {
     let mut cluster = TestCluster::new(3);
     cluster
-        .until(2, |current| matches!(current, CurrentOperation::Operation(_)))
+        .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
         .await;
     cluster.report_early().await;
     let events = cluster.server.events();
@@ -102,32 +102,32 @@ async fn held_after_its_deletion(profile: Option<String>) -> u32 {
         object["metadata"]["deletionTimestamp"] = json!("1970-01-01T00:00:00Z");
     });
     cluster.take_over();
-    let mut current = 0;
+    let mut held = 0;
     while cluster.object()["metadata"]["finalizers"] == json!([FINALIZER]) {
         cluster.turn(2).await;
-        current += 1;
-        assert!(current < 10_000, "it is held for ever");
+        held += 1;
+        assert!(held < 10_000, "it is held for ever");
     }
-    current
+    held
 }
 
 /// Whoever can read it may be about to lead again.
 #[tokio::test(start_paused = true)]
 async fn m13_an_operation_that_cannot_be_read_holds_a_deleted_autoscaler_for_an_hour() {
-    let current = Box::pin(held_after_its_deletion(None)).await;
-    assert!((3_500..3_700).contains(&current), "{current} s");
+    let held = Box::pin(held_after_its_deletion(None)).await;
+    assert!((3_500..3_700).contains(&held), "{held} s");
 }
 
 #[tokio::test(start_paused = true)]
 async fn m13_or_for_as_long_as_the_profile_that_it_began_with_allows() {
     let mut cluster = TestCluster::new(3);
     cluster
-        .until(2, |current| matches!(current, CurrentOperation::Operation(_)))
+        .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
         .await;
     cluster.turn(2).await;
     let profile = cluster.object()["status"]["operation"]["profile"].clone();
     let mut profile: Value = serde_json::from_str(profile.as_str().unwrap()).unwrap();
     profile["times"]["totalSeconds"] = json!(600);
-    let current = Box::pin(held_after_its_deletion(Some(profile.to_string()))).await;
-    assert!((500..700).contains(&current), "{current} s");
+    let held = Box::pin(held_after_its_deletion(Some(profile.to_string()))).await;
+    assert!((500..700).contains(&held), "{held} s");
 }

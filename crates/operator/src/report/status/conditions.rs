@@ -279,9 +279,9 @@ fn scaling_limited(decided: &Decided) -> Finding {
     let is_stabilized = decision.limits().any(|limit| limit.cause.is_stabilization());
     let telling = |limit: &&Limit| !(is_stabilized && limit.cause.is_bound());
     let mut limits = decision.limits().filter(telling).rev();
-    let report = limits.find_map(|limit| Some((limit_reason(limit)?, explain::limit(limit))));
+    let limit = limits.find_map(|limit| Some((limit_reason(limit)?, explain::limit(limit))));
     // A metric that blocks scaling down is never silent (R4). Of a target that is too small that is not the first thing to know.
-    match (report, explain::blocking(decision)) {
+    match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
             return (Status::True, reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
         }

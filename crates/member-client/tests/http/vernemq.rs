@@ -4,7 +4,7 @@ use autoscaler_core::membership::{Effect, Fact, GateTime, Reply};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::cluster::Stage;
+use crate::cluster::TestCluster;
 use crate::member::Says;
 
 pub(crate) const SHOW: &str = "GET /api/v1/cluster/show";
@@ -57,23 +57,23 @@ pub(crate) fn text(text: &str) -> Value {
 }
 
 /// Three members that agree, serve, and are well.
-pub(crate) async fn three() -> Stage {
-    let stage = Stage::of("vernemq", 3).await;
-    stage.all_say(SHOW, &show(&stage.names(0..3)));
-    stage.all_say(LISTENERS, &running());
+pub(crate) async fn three() -> TestCluster {
+    let fixture = TestCluster::of("vernemq", 3).await;
+    fixture.all_say(SHOW, &show(&fixture.names(0..3)));
+    fixture.all_say(LISTENERS, &running());
     let status = |name: &str| (name.to_owned(), json!({"num_online": 7, "num_offline": 40}));
-    let of_all: serde_json::Map<String, Value> = stage.names(0..3).iter().map(|name| status(name)).collect();
-    stage.all_say(STATUS, &json!([of_all]));
-    stage
+    let of_all: serde_json::Map<String, Value> = fixture.names(0..3).iter().map(|name| status(name)).collect();
+    fixture.all_say(STATUS, &json!([of_all]));
+    fixture
 }
 
 #[tokio::test]
 async fn three_members_that_are_well_say_so() {
-    let stage = three().await;
-    let found = stage.look().await;
+    let fixture = three().await;
+    let found = fixture.look().await;
     assert_eq!(found.trouble, Vec::<String>::new());
     for view in &found.views {
-        assert_eq!(view.lists.as_deref(), Some(stage.names(0..3).as_slice()));
+        assert_eq!(view.lists.as_deref(), Some(fixture.names(0..3).as_slice()));
         assert_eq!(view.is_healthy, Fact::Yes);
     }
     assert_eq!(
@@ -106,32 +106,32 @@ async fn three_members_that_are_well_say_so() {
 /// Its listeners could not be started again, for which their address is needed: `vmq_listener_cli.erl` at 1.12.6.2.
 #[tokio::test]
 async fn m6_one_that_could_not_be_taken_back_is_not_made_to_leave() {
-    let stage = three().await;
+    let fixture = three().await;
     let row = |port: &str| json!({"type": "mqtt", "status": "running", "ip": "10.0.0.7", "port": port, "mountpoint": "", "max_conns": 10000});
-    stage.all_say(
+    fixture.all_say(
         LISTENERS,
         &json!({"type": "table", "table": [row("1883"), row("1884")]}),
     );
-    let found = stage.look().await;
+    let found = fixture.look().await;
     assert_eq!(found.gates[1].is_open, Fact::No);
     assert_eq!(found.subject.is_idle, Fact::Unknown);
 }
 
 #[tokio::test]
 async fn a_question_that_several_facts_need_is_asked_once() {
-    let stage = three().await;
-    stage.look().await;
-    assert_eq!(stage.leaver().heard_of("cluster/show").len(), 1);
-    assert_eq!(stage.leaver().heard_of("listener/show").len(), 1);
+    let fixture = three().await;
+    fixture.look().await;
+    assert_eq!(fixture.leaver().heard_of("cluster/show").len(), 1);
+    assert_eq!(fixture.leaver().heard_of("listener/show").len(), 1);
 }
 
 #[tokio::test]
 async fn each_member_is_asked_itself_so_one_that_is_isolated_shows() {
-    let stage = three().await;
-    stage.leaver().says_json(SHOW, show(&stage.names(2..3)));
-    let found = stage.look().await;
-    assert_eq!(found.views[2].lists.as_deref(), Some(stage.names(2..3).as_slice()));
-    assert_eq!(found.views[0].lists.as_deref(), Some(stage.names(0..3).as_slice()));
+    let fixture = three().await;
+    fixture.leaver().says_json(SHOW, show(&fixture.names(2..3)));
+    let found = fixture.look().await;
+    assert_eq!(found.views[2].lists.as_deref(), Some(fixture.names(2..3).as_slice()));
+    assert_eq!(found.views[0].lists.as_deref(), Some(fixture.names(0..3).as_slice()));
     // By /health/ping, by which the chart judges, it is as well as the others; and it lists itself as running.
     assert_eq!(found.views[2].is_healthy, Fact::Yes);
 }
@@ -148,10 +148,10 @@ async fn each_member_is_asked_itself_so_one_that_is_isolated_shows() {
 #[case::another_place(Says::Redirect("/api/v1/cluster/show".to_owned()))]
 #[tokio::test]
 async fn what_a_survivor_does_not_say_is_not_known(#[case] says: Says) {
-    let stage = three().await;
-    stage.members[0].says_json(SHOW, show(&stage.names(0..2)));
-    stage.members[1].says(SHOW, says);
-    let found = stage.look().await;
+    let fixture = three().await;
+    fixture.members[0].says_json(SHOW, show(&fixture.names(0..2)));
+    fixture.members[1].says(SHOW, says);
+    let found = fixture.look().await;
     assert_eq!(found.views[1].lists, None);
     assert!(!found.views[1].is_healthy.is_yes());
     assert_eq!((found.drained, found.done[1]), (Fact::Unknown, Fact::Unknown));
@@ -161,22 +161,22 @@ async fn what_a_survivor_does_not_say_is_not_known(#[case] says: Says) {
 
 #[tokio::test]
 async fn the_member_is_drained_only_if_every_survivor_says_so() {
-    let stage = three().await;
-    let without = show(&stage.names(0..2));
-    stage.members[0].says_json(SHOW, without.clone());
-    assert_eq!(stage.look().await.drained, Fact::No, "gossip has not come round");
-    stage.members[1].says_json(SHOW, without);
-    let found = stage.look().await;
+    let fixture = three().await;
+    let without = show(&fixture.names(0..2));
+    fixture.members[0].says_json(SHOW, without.clone());
+    assert_eq!(fixture.look().await.drained, Fact::No, "gossip has not come round");
+    fixture.members[1].says_json(SHOW, without);
+    let found = fixture.look().await;
     assert_eq!((found.drained, found.done[1]), (Fact::Yes, Fact::Yes));
 }
 
 #[tokio::test]
 async fn a_survivor_that_does_not_run_for_the_others_is_not_well() {
-    let stage = three().await;
-    let mut table = show(&stage.names(0..3));
+    let fixture = three().await;
+    let mut table = show(&fixture.names(0..3));
     table["table"][1]["Running"] = json!(false);
-    stage.members[0].says_json(SHOW, table);
-    assert_eq!(stage.look().await.views[0].is_healthy, Fact::No);
+    fixture.members[0].says_json(SHOW, table);
+    assert_eq!(fixture.look().await.views[0].is_healthy, Fact::No);
 }
 
 #[rstest]
@@ -192,9 +192,9 @@ async fn a_soft_leave_is_done_when_no_mqtt_listener_runs(
     #[case] done: Fact,
     #[case] residue: Fact,
 ) {
-    let stage = three().await;
-    stage.leaver().says_json(LISTENERS, says);
-    let found = stage.look().await;
+    let fixture = three().await;
+    fixture.leaver().says_json(LISTENERS, says);
+    let found = fixture.look().await;
     assert_eq!((found.done[0], found.residue[0]), (done, residue));
     assert_eq!(found.residue[1], Fact::No, "nothing takes a hard leave back");
 }
@@ -210,59 +210,59 @@ async fn a_hard_leave_shows_in_deleted_listeners_and_may_hide_while_anybody_is_d
     #[case] all_run: bool,
     #[case] leaving: Fact,
 ) {
-    let stage = three().await;
-    stage.leaver().says_json(LISTENERS, listeners);
-    let mut table = show(&stage.names(0..3));
+    let fixture = three().await;
+    fixture.leaver().says_json(LISTENERS, listeners);
+    let mut table = show(&fixture.names(0..3));
     table["table"][0]["Running"] = json!(all_run);
-    stage.leaver().says_json(SHOW, table);
-    assert_eq!(stage.look().await.subject.is_leaving, leaving);
+    fixture.leaver().says_json(SHOW, table);
+    assert_eq!(fixture.look().await.subject.is_leaving, leaving);
 }
 
 #[tokio::test]
 async fn a_member_that_does_not_tell_is_not_known_to_be_back() {
-    let stage = three().await;
-    stage.leaver().says(LISTENERS, Says::Text(500, String::new()));
-    assert_eq!(stage.look().await.subject.is_leaving, Fact::Unknown);
+    let fixture = three().await;
+    fixture.leaver().says(LISTENERS, Says::Text(500, String::new()));
+    assert_eq!(fixture.look().await.subject.is_leaving, Fact::Unknown);
 }
 
 #[tokio::test]
 async fn a_node_that_has_left_and_is_started_again_is_not_stopped_but_may_be_idle() {
-    let mut stage = three().await;
-    let without = show(&stage.names(0..2));
-    stage.members[..2]
+    let mut fixture = three().await;
+    let without = show(&fixture.names(0..2));
+    fixture.members[..2]
         .iter()
         .for_each(|survivor| survivor.says_json(SHOW, without.clone()));
     // The same pod UID; its process serves alone, and tells only of itself.
-    stage.cluster.pods[2].is_ready = false;
-    stage.leaver().says_json(SHOW, show(&stage.names(2..3)));
+    fixture.cluster.pods[2].is_ready = false;
+    fixture.leaver().says_json(SHOW, show(&fixture.names(2..3)));
     let serving = |clients: Value| {
         let mut listeners = running();
         listeners["table"][1]["all_conns"] = json!(0);
         listeners["table"][2]["all_conns"] = clients;
         listeners
     };
-    stage.leaver().says_json(LISTENERS, serving(json!(0)));
-    let found = stage.look().await;
+    fixture.leaver().says_json(LISTENERS, serving(json!(0)));
+    let found = fixture.look().await;
     assert_eq!(found.drained, Fact::Yes);
     assert_eq!((found.subject.is_stopped, found.subject.is_idle), (Fact::No, Fact::Yes));
     // By WebSocket; and before VerneMQ 1.13, which does not tell.
     for (clients, is_idle) in [(json!(3), Fact::No), (Value::Null, Fact::Unknown)] {
-        stage.leaver().says_json(LISTENERS, serving(clients));
-        assert_eq!(stage.look().await.subject.is_idle, is_idle);
+        fixture.leaver().says_json(LISTENERS, serving(clients));
+        assert_eq!(fixture.look().await.subject.is_idle, is_idle);
     }
 }
 
 #[tokio::test]
 async fn status_that_fails_or_tells_of_others_only_tells_nothing_of_the_member() {
-    let stage = three().await;
+    let fixture = three().await;
     for says in [
         Says::Text(500, String::new()),
-        Says::Json(200, json!([{stage.name(0): {"num_offline": 0}}])),
+        Says::Json(200, json!([{fixture.name(0): {"num_offline": 0}}])),
         Says::Json(200, json!([])),
-        Says::Json(200, json!([{stage.name(2): {"num_offline": "many"}}])),
+        Says::Json(200, json!([{fixture.name(2): {"num_offline": "many"}}])),
     ] {
-        stage.leaver().says(STATUS, says);
-        assert_eq!(stage.look().await.progress, None);
+        fixture.leaver().says(STATUS, says);
+        assert_eq!(fixture.look().await.progress, None);
     }
 }
 
@@ -275,29 +275,29 @@ async fn status_that_fails_or_tells_of_others_only_tells_nothing_of_the_member()
 #[case::infinite(Some(f64::INFINITY), Fact::Unknown)]
 #[tokio::test]
 async fn the_netsplit_gate_is_open_only_if_it_is_known_to_be_calm(#[case] value: Option<f64>, #[case] open: Fact) {
-    let stage = three().await;
-    let found = stage.look_with(value).await;
+    let fixture = three().await;
+    let found = fixture.look_with(value).await;
     assert_eq!(found.gates[0].is_open, open);
     assert_eq!(found.trouble.is_empty(), open != Fact::Unknown, "{:?}", found.trouble);
 }
 
 #[tokio::test]
 async fn a_profile_that_has_no_such_step_any_more_knows_nothing_of_it() {
-    let mut stage = three().await;
-    stage.operation.plan.steps[0].name = "older".to_owned();
-    let found = stage.look().await;
+    let mut fixture = three().await;
+    fixture.operation.plan.steps[0].name = "older".to_owned();
+    let found = fixture.look().await;
     assert_eq!(
         (found.done, found.residue),
         (vec![Fact::Unknown, Fact::No], vec![Fact::Unknown, Fact::No])
     );
-    assert_eq!(stage.act(Effect::Undo(0)).await, Reply::Unclear);
+    assert_eq!(fixture.act(Effect::Undo(0)).await, Reply::Unclear);
 }
 
 #[tokio::test]
 async fn the_member_keeps_the_name_that_its_operation_gave_it() {
-    let mut stage = three().await;
-    stage.operation.member.name = "VerneMQ@older".to_owned();
-    stage.leaver().says_json(LEAVE, text("Done"));
-    stage.act(HARD).await;
-    assert!(stage.leaver().heard_of("leave")[0].contains("?node=VerneMQ@older&"));
+    let mut fixture = three().await;
+    fixture.operation.member.name = "VerneMQ@older".to_owned();
+    fixture.leaver().says_json(LEAVE, text("Done"));
+    fixture.act(HARD).await;
+    assert!(fixture.leaver().heard_of("leave")[0].contains("?node=VerneMQ@older&"));
 }

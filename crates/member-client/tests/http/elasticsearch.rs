@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use autoscaler_api::MembershipProfile;
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply};
-use autoscaler_members::{ActRequest, Cluster, Compiled, Found, LookRequest, Members};
+use autoscaler_member_client::{ActRequest, Cluster, Compiled, Found, LookRequest, Members};
 use autoscaler_testkit::elasticsearch::{Node, NodeOptions, exclude, excluded};
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
@@ -16,14 +16,14 @@ use crate::prometheus::Says;
 
 const EXAMPLE: &str = include_str!("../../../../examples/elasticsearch/profile.yaml");
 
-struct Stage {
+struct TestCluster {
     profile: Compiled,
     cluster: Cluster,
     nodes: Vec<Node>,
     operation: Operation,
 }
 
-impl Stage {
+impl TestCluster {
     /// Three nodes at 127.X.0.1 and on, whose cluster stands in this directory, and an operation on the last.
     fn three(at: u8, directory: &Path) -> Self {
         let mut spec = serde_saphyr::from_str::<MembershipProfile>(EXAMPLE).unwrap().spec;
@@ -104,42 +104,42 @@ async fn m21_one_name_comes_on_the_list_and_goes_off_it_when_its_pod_is_gone(
     if let Some(list) = before {
         exclude(directory.path(), list).unwrap();
     }
-    let mut stage = Stage::three(at, directory.path());
+    let mut fixture = TestCluster::three(at, directory.path());
     let list = || excluded(directory.path()).unwrap();
     let is_well = |found: &Found| {
         let agree = |view: &autoscaler_core::membership::View| view.lists.as_ref().map(Vec::len) == Some(3);
         found.views.iter().all(|view| agree(view) && view.is_healthy.is_yes())
     };
-    stage
+    fixture
         .wait("three nodes with data", |found| {
             is_well(found) && found.progress == Some(2)
         })
         .await;
-    let found = stage.look().await;
+    let found = fixture.look().await;
     assert_eq!((found.drained, found.subject.is_idle), (Fact::No, Fact::No));
     assert_eq!((found.residue, found.trouble), (vec![Fact::No], Vec::new()));
 
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Expected);
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Expected);
     assert_eq!(list(), with);
-    stage
+    fixture
         .wait("it is empty", |found| {
             found.drained.is_yes() && found.subject.is_idle.is_yes()
         })
         .await;
-    let found = stage.look().await;
+    let found = fixture.look().await;
     assert_eq!((found.done, found.progress), (vec![Fact::Yes], Some(0)));
 
     // Nobody lists it any more, and its name is still there.
-    drop((stage.nodes.pop(), stage.cluster.pods.pop()));
+    drop((fixture.nodes.pop(), fixture.cluster.pods.pop()));
     let is_gone = |found: &Found| {
         found
             .views
             .iter()
             .all(|view| view.lists.as_ref().map(Vec::len) == Some(2))
     };
-    stage.wait("the others do not list it", is_gone).await;
-    assert_eq!(stage.look().await.residue, [Fact::Yes]);
-    assert_eq!(stage.act(Effect::Undo(0)).await, Reply::Expected);
+    fixture.wait("the others do not list it", is_gone).await;
+    assert_eq!(fixture.look().await.residue, [Fact::Yes]);
+    assert_eq!(fixture.act(Effect::Undo(0)).await, Reply::Expected);
     assert_eq!(list(), after);
-    assert_eq!(stage.look().await.residue, [Fact::No]);
+    assert_eq!(fixture.look().await.residue, [Fact::No]);
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use autoscaler_api::profile::TlsRule;
 use autoscaler_core::membership::{Effect, Fact, Reply};
-use autoscaler_members::{Compiled, Tls};
+use autoscaler_member_client::{Compiled, Tls};
 use autoscaler_testkit::certificates::{Authority, Issued};
 use rstest::rstest;
 use rustls::RootCertStore;
@@ -15,7 +15,7 @@ use rustls::server::{ServerConfig, WebPkiClientVerifier};
 use serde_json::json;
 use tokio_rustls::TlsAcceptor;
 
-use crate::cluster::Stage;
+use crate::cluster::TestCluster;
 
 /// What the pods of the stage are called, each of them.
 const MEMBERS: &str = "*.headless.shop.svc.cluster.local";
@@ -43,22 +43,22 @@ fn tls(authority: &Authority, own: Option<&Issued>) -> Tls {
 }
 
 /// Two members of etcd of which the last leaves, and a profile that wants TLS.
-async fn stage(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: Option<&str>) -> Stage {
-    let mut stage = Stage::serving("etcd", 2, acceptor).await;
-    let mut spec = stage.profile.spec().clone();
+async fn fixture(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: Option<&str>) -> TestCluster {
+    let mut fixture = TestCluster::serving("etcd", 2, acceptor).await;
+    let mut spec = fixture.profile.spec().clone();
     spec.member.tls = Some(TlsRule {
         name: "etcd-client".to_owned(),
         server_name: server_name.map(str::to_owned),
     });
-    stage.profile = Compiled::compile(&spec).unwrap();
-    stage.cluster.tls = tls;
-    stage.all_say(
+    fixture.profile = Compiled::compile(&spec).unwrap();
+    fixture.cluster.tls = tls;
+    fixture.all_say(
         LIST,
         &json!({"members": [{"ID": "1", "name": "broker-0"}, {"ID": "2", "name": "broker-1"}]}),
     );
-    stage.all_say("POST /v3/cluster/member/remove", &json!({}));
-    stage.all_say("GET /health", &json!({"health": "true"}));
-    stage
+    fixture.all_say("POST /v3/cluster/member/remove", &json!({}));
+    fixture.all_say("GET /health", &json!({"health": "true"}));
+    fixture
 }
 
 #[tokio::test]
@@ -66,12 +66,12 @@ async fn a_member_that_proves_its_name_is_asked_at_its_ip_and_told_to() {
     let authority = Authority::new().unwrap();
     let acceptor = acceptor(&authority.issue(&[MEMBERS]).unwrap(), &authority);
     let own = authority.issue(&[]).unwrap();
-    let stage = stage(Some(&acceptor), Some(tls(&authority, Some(&own))), None).await;
-    let found = stage.look().await;
+    let fixture = fixture(Some(&acceptor), Some(tls(&authority, Some(&own))), None).await;
+    let found = fixture.look().await;
     assert_eq!(found.trouble, Vec::<String>::new());
     assert!(found.views.iter().all(|view| view.is_healthy == Fact::Yes));
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Expected);
-    let shown = format!("{:?} {:?}", stage.cluster, stage.profile);
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Expected);
+    let shown = format!("{:?} {:?}", fixture.cluster, fixture.profile);
     assert!(!shown.contains("Key") && !shown.contains("Cert"), "{shown}");
 }
 
@@ -117,34 +117,34 @@ async fn without_trust_in_both_directions_nothing_is_asked_and_nobody_is_taken_f
         _ => Some(authority.issue(&[]).unwrap()),
     };
     let acceptor = (wrong != Wrong::Plain).then(|| acceptor(&serving.unwrap(), &authority));
-    let mut stage = stage(acceptor.as_ref(), Some(tls(&authority, own.as_ref())), None).await;
-    stage.cluster.pods[1].containers[0].is_running = false;
-    let found = stage.look().await;
+    let mut fixture = fixture(acceptor.as_ref(), Some(tls(&authority, own.as_ref())), None).await;
+    fixture.cluster.pods[1].containers[0].is_running = false;
+    let found = fixture.look().await;
     assert_eq!(
         found.trouble,
         [format!("broker-0 {sentence}"), format!("broker-1 {sentence}")]
     );
     assert!(found.views.iter().all(|view| view.lists.is_none()));
     assert_eq!(found.subject.is_stopped, Fact::Unknown);
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Unclear);
-    assert!(stage.members.iter().all(|member| member.heard().is_empty()));
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Unclear);
+    assert!(fixture.members.iter().all(|member| member.heard().is_empty()));
 }
 
 #[tokio::test]
 async fn a_member_that_nobody_listens_for_is_stopped_with_tls_too() {
     let authority = Authority::new().unwrap();
-    let mut stage = stage(None, Some(tls(&authority, None)), None).await;
-    stage.cluster.pods[1].containers[0].is_running = false;
-    stage.cluster.pods[1].ip = stage.cluster.pods[1].ip.map(crate::safety::next_to);
-    assert_eq!(stage.look().await.subject.is_stopped, Fact::Yes);
+    let mut fixture = fixture(None, Some(tls(&authority, None)), None).await;
+    fixture.cluster.pods[1].containers[0].is_running = false;
+    fixture.cluster.pods[1].ip = fixture.cluster.pods[1].ip.map(crate::safety::next_to);
+    assert_eq!(fixture.look().await.subject.is_stopped, Fact::Yes);
 }
 
 #[tokio::test]
 async fn without_certificates_nobody_is_asked() {
-    let stage = stage(None, None, None).await;
-    let trouble = stage.look().await.trouble;
+    let fixture = fixture(None, None, None).await;
+    let trouble = fixture.look().await.trouble;
     assert_eq!(trouble[0], "broker-0 is not asked, for the credential is missing");
-    assert!(stage.leaver().heard().is_empty());
+    assert!(fixture.leaver().heard().is_empty());
 }
 
 /// A URL may have an address in other words, and whoever writes a `StatefulSet` chooses what its `serviceName` is.
@@ -155,8 +155,8 @@ async fn without_certificates_nobody_is_asked() {
 #[tokio::test]
 async fn a_server_name_that_is_none_leads_nowhere(#[case] service: &str) {
     let authority = Authority::new().unwrap();
-    let mut stage = stage(None, Some(tls(&authority, None)), Some("$(service)")).await;
-    stage.cluster.service = service.to_owned();
+    let mut fixture = fixture(None, Some(tls(&authority, None)), Some("$(service)")).await;
+    fixture.cluster.service = service.to_owned();
     let sentence = "broker-0 is not asked, for what tls.serverName gives is no DNS name";
-    assert_eq!(stage.look().await.trouble[0], sentence);
+    assert_eq!(fixture.look().await.trouble[0], sentence);
 }

@@ -1,6 +1,6 @@
 //! Prometheus, as far as a look needs it.
 
-use autoscaler_members::Questions;
+use autoscaler_member_client::Questions;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::operation::Looks;
 use autoscaler_core::membership::{Leave, Member, Operation, Plan, Work};
-use autoscaler_members::{Cluster, Compiled, Container, Members, Pod};
+use autoscaler_member_client::{Cluster, Compiled, Container, Members, Pod};
 use jiff::Timestamp;
 
 /// A pod that is well.

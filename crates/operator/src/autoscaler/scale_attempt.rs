@@ -10,7 +10,7 @@ const UNDER_WAY: SignedDuration = SignedDuration::from_secs(90);
 
 /// See the module.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct UnconfirmedScale {
+pub(crate) struct ScaleAttempt {
     /// The target that was written to.
     pub target_uid: String,
     /// The size that was decided on.
@@ -25,7 +25,7 @@ pub(crate) struct UnconfirmedScale {
     pub line: String,
 }
 
-impl UnconfirmedScale {
+impl ScaleAttempt {
     /// The change that was made, if what is found now is what was tried: stamped now, for nobody knows when it happened. However long ago
     /// it was tried: at the last look it could still happen, or it would not be known any more.
     pub(crate) fn carried_out(
@@ -76,7 +76,7 @@ mod tests {
         #[case] ours: bool,
     ) {
         let [from, to, known, found] = [2, 5, known, found].map(Replicas::new);
-        let attempt = UnconfirmedScale {
+        let attempt = ScaleAttempt {
             target_uid: "t-1".to_owned(),
             from,
             to,

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Reply};
-use autoscaler_members::{ActRequest, Cluster, Found, LookRequest, Members, Pod};
+use autoscaler_member_client::{ActRequest, Cluster, Found, LookRequest, Members, Pod};
 use autoscaler_testkit::vernemq::Nodes;
 use autoscaler_testkit::wait::eventually;
 
@@ -25,12 +25,12 @@ const SOFT: Effect = Effect::Drain(0);
 const HARD: Effect = Effect::Drain(1);
 
 /// Three nodes, the last of which leaves.
-struct Stage {
+struct TestCluster {
     nodes: Nodes,
     cluster: Cluster,
 }
 
-impl Stage {
+impl TestCluster {
     async fn open() -> Self {
         let mut nodes = Nodes::new(&program()).unwrap();
         for name in ["0", "1", "2"] {
@@ -54,7 +54,7 @@ impl Stage {
     }
 
     async fn look(&self) -> Found {
-        let profile = autoscaler_members::built_in("vernemq").unwrap();
+        let profile = autoscaler_member_client::built_in("vernemq").unwrap();
         let operation = operation(&profile, &self.cluster, 2);
         let members = Members::new().unwrap();
         let request = LookRequest {
@@ -67,7 +67,7 @@ impl Stage {
     }
 
     async fn act(&self, effect: Effect) -> Reply {
-        let profile = autoscaler_members::built_in("vernemq").unwrap();
+        let profile = autoscaler_member_client::built_in("vernemq").unwrap();
         let operation = operation(&profile, &self.cluster, 2);
         let members = Members::new().unwrap();
         let request = ActRequest {
@@ -103,8 +103,8 @@ impl Stage {
 
 #[tokio::test]
 async fn a_member_leaves_in_two_steps_and_what_it_held_is_with_the_others() {
-    let mut stage = Stage::open().await.with_a_message().await;
-    let found = stage.look().await;
+    let mut fixture = TestCluster::open().await.with_a_message().await;
+    let found = fixture.look().await;
     assert_eq!(found.trouble, Vec::<String>::new());
     assert!(
         found
@@ -115,59 +115,59 @@ async fn a_member_leaves_in_two_steps_and_what_it_held_is_with_the_others() {
     assert_eq!((&found.done, found.drained), (&vec![Fact::No, Fact::No], Fact::No));
     assert_eq!((found.subject.is_leaving, found.subject.is_idle), (Fact::No, Fact::Yes));
 
-    assert_eq!(stage.act(SOFT).await, Reply::Expected);
-    let found = stage.until("suspended", |found| found.done[0].is_yes()).await;
+    assert_eq!(fixture.act(SOFT).await, Reply::Expected);
+    let found = fixture.until("suspended", |found| found.done[0].is_yes()).await;
     assert_eq!((found.residue[0], found.subject.is_leaving), (Fact::Yes, Fact::No));
 
     // Whatever it says, if it says anything: it stops itself.
-    stage.act(HARD).await;
-    assert_eq!(stage.nodes.exited("2").await, Some(0));
-    stage.cluster.pods[2].containers[0].is_running = false;
-    let found = stage.until("drained", |found| found.drained.is_yes()).await;
+    fixture.act(HARD).await;
+    assert_eq!(fixture.nodes.exited("2").await, Some(0));
+    fixture.cluster.pods[2].containers[0].is_running = false;
+    let found = fixture.until("drained", |found| found.drained.is_yes()).await;
     assert_eq!((found.done[1], found.subject.is_stopped), (Fact::Yes, Fact::Yes));
-    assert_eq!(stage.nodes.messages().await.unwrap(), ["message"]);
+    assert_eq!(fixture.nodes.messages().await.unwrap(), ["message"]);
 }
 
 #[tokio::test]
 async fn a_soft_leave_is_undone_without_residue() {
-    let stage = Stage::open().await;
-    assert_eq!(stage.act(SOFT).await, Reply::Expected);
-    stage.until("suspended", |found| found.residue[0].is_yes()).await;
-    assert_eq!(stage.act(Effect::Undo(0)).await, Reply::Expected);
-    let found = stage.until("running", |found| found.residue[0].is_no()).await;
+    let fixture = TestCluster::open().await;
+    assert_eq!(fixture.act(SOFT).await, Reply::Expected);
+    fixture.until("suspended", |found| found.residue[0].is_yes()).await;
+    assert_eq!(fixture.act(Effect::Undo(0)).await, Reply::Expected);
+    let found = fixture.until("running", |found| found.residue[0].is_no()).await;
     assert_eq!(found.done[0], Fact::No);
 }
 
 #[tokio::test]
 async fn a_node_that_has_left_and_starts_again_serves_alone_and_is_not_stopped() {
-    let mut stage = Stage::open().await.with_a_message().await;
-    stage.act(HARD).await;
-    assert_eq!(stage.nodes.exited("2").await, Some(0));
-    stage.nodes.start("2").await.unwrap();
-    let found = stage.until("drained", |found| found.drained.is_yes()).await;
+    let mut fixture = TestCluster::open().await.with_a_message().await;
+    fixture.act(HARD).await;
+    assert_eq!(fixture.nodes.exited("2").await, Some(0));
+    fixture.nodes.start("2").await.unwrap();
+    let found = fixture.until("drained", |found| found.drained.is_yes()).await;
     assert_eq!((found.subject.is_stopped, found.subject.is_idle), (Fact::No, Fact::Yes));
     assert_eq!(found.views[2].lists.as_ref().unwrap().len(), 1, "it lists itself");
-    stage.nodes.broker("2").connect("another").await.unwrap();
-    stage
+    fixture.nodes.broker("2").connect("another").await.unwrap();
+    fixture
         .until("somebody is served alone", |found| found.subject.is_idle.is_no())
         .await;
 }
 
 #[tokio::test]
 async fn a_member_whose_pod_is_gone_is_forgotten() {
-    let mut stage = Stage::open().await;
-    stage.nodes.kill("2");
-    stage.cluster.pods.pop();
+    let mut fixture = TestCluster::open().await;
+    fixture.nodes.kill("2");
+    fixture.cluster.pods.pop();
     let down = |found: &Found| found.views.iter().all(|view| view.is_healthy.is_no());
-    stage.until("it is down", down).await;
-    assert_eq!(stage.act(Effect::Forget).await, Reply::Expected);
+    fixture.until("it is down", down).await;
+    assert_eq!(fixture.act(Effect::Forget).await, Reply::Expected);
     let forgotten = |found: &Found| {
         found
             .views
             .iter()
             .all(|view| view.lists.as_ref().is_some_and(|lists| lists.len() == 2))
     };
-    let found = stage.until("it is forgotten", forgotten).await;
+    let found = fixture.until("it is forgotten", forgotten).await;
     assert_eq!(found.drained, Fact::Yes);
 }
 
@@ -175,7 +175,7 @@ async fn a_member_whose_pod_is_gone_is_forgotten() {
 async fn a_wrong_key_is_refused_and_told() {
     let mut nodes = Nodes::new(&program()).unwrap().with_flags(&["--auth-mode=apikey"]);
     nodes.start("0").await.unwrap();
-    let mut stage = Stage {
+    let mut fixture = TestCluster {
         cluster: Cluster {
             namespace: "default".to_owned(),
             target: "vernemq".to_owned(),
@@ -187,7 +187,7 @@ async fn a_wrong_key_is_refused_and_told() {
         },
         nodes,
     };
-    let found = stage.look().await;
+    let found = fixture.look().await;
     assert_eq!(found.views[0].lists, None);
     assert!(
         found
@@ -196,7 +196,7 @@ async fn a_wrong_key_is_refused_and_told() {
         "{:?}",
         found.trouble
     );
-    assert_eq!(stage.act(HARD).await, Reply::Refused);
-    stage.cluster.pods.clear();
-    drop(stage.nodes);
+    assert_eq!(fixture.act(HARD).await, Reply::Refused);
+    fixture.cluster.pods.clear();
+    drop(fixture.nodes);
 }

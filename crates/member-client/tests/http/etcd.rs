@@ -3,7 +3,7 @@
 use autoscaler_core::membership::{Effect, Fact, Reply};
 use serde_json::{Value, json};
 
-use crate::cluster::Stage;
+use crate::cluster::TestCluster;
 use crate::member::Says;
 
 const LIST: &str = "POST /v3/cluster/member/list";
@@ -18,9 +18,9 @@ fn list(members: &[(&str, &str)]) -> Value {
     json!({"header": {"cluster_id": "1"}, "members": rows})
 }
 
-async fn three() -> Stage {
-    let stage = Stage::of("etcd", 3).await;
-    stage.all_say(
+async fn three() -> TestCluster {
+    let fixture = TestCluster::of("etcd", 3).await;
+    fixture.all_say(
         LIST,
         &list(&[
             ("8211f1d0f64f3269", "broker-0"),
@@ -28,8 +28,8 @@ async fn three() -> Stage {
             ("10501334649042878790", "broker-2"),
         ]),
     );
-    stage.all_say(HEALTH, &json!({"health": "true"}));
-    stage
+    fixture.all_say(HEALTH, &json!({"health": "true"}));
+    fixture
 }
 
 #[tokio::test]
@@ -46,54 +46,54 @@ async fn three_members_that_are_well_say_so() {
 
 #[tokio::test]
 async fn a_member_is_removed_by_the_number_that_a_survivor_knows_it_by() {
-    let stage = three().await;
-    stage.members[0].says_json(REMOVE, list(&[]));
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Expected);
-    let heard = stage.members[0].heard();
+    let fixture = three().await;
+    fixture.members[0].says_json(REMOVE, list(&[]));
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Expected);
+    let heard = fixture.members[0].heard();
     let removal = heard.last().unwrap();
     assert_eq!(removal.line, "POST /v3/cluster/member/remove");
     assert_eq!(removal.body, r#"{"ID": "10501334649042878790"}"#);
     assert_eq!(removal.headers["content-type"], "application/json");
-    assert_eq!(stage.leaver().heard_of("remove"), Vec::<String>::new());
+    assert_eq!(fixture.leaver().heard_of("remove"), Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn a_removal_that_is_refused_is_unclear_for_it_may_have_been_done_before() {
-    let stage = three().await;
-    stage.members[0].says(
+    let fixture = three().await;
+    fixture.members[0].says(
         REMOVE,
         Says::Json(404, json!({"error": "etcdserver: member not found", "code": 5})),
     );
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Unclear);
-    stage.members[0].says(
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Unclear);
+    fixture.members[0].says(
         REMOVE,
         Says::Json(503, json!({"error": "etcdserver: unhealthy cluster", "code": 14})),
     );
-    assert_eq!(stage.act(Effect::Drain(0)).await, Reply::Unclear);
+    assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Unclear);
 }
 
 #[tokio::test]
 async fn a_member_that_was_added_and_has_not_started_makes_the_list_unreadable() {
-    let stage = three().await;
+    let fixture = three().await;
     let mut with_another = list(&[("1", "broker-0"), ("2", "broker-1"), ("3", "broker-2")]);
     with_another["members"]
         .as_array_mut()
         .unwrap()
         .push(json!({"ID": "4", "peerURLs": ["http://x"]}));
-    stage.all_say(LIST, &with_another);
-    let found = stage.look().await;
+    fixture.all_say(LIST, &with_another);
+    let found = fixture.look().await;
     assert!(found.views.iter().all(|view| view.lists.is_none()));
     assert_eq!(found.drained, Fact::Unknown);
 }
 
 #[tokio::test]
 async fn without_a_quorum_nobody_is_well() {
-    let stage = three().await;
-    for member in &stage.members {
+    let fixture = three().await;
+    for member in &fixture.members {
         member.says(HEALTH, Says::Json(503, json!({"health": "false"})));
     }
     assert!(
-        stage
+        fixture
             .look()
             .await
             .views
@@ -104,12 +104,12 @@ async fn without_a_quorum_nobody_is_well() {
 
 #[tokio::test]
 async fn a_removed_member_whose_process_has_ended_is_stopped() {
-    let mut stage = three().await;
-    stage.members[..2]
+    let mut fixture = three().await;
+    fixture.members[..2]
         .iter()
         .for_each(|survivor| survivor.says_json(LIST, list(&[("1", "broker-0"), ("2", "broker-1")])));
-    stage.cluster.pods[2].ip = stage.cluster.pods[2].ip.map(crate::safety::next_to);
-    stage.cluster.pods[2].containers[0].is_running = false;
-    let found = stage.look().await;
+    fixture.cluster.pods[2].ip = fixture.cluster.pods[2].ip.map(crate::safety::next_to);
+    fixture.cluster.pods[2].containers[0].is_running = false;
+    let found = fixture.look().await;
     assert_eq!((found.drained, found.subject.is_stopped), (Fact::Yes, Fact::Yes));
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Operation, Reply};
-use autoscaler_members::{ActRequest, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in};
+use autoscaler_member_client::{ActRequest, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in};
 use serde_json::Value;
 use tokio_rustls::TlsAcceptor;
 
@@ -12,7 +12,7 @@ use crate::operation::{operation, pod};
 use crate::prometheus::Says;
 
 /// A `StatefulSet` `broker` in the namespace `shop`, whose last member leaves.
-pub(crate) struct Stage {
+pub(crate) struct TestCluster {
     pub(crate) profile: Compiled,
     pub(crate) cluster: Cluster,
     pub(crate) members: Vec<Member>,
@@ -20,7 +20,7 @@ pub(crate) struct Stage {
     pub(crate) port: u16,
 }
 
-impl Stage {
+impl TestCluster {
     pub(crate) fn about<'a>(&'a self, about: Option<u32>, operation: Option<&'a Operation>) -> LookRequest<'a> {
         LookRequest {
             profile: &self.profile,

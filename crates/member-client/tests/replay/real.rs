@@ -5,7 +5,7 @@
 use std::net::IpAddr;
 
 use autoscaler_core::membership::{Effect, Operation, SubjectState, World};
-use autoscaler_members::{self as members, ActRequest, Compiled, Found, LookRequest, Members, Pod};
+use autoscaler_member_client::{self as members, ActRequest, Compiled, Found, LookRequest, Members, Pod};
 use autoscaler_testkit::hosts::new_address;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
