@@ -2,11 +2,11 @@
 
 use std::fs;
 
+use autoscaler_testkit::process::{Process, ProcessSpec};
 use serde_json::Value;
-use tokio::process::Command;
 
 use crate::shared::operator_binary;
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv};
 
 /// The lines of an operator's log, each of which is one JSON object with one message.
 fn lines(env: &TestEnv, operator: &str) -> Vec<Value> {
@@ -54,30 +54,22 @@ async fn every_act_is_one_line_of_json_without_a_token_or_a_query() {
 
 /// As in our image, which holds one file.
 #[tokio::test]
-async fn where_there_are_no_certificate_authorities_a_source_with_https_asks_for_a_file() {
+async fn where_the_system_has_no_certificate_authorities_a_source_with_https_needs_no_file() {
     let env = TestEnv::new("no-authorities").await;
     let kubeconfig = env.directory.join("operator.kubeconfig");
     env.plane.write_kubeconfig(&kubeconfig, "none").unwrap();
     let nothing = env.directory.join("nothing.pem");
     fs::write(&nothing, "").unwrap();
-    let kubeconfig = kubeconfig.display().to_string();
-    let arguments = [
-        "--prometheus-url",
-        "https://prometheus.example.com",
-        "--kubeconfig",
-        &kubeconfig,
-    ];
-    let mut operator = Command::new(operator_binary());
-    operator
-        .args(arguments)
-        .env("SSL_CERT_FILE", &nothing)
-        .env("SSL_CERT_DIR", &env.directory);
-    let output = operator.output().await.unwrap();
-    assert!(!output.status.success());
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert_contains(
-        &said,
-        "failed to set the source of metrics up: failed to find the system's certificate authorities",
-    );
-    assert_contains(&said, "give a file with those of the source");
+    let log = env.directory.join("operator.log");
+    let spec = ProcessSpec::new("operator", operator_binary(), &log)
+        .args(["--kubeconfig", &kubeconfig.display().to_string()])
+        .args(["--prometheus-url=https://127.0.0.1:1", "--listen-address=127.0.0.1:0"])
+        .env("SSL_CERT_FILE", nothing.display().to_string())
+        .env("SSL_CERT_DIR", env.directory.display().to_string());
+    let has_started = || async {
+        let said = fs::read_to_string(&log).unwrap_or_default();
+        said.contains("started").then_some(()).ok_or(said)
+    };
+    let operator = Process::spawn(&spec).unwrap();
+    operator.wait_ready(DEADLINE, has_started).await.unwrap();
 }
