@@ -39,15 +39,6 @@ static KUBERNETES: Module = Module {
               -X k8s.io/component-base/version.gitMinor=36 -X sigs.k8s.io/kwok/pkg/consts.Version=v0.8.0",
 };
 
-static METRICS_SERVER: Module = Module {
-    folder: "metrics-server",
-    version: "v0.8.1",
-    go_mod: include_str!("../../tools/metrics-server/go.mod"),
-    go_sum: include_str!("../../tools/metrics-server/go.sum"),
-    tags: "",
-    ldflags: "-s -w -X k8s.io/client-go/pkg/version.gitVersion=v0.8.1",
-};
-
 // Prometheus tags its Go module v0.3xx for release 3.xx; without service discovery of clouds it links in half the time.
 // In a pod it finds what it scrapes by asking Kubernetes.
 static PROMETHEUS: Module = Module {
@@ -55,8 +46,8 @@ static PROMETHEUS: Module = Module {
     version: "v3.13.5",
     go_mod: include_str!("../../tools/prometheus/go.mod"),
     go_sum: include_str!("../../tools/prometheus/go.sum"),
-    tags: "netgo,remove_all_sd,enable_kubernetes_sd",
-    ldflags: "-s -w -X github.com/prometheus/common/version.Version=3.13.5",
+    tags: "remove_all_sd,enable_kubernetes_sd",
+    ldflags: "-s -w -X github.com/prometheus/common/version.Version=3.13.5 -X k8s.io/client-go/pkg/version.gitVersion=v0.9.0",
 };
 
 static PROM_LABEL_PROXY: Module = Module {
@@ -91,6 +82,8 @@ const ETCD: &str = "v3.6.8";
 // These two are pinned in the module of Kubernetes, so that its libraries are compiled once.
 const KWOK: &str = "v0.8.0";
 const TEST_ADAPTER: &str = "v1.36.0";
+// Likewise in that of Prometheus. In that of Kubernetes it would raise the API server's version of CEL.
+const METRICS_SERVER: &str = "v0.9.0";
 
 /// How one program is built.
 pub(super) struct GoBuild {
@@ -131,11 +124,7 @@ impl GoBuild {
             Program::Kubelet => (&KUBERNETES, "k8s.io/kubernetes/cmd/kubelet", "a minute"),
             Program::KubeProxy => (&KUBERNETES, "k8s.io/kubernetes/cmd/kube-proxy", "half a minute"),
             Program::Coredns => (&COREDNS, "github.com/coredns/coredns", "a minute"),
-            Program::MetricsServer => (
-                &METRICS_SERVER,
-                "sigs.k8s.io/metrics-server/cmd/metrics-server",
-                "2 minutes",
-            ),
+            Program::MetricsServer => (&PROMETHEUS, "sigs.k8s.io/metrics-server/cmd/metrics-server", "a minute"),
             Program::TestAdapter => (
                 &KUBERNETES,
                 "sigs.k8s.io/custom-metrics-apiserver/test-adapter",
@@ -151,11 +140,11 @@ impl GoBuild {
             Program::Etcd => ETCD,
             Program::Kwok => KWOK,
             Program::TestAdapter => TEST_ADAPTER,
+            Program::MetricsServer => METRICS_SERVER,
             Program::KubeApiserver
             | Program::KubeControllerManager
             | Program::KubeScheduler
             | Program::Kubectl
-            | Program::MetricsServer
             | Program::Prometheus
             | Program::Promtool
             | Program::PromLabelProxy
@@ -315,10 +304,7 @@ mod tests {
                 &KUBERNETES,
                 format!("sigs.k8s.io/custom-metrics-apiserver {TEST_ADAPTER}"),
             ),
-            (
-                &METRICS_SERVER,
-                format!("sigs.k8s.io/metrics-server {}", METRICS_SERVER.version),
-            ),
+            (&PROMETHEUS, format!("sigs.k8s.io/metrics-server {METRICS_SERVER}")),
             (&PROMETHEUS, format!("github.com/prometheus/prometheus {prometheus}")),
             (
                 &PROM_LABEL_PROXY,
