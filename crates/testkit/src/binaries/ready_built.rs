@@ -26,11 +26,11 @@ static KUBERNETES: Bundle = Bundle {
     programs: "bin",
 };
 
-/// Of the version that this Debian or Ubuntu has.
+/// That of Debian 12, in any revision: a repair of the package takes the one before it off the mirrors.
 static PROMETHEUS: Bundle = Bundle {
-    name: "prometheus-debian",
+    name: "prometheus-2.42.0",
     manager: Manager::debian,
-    packages: &["prometheus"],
+    packages: &["prometheus=2.42.0+*"],
     programs: "usr/bin",
 };
 
