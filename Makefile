@@ -130,32 +130,28 @@ test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is sup
 
 # What runs while the nodes wait.
 BESIDE ?= test-membership test-takeover test-rabbitmq
-# These get nodes of their own after that, so that both sides end at about the same time.
-SECOND_NODES := release:: upgrade::
-
-.PHONY: for-nodes
-for-nodes: node-packages previous image native-release node-binaries tool-cosign
 
 .PHONY: test-cluster
-test-cluster: for-nodes ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
+test-cluster: node-packages previous ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
 ifneq ($(FILTER),)
 	@$(MAKE) --no-print-directory test-nodes
 else
-	@# The nodes mostly wait: members of clusters come and go meanwhile. Ctrl-C ends both. The crash walk wants the machine for itself:
+	@# The nodes mostly wait: other suites run meanwhile. Ctrl-C ends both. The crash walk wants the machine for itself:
 	@# a leader that is paused for too long says nothing, and has to be paused anew.
 	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
-	$(MAKE) --no-print-directory test-nodes FILTER="$(addprefix --skip=,$(SECOND_NODES))" >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
-	$(MAKE) --no-print-directory --keep-going $(BESIDE) || failed=1; \
-	$(MAKE) --no-print-directory test-nodes FILTER="$(SECOND_NODES)" || failed=1; \
+	timed() { local began=$$SECONDS; $(MAKE) --no-print-directory --keep-going $$1; local code=$$?; \
+		echo "make $$1: $$((SECONDS - began)) s, exit $$code"; return $$code; }; \
+	{ timed test-nodes || exit; } >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
+	for suite in $(BESIDE); do timed $$suite || failed=1; done; \
 	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \
-	$(MAKE) --no-print-directory test-crash-walk || failed=1; test -z "$$failed"
+	timed test-crash-walk || failed=1; test -z "$$failed"
 endif
 
-# With what test-cluster has made. Namespaces, mounts and cgroups are made anew for the run, and are gone after it:
+# Namespaces, mounts and cgroups are made anew for the run, and are gone after it:
 # crates/testkit/src/isolation.rs. One test after the other: there is one operator, and what happens to it happens to all.
 .PHONY: test-nodes
-test-nodes:
+test-nodes: node-packages previous image native-release node-binaries tool-cosign
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
 		-- --nocapture --test-threads 1 $(FILTER)
 
