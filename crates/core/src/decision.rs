@@ -2,9 +2,9 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::per_pod::PodCounts;
 use crate::policy::Target;
 use crate::ratio::Ratio;
+pub use crate::replicas::Rescale;
 use crate::{History, Quantity, Reading, Replicas, Rollout, Seconds};
 
 /// What to do, why, and what to remember.
@@ -85,13 +85,17 @@ pub struct Trail {
     pub limits: Vec<Limit>,
 }
 
-/// From one count to another.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rescale {
-    /// The count before.
-    pub from: Replicas,
-    /// The count after.
-    pub to: Replicas,
+/// How many pods there are of each kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PodCounts {
+    /// Measured in full.
+    pub measured: usize,
+    /// Measured, but younger than the time that their sample covers.
+    pub young: usize,
+    /// Not started, or not ready where that counts.
+    pub unready: usize,
+    /// Running, without a sample.
+    pub missing: usize,
 }
 
 /// What the metrics together ask for.

@@ -17,9 +17,11 @@ use std::cmp::Ordering;
 
 use jiff::Timestamp;
 
+pub use crate::decision::PodCounts;
 use crate::decision::{Basis, Proposal};
+pub use crate::policy::WarmUp;
 use crate::ratio::Ratio;
-use crate::{Quantity, Replicas, Seconds, Target, TargetKind};
+use crate::{Quantity, Replicas, Target, TargetKind};
 
 use group::Groups;
 
@@ -104,25 +106,6 @@ impl From<Target> for PodTarget {
     }
 }
 
-/// How long the samples of a young pod are not to be trusted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WarmUp {
-    /// While it is younger than the time that its sample covers (R10).
-    Sample,
-    /// The same, and until it has been Ready for so long: a pod gets its share of the load only by and by.
-    Ready {
-        /// How long.
-        lasting: Seconds,
-    },
-    /// By the HPA's rules for CPU: not ready, or within its initialization and measured before it was ready.
-    Cpu {
-        /// `--horizontal-pod-autoscaler-cpu-initialization-period`.
-        initialization: Seconds,
-        /// `--horizontal-pod-autoscaler-initial-readiness-delay`.
-        readiness_delay: Seconds,
-    },
-}
-
 /// A metric of every pod, at one instant.
 #[derive(Debug, Clone, Copy)]
 pub struct PodMetric<'a> {
@@ -159,19 +142,6 @@ pub enum PodMetricError {
         /// The first such pod.
         pod: String,
     },
-}
-
-/// How many pods there are of each kind.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct PodCounts {
-    /// Measured in full.
-    pub measured: usize,
-    /// Measured, but younger than the time that their sample covers.
-    pub young: usize,
-    /// Not started, or not ready where that counts.
-    pub unready: usize,
-    /// Running, without a sample.
-    pub missing: usize,
 }
 
 /// What a metric of every pod asks for.

@@ -5,8 +5,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::decision::Rescale;
-use crate::per_pod::WarmUp;
+use crate::replicas::Rescale;
 use crate::{Quantity, Replicas, Seconds};
 
 /// A validated policy.
@@ -249,6 +248,25 @@ impl Target {
     pub const fn amount(self) -> Quantity {
         self.amount
     }
+}
+
+/// How long the samples of a young pod are not to be trusted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WarmUp {
+    /// While it is younger than the time that its sample covers (R10).
+    Sample,
+    /// The same, and until it has been Ready for so long: a pod gets its share of the load only by and by.
+    Ready {
+        /// How long.
+        lasting: Seconds,
+    },
+    /// By the HPA's rules for CPU: not ready, or within its initialization and measured before it was ready.
+    Cpu {
+        /// `--horizontal-pod-autoscaler-cpu-initialization-period`.
+        initialization: Seconds,
+        /// `--horizontal-pod-autoscaler-initial-readiness-delay`.
+        readiness_delay: Seconds,
+    },
 }
 
 /// How an amount is compared.

@@ -88,6 +88,15 @@ impl fmt::Display for Seconds {
     }
 }
 
+/// From one count to another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Rescale {
+    /// The count before.
+    pub from: Replicas,
+    /// The count after.
+    pub to: Replicas,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

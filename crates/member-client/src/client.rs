@@ -14,13 +14,12 @@ use autoscaler_api::profile::HttpMethod;
 use cel::Value;
 use reqwest::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, redirect, retry};
-use rustls::crypto::{CryptoProvider, ring};
 
 use crate::cluster::Pod;
 use crate::expression::values::of_json;
 use crate::request_context::{Rendered, RequestContext, of_a_pod};
 use crate::template::Template;
-use crate::tls::{HandshakeFailure, is_server_name};
+use crate::tls::{HandshakeFailure, is_server_name, use_ring};
 
 /// Longest answer in bytes.
 pub(crate) const MAX_BODY: usize = 256 << 10;
@@ -232,13 +231,5 @@ fn method(method: HttpMethod) -> Method {
         HttpMethod::Post => Method::POST,
         HttpMethod::Put => Method::PUT,
         HttpMethod::Delete => Method::DELETE,
-    }
-}
-
-/// Another part of the process may have chosen it already.
-pub(crate) fn use_ring() {
-    if CryptoProvider::get_default().is_none() {
-        // Losing a race against another thread leaves a provider installed, which is all that is wanted.
-        let _ = ring::default_provider().install_default();
     }
 }

@@ -238,7 +238,7 @@ impl Faults {
         if step.commits.unwrap_or(false) && step.undo.is_some() {
             self.fault(
                 &format!("{field}.undo"),
-                "a step that commits cannot be undone: leave out undo, or commits",
+                "a step that commits cannot be undone: set either undo or commits, not both",
             );
         }
         let position = Position::chosen(Asked::Leaving).proof();

@@ -8,11 +8,10 @@ use std::sync::Arc;
 
 use reqwest::Url;
 use rustls::client::Resumption;
+use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
-
-use crate::client::use_ring;
 
 /// The authorities that members are checked by, and the certificate that they are shown. Nothing shows its key.
 #[derive(Clone)]
@@ -125,6 +124,14 @@ impl From<&rustls::Error> for HandshakeFailure {
             rustls::Error::AlertReceived(_) => Self::Ours,
             _ => Self::NoTls,
         }
+    }
+}
+
+/// Another part of the process may have chosen it already.
+pub(crate) fn use_ring() {
+    if CryptoProvider::get_default().is_none() {
+        // Losing a race against another thread leaves a provider installed, which is all that is wanted.
+        let _ = ring::default_provider().install_default();
     }
 }
 

@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 
-use super::{put, sleep, span, time};
+use super::{put, span, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
 use crate::reading::{PartialCause, Question};
-use crate::{Decision, Evidence, Failure, Quantity, Reading, Target, TargetKind};
+use crate::{Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// One metric: "metric publish-rate: 173 per replica, target 100, asks for 6".
 pub fn metric(step: &MetricStep) -> String {
@@ -30,7 +30,7 @@ pub fn metric(step: &MetricStep) -> String {
 /// The same within its decision: without replicas other things count (R25).
 pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     if decision.is_asleep() {
-        sleep::metric(step)
+        of_a_sleeper(step)
     } else {
         metric(step)
     }
@@ -194,6 +194,28 @@ pub fn amount(target: Target, amount: Quantity) -> String {
         return format!("{mebibytes}Mi");
     }
     amount.to_string()
+}
+
+/// One metric of a target without replicas.
+fn of_a_sleeper(step: &MetricStep) -> String {
+    let name = &step.metric;
+    match (step.target.and_then(Target::activation), step.proposal) {
+        (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
+            format!("woken by metric {name}: it is +Inf without pods, asks for 1")
+        }
+        (Some(above), Some(proposal)) if proposal.replicas > Replicas::ZERO => {
+            let (compared, replicas) = (proposal.compared, proposal.replicas);
+            format!("woken by metric {name}: {compared} is above its activationValue ({above}), asks for {replicas}")
+        }
+        (Some(above), Some(proposal)) => {
+            format!(
+                "metric {name}: {}, wakes the target when it is above {above}",
+                proposal.compared
+            )
+        }
+        (None, _) if step.target.is_some() => format!("metric {name}: not measured without pods"),
+        (None, _) | (Some(_), None) => format!("{}, so it cannot wake the target", unusable(step)),
+    }
 }
 
 /// The reading of a metric in the words of its source: only a query has series.

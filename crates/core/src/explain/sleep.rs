@@ -1,10 +1,10 @@
 //! Why a target has no replicas, or keeps its last one (R25).
 
-use super::metrics::{metrics, unusable};
+use super::metrics::metrics;
 use super::{reason, time};
 use crate::decision::Asked;
 use crate::history::LastReplica;
-use crate::{Decision, MetricStep, Replicas, Target};
+use crate::{Decision, Replicas};
 
 /// The summary of a target that sleeps on.
 pub(super) fn summary(decision: &Decision) -> Option<String> {
@@ -26,28 +26,6 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
             )
         }
     })
-}
-
-/// One metric of a target without replicas.
-pub(super) fn metric(step: &MetricStep) -> String {
-    let name = &step.metric;
-    match (step.target.and_then(Target::activation), step.proposal) {
-        (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
-            format!("woken by metric {name}: it is +Inf without pods, asks for 1")
-        }
-        (Some(above), Some(proposal)) if proposal.replicas > Replicas::ZERO => {
-            let (compared, replicas) = (proposal.compared, proposal.replicas);
-            format!("woken by metric {name}: {compared} is above its activationValue ({above}), asks for {replicas}")
-        }
-        (Some(above), Some(proposal)) => {
-            format!(
-                "metric {name}: {}, wakes the target when it is above {above}",
-                proposal.compared
-            )
-        }
-        (None, _) if step.target.is_some() => format!("metric {name}: not measured without pods"),
-        (None, _) | (Some(_), None) => format!("{}, so it cannot wake the target", unusable(step)),
-    }
 }
 
 /// That there is no work, where that is why no replica is wanted.

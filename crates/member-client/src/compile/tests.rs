@@ -89,7 +89,7 @@ fn a_whole_profile_compiles() {
 #[case::both("/gates/0/ask/http", json!({"path": "/"}), "spec.gates[0].ask: ask by http or by promql, not by both")]
 #[case::promql_of_nobody("/gates/0/ask/promql", json!("up{pod=\"$(member.pod)\"}"), "spec.gates[0].ask.promql: there is no variable \"member.pod\" here")]
 #[case::two_of_a_name("/drain/1/name", json!("soft"), "spec.drain[1].name: there is another \"soft\"")]
-#[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0].undo: a step that commits cannot be undone: leave out undo, or commits")]
+#[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0].undo: a step that commits cannot be undone: set either undo or commits, not both")]
 #[case::path("/drain/1/act/http/path", json!("hard"), "spec.drain[1].act.http.path: must begin with one '/'")]
 #[case::another_host("/drain/1/act/http/path", json!("//evil/x"), "spec.drain[1].act.http.path: must begin with one '/'")]
 #[case::query_in_the_path("/drain/1/act/http/path", json!("/hard?a=b"), "spec.drain[1].act.http.path: must be the path of a URL: what stands behind the '?' belongs to query")]
