@@ -141,7 +141,8 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVi
         // Whoever finds no replica then knows that it is no pause (R25).
         let mut asleep = autoscaler.status.newest().clone();
         asleep.asleep_since = Some(Time(explain::whole_seconds(at)));
-        if !store(context, autoscaler, &asleep).await {
+        let written = store(context, &autoscaler.snapshot, &mut autoscaler.status, &asleep).await;
+        if !autoscaler.note_write(written) {
             return Effect::Failed(TargetError::SleepNotStored);
         }
     }

@@ -1,7 +1,8 @@
-//! The state of one autoscaler, in parts by who changes them. A function takes the parts that it needs; it takes the whole only if it
-//! may store the status, or reports on all of it. Nothing here talks to anybody.
+//! The state of one autoscaler, in parts by who changes them. Evaluating borrows `memory` and `pods`, storing borrows `status`, and
+//! looking after members borrows [`MembershipParts`]. Nothing here talks to anybody.
 
 pub(crate) mod membership;
+pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
 pub(crate) mod scale_attempt;
@@ -18,10 +19,11 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
 use self::membership::MembershipState;
+use self::membership_parts::{LookOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
-use self::status::StoredStatus;
+use self::status::{StatusWrite, StoredStatus};
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{Clock, Correction};
 use crate::sources::Sources;
@@ -37,7 +39,7 @@ pub(crate) struct Autoscaler {
     pub snapshot: Arc<Snapshot>,
     /// What its spec comes down to.
     pub spec: Result<CompiledSpec, SpecError>,
-    /// Evaluations change it. An operation on a member adds its own change of size.
+    /// Evaluations change it.
     pub memory: Memory,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
@@ -156,12 +158,39 @@ impl Autoscaler {
         changed
     }
 
-    /// Somebody else wrote the status, which is what we remember by. What we hold is the best there is, but it may not be
-    /// all (R16).
-    pub(crate) fn distrust_memory(&mut self, present: &Snapshot) {
-        self.remember_anew(Continuity::Broken, self.latest);
-        self.status.accepted = present.status().cloned().unwrap_or_default();
-        self.membership.compare(&self.status.accepted);
+    /// What a write of the status means for the other parts. Returns whether it was accepted.
+    pub(crate) fn note_write(&mut self, written: StatusWrite) -> bool {
+        if written == StatusWrite::Overwritten {
+            self.remember_anew(Continuity::Broken, self.latest);
+            self.membership.compare(&self.status.accepted);
+        }
+        self.pods.take_if(|_| self.status.is_gone);
+        written == StatusWrite::Accepted
+    }
+
+    /// For a look at the members, from now on.
+    pub(crate) fn membership_parts(&mut self, clock: &Clock) -> MembershipParts<'_> {
+        MembershipParts {
+            began: self.now(clock),
+            correction: self.correction,
+            snapshot: &self.snapshot,
+            spec: &self.spec,
+            memory: &self.memory,
+            membership: &mut self.membership,
+            status: &mut self.status,
+            outcome: LookOutcome::default(),
+        }
+    }
+
+    /// What a look at the members means for the memory.
+    pub(crate) fn note_look(&mut self, outcome: LookOutcome) {
+        if outcome.is_overwritten {
+            self.remember_anew(Continuity::Broken, self.latest);
+        }
+        if let Some(change) = outcome.change {
+            self.record_change(change);
+        }
+        self.memory.unconfirmed = outcome.unconfirmed.or(self.memory.unconfirmed.take());
     }
 
     /// Chooses the sources for an evaluation. What others have recommended says nothing of these: a change is an interruption (R27).

@@ -7,6 +7,7 @@
 
 mod conditions;
 mod credentials;
+mod deletion;
 mod driver;
 mod execute;
 mod finalizer;

@@ -63,7 +63,8 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
             continue;
         }
         let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
-        membership::follow(context, autoscaler, intent).await;
+        membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
+        look_after(context, autoscaler).await;
         return report(context, autoscaler, acted).await;
     }
     unreachable!("the last attempt is reported whatever came of it")
@@ -79,6 +80,7 @@ async fn evaluate(
     let now = autoscaler.now(&context.clock);
     autoscaler.choose_sources(&context.sources);
     let input = Input {
+        context,
         snapshot: &autoscaler.snapshot,
         spec: &autoscaler.spec,
         outdated_crd: autoscaler.status.outdated_crd.as_ref(),
@@ -86,7 +88,7 @@ async fn evaluate(
         is_anew,
         now,
     };
-    let observed = Box::pin(observe(context, input, &mut autoscaler.memory, &mut autoscaler.pods));
+    let observed = Box::pin(observe(input, &mut autoscaler.memory, &mut autoscaler.pods));
     let observed = stop.run_until_cancelled(observed).await;
     let mut seen = match observed.filter(|_| !stop.is_cancelled())? {
         Ok(seen) => seen,
@@ -160,8 +162,15 @@ pub(crate) async fn beside_members<T>(
 
 /// Between two evaluations, or while one waits: a look at the members, and the report of it.
 pub(crate) async fn look_between(context: &Context, autoscaler: &mut Autoscaler) {
-    membership::look_after(context, autoscaler).await;
+    look_after(context, autoscaler).await;
     report_look(context, autoscaler).await;
+}
+
+async fn look_after(context: &Context, autoscaler: &mut Autoscaler) {
+    let mut parts = autoscaler.membership_parts(&context.clock);
+    Box::pin(membership::look_after(context, &mut parts)).await;
+    let outcome = parts.outcome;
+    autoscaler.note_look(outcome);
 }
 
 /// What an evaluation asks of the members: all that they learn of it.

@@ -20,7 +20,7 @@ use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
-use crate::status_store::send;
+use crate::status_store;
 use status::ConditionChange;
 
 /// Reports.
@@ -193,12 +193,8 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
 }
 
 async fn tell_all(context: &Context, snapshot: &Snapshot, events: Vec<EventNote>, now: Timestamp) {
-    let related = snapshot.spec().map(|spec| &spec.scale_target_ref);
     for event in events {
-        context
-            .events
-            .send(&context.metrics, snapshot, related, event, now)
-            .await;
+        context.events.send(&context.metrics, snapshot, event, now).await;
     }
 }
 
@@ -230,6 +226,12 @@ async fn write(
     autoscaler.status.outdated_crd = Some(refused);
     let said = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
     (!said).then_some(Unsaid)
+}
+
+/// Returns whether it was accepted.
+pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
+    let written = status_store::send(context, &autoscaler.snapshot, &mut autoscaler.status, next).await;
+    autoscaler.note_write(written)
 }
 
 /// Says that the status was refused, with what was accepted before.

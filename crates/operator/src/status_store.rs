@@ -3,7 +3,9 @@
 //! One that arrives late, when the next term has taken up the one before it, is refused for its version or overwritten by that
 //! term. A third term that begins before that goes on from it, as after any interruption.
 
-use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus};
+use std::time::Duration;
+
+use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
@@ -11,93 +13,102 @@ use serde_json::json;
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{FIELD_MANAGER, resources};
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
-use crate::autoscaler::status::{Setback, StoredStatus};
+use crate::autoscaler::status::{Setback, StatusWrite, StoredStatus};
 use crate::context::Context;
 
-/// Stores what is intended before it is done to a member, or to the last replica. Returns whether it is stored: if it is
-/// not, or nobody knows, nothing may be done (M15).
-pub(crate) async fn store(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
-    may_store(context, &autoscaler.status) && send(context, autoscaler, next).await
+/// Stores what is intended before it is done to a member, or to the last replica. Unless it is accepted, nothing may be done (M15).
+pub(crate) async fn store(
+    context: &Context,
+    snapshot: &Snapshot,
+    stored: &mut StoredStatus,
+    next: &Status,
+) -> StatusWrite {
+    if !stored.may_store(context.clock.boot()) {
+        return StatusWrite::NotAccepted;
+    }
+    send(context, snapshot, stored, next).await
 }
 
 /// The same, unless somebody has asked for something else meanwhile, which a watch may not have told yet: a person whose abort or pause
 /// was accepted is not overridden (M9, M14a).
 pub(crate) async fn store_as_asked(
     context: &Context,
-    autoscaler: &mut Autoscaler,
-    next: &MetricAutoscalerStatus,
-) -> bool {
-    if !may_store(context, &autoscaler.status) {
-        return false;
+    snapshot: &Snapshot,
+    stored: &mut StoredStatus,
+    next: &Status,
+) -> StatusWrite {
+    if !stored.may_store(context.clock.boot()) {
+        return StatusWrite::NotAccepted;
     }
-    let present = take_version(context, autoscaler).await;
-    if !present.is_some_and(|present| present.asks_as(&autoscaler.snapshot)) {
-        return false;
+    match take_version(context, snapshot, stored).await {
+        Ok(present) if present.asks_as(snapshot) => {
+            let answer = apply(context, snapshot, stored, next).await;
+            conclude(context, snapshot, stored, next, answer).await
+        }
+        Ok(_) => StatusWrite::NotAccepted,
+        Err(outcome) => outcome,
     }
-    let result = apply(context, &autoscaler.snapshot, &autoscaler.status, next).await;
-    conclude(context, autoscaler, next, result).await
 }
 
-fn may_store(context: &Context, stored: &StoredStatus) -> bool {
-    stored.outdated_crd.is_none() && stored.may_be_tried(context.clock.boot())
-}
-
-/// Sends a status. On a conflict the object is read once more: if nobody else has written its status, only the version
-/// was old. Returns whether it was accepted.
-pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
-    let mut result = apply(context, &autoscaler.snapshot, &autoscaler.status, next).await;
-    if let Err(error) = &result
-        && error.code() == Some(409)
-        && take_version(context, autoscaler).await.is_some()
-    {
-        result = apply(context, &autoscaler.snapshot, &autoscaler.status, next).await;
+/// Sends a status. On a conflict the object is read once more: if nobody else has written its status, only the version was old.
+pub(crate) async fn send(
+    context: &Context,
+    snapshot: &Snapshot,
+    stored: &mut StoredStatus,
+    next: &Status,
+) -> StatusWrite {
+    let mut answer = apply(context, snapshot, stored, next).await;
+    if answer.as_ref().is_err_and(|error| error.code() == Some(409)) {
+        if let Err(outcome) = take_version(context, snapshot, stored).await {
+            let _ = conclude(context, snapshot, stored, next, answer).await;
+            return outcome;
+        }
+        answer = apply(context, snapshot, stored, next).await;
     }
-    conclude(context, autoscaler, next, result).await
+    conclude(context, snapshot, stored, next, answer).await
 }
 
-/// What follows from the answer. Returns whether the status was accepted.
+/// What follows from the answer.
 async fn conclude(
     context: &Context,
-    autoscaler: &mut Autoscaler,
-    next: &MetricAutoscalerStatus,
-    result: Result<String, CallError>,
-) -> bool {
-    context
-        .metrics
-        .status_written(result.as_ref().err().map(CallError::category));
-    match result {
+    snapshot: &Snapshot,
+    stored: &mut StoredStatus,
+    next: &Status,
+    answer: Result<String, CallError>,
+) -> StatusWrite {
+    let category = answer.as_ref().err().map(CallError::category);
+    context.metrics.status_written(category);
+    let error = match answer {
         Ok(version) => {
-            autoscaler.status.accept(next.clone(), version);
-            true
+            stored.accept(next.clone(), version);
+            return StatusWrite::Accepted;
         }
-        Err(error) => {
-            if error.is_not_found() && is_gone(&context.client, &context.guard, &autoscaler.snapshot).await {
-                // Nothing is owed to what does not exist.
-                autoscaler.status.is_gone = true;
-                autoscaler.pods = None;
-            } else {
-                fail(context, autoscaler, next, &error);
-            }
-            false
-        }
+        Err(error) => error,
+    };
+    if error.is_not_found() && is_gone(&context.client, &context.guard, snapshot).await {
+        // Nothing is owed to what does not exist.
+        stored.is_gone = true;
+        return StatusWrite::NotAccepted;
     }
-}
-
-fn fail(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus, error: &CallError) {
-    let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
-    tracing::warn!(%namespace, %name, category = error.category(), "failed to write status");
-    autoscaler.status.outdated_crd = OutdatedCrd::of(next, error);
+    tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, category, "failed to write status");
+    stored.outdated_crd = OutdatedCrd::of(next, &error);
     let setback = match error.code() {
-        _ if autoscaler.status.outdated_crd.is_some() => Setback::Refused,
+        _ if stored.outdated_crd.is_some() => Setback::Refused,
         _ if error.is_unknown() => Setback::Unanswered,
         // An API server that is too busy takes the next one.
         Some(409 | 429) | None => Setback::Missed,
         Some(_) => Setback::Refused,
     };
-    let (interval, now) = (autoscaler.interval(), context.clock.boot());
-    autoscaler.status.set_back(setback, next, interval, now);
+    let interval = interval(snapshot, context.settings.min_interval);
+    stored.set_back(setback, next, interval, context.clock.boot());
+    StatusWrite::NotAccepted
+}
+
+/// What the pauses after refusals begin with.
+fn interval(snapshot: &Snapshot, least: Duration) -> Duration {
+    let seconds = snapshot.spec().map_or(60, |spec| spec.interval_seconds);
+    Duration::from_secs(seconds.unsigned_abs().into()).max(least)
 }
 
 /// Whether the object is gone. That its status is not found may have other causes: a definition that has lost its
@@ -115,15 +126,9 @@ async fn apply(
     context: &Context,
     snapshot: &Snapshot,
     stored: &StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
 ) -> Result<String, CallError> {
-    let Snapshot {
-        namespace,
-        name,
-        uid,
-        version,
-        ..
-    } = snapshot;
+    let (namespace, name, uid, version) = (&snapshot.namespace, &snapshot.name, &snapshot.uid, snapshot.version);
     let body = json!({
         "apiVersion": format!("{GROUP}/{version}"),
         "kind": KIND,
@@ -139,18 +144,18 @@ async fn apply(
 
 /// Takes the present version over, and returns it if its status is still one that we wrote: if it is not, the next evaluation decides,
 /// and writes, with a memory that may not be whole.
-async fn take_version(context: &Context, autoscaler: &mut Autoscaler) -> Option<Snapshot> {
-    let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
+async fn take_version(context: &Context, known: &Snapshot, stored: &mut StoredStatus) -> Result<Snapshot, StatusWrite> {
+    let Snapshot { namespace, name, .. } = known;
     let api = resources::autoscalers(&context.client, Some(namespace));
-    let object = context.guard.read("read the autoscaler", api.get(name)).await.ok()?;
-    let present = Snapshot::of(&object).filter(|present| present.uid == autoscaler.snapshot.uid)?;
-    let is_ours = autoscaler.status.is_ours(present.status());
-    if !is_ours {
-        tracing::warn!(%namespace, %name, "status was written by somebody else");
-        autoscaler.distrust_memory(&present);
+    let object = context.guard.read("read the autoscaler", api.get(name)).await.ok();
+    let present = object.as_ref().and_then(Snapshot::of).filter(|it| it.uid == known.uid);
+    let present = present.ok_or(StatusWrite::NotAccepted)?;
+    stored.resource_version.clone_from(&present.resource_version);
+    if stored.is_ours(present.status()) {
+        return Ok(present);
     }
-    autoscaler.status.resource_version.clone_from(&present.resource_version);
-    is_ours.then_some(present)
+    tracing::warn!(%namespace, %name, "status was written by somebody else");
+    Err(stored.overwritten_by(present.status()))
 }
 
 #[cfg(test)]

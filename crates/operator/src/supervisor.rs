@@ -23,7 +23,7 @@ use crate::workload::rivals::Contender;
 
 /// The worker of one autoscaler, as the supervisor holds it.
 #[derive(Debug)]
-struct Worker {
+struct WorkerHandle {
     uid: String,
     newest: watch::Sender<Arc<Snapshot>>,
     stop: CancellationToken,
@@ -36,7 +36,7 @@ pub(crate) struct Supervisor {
     handover: Handover,
     progress: Arc<Progress>,
     stop: CancellationToken,
-    workers: HashMap<Key, Worker>,
+    workers: HashMap<Key, WorkerHandle>,
     tasks: JoinSet<bool>,
     /// Everything still to be seen in a list that is under way.
     listed: HashSet<Key>,
@@ -163,7 +163,7 @@ impl Supervisor {
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
         self.tasks
             .spawn(worker::run(self.context.clone(), autoscaler, pace, stop.clone()));
-        self.workers.insert(key, Worker { uid, newest, stop });
+        self.workers.insert(key, WorkerHandle { uid, newest, stop });
     }
 
     /// Evaluations were missed unless the lease was given up on purpose less than one interval ago (R16).

@@ -15,9 +15,7 @@ use tokio_util::sync::CancellationToken;
 use crate::act::Acted;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::spec::CompiledSpec;
-use crate::autoscaler::status::StoredStatus;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
@@ -36,7 +34,7 @@ const ABSENCE: Duration = Duration::from_mins(5);
 pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace>, stop: CancellationToken) -> bool {
     let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
     let evaluation: Evaluation = |context, autoscaler, turn, stop| Box::pin(take_turn(context, autoscaler, turn, stop));
-    let flushed = Box::pin(take_turns(&context, autoscaler, &pace, &stop, evaluation)).await;
+    let flushed = Box::pin(Worker::new(&context, autoscaler, &stop, evaluation).take_turns(&pace)).await;
     context.metrics.forget(&name, &uid);
     flushed
 }
@@ -45,111 +43,107 @@ pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace
 type Evaluation =
     for<'a> fn(&'a Context, &'a mut Autoscaler, Turn, &'a CancellationToken) -> BoxFuture<'a, EvaluationOutcome>;
 
-async fn take_turns(
-    context: &Context,
-    mut autoscaler: Autoscaler,
-    pace: &Pace,
-    stop: &CancellationToken,
+struct Worker<'a> {
+    context: &'a Context,
+    autoscaler: Autoscaler,
+    stop: &'a CancellationToken,
     evaluation: Evaluation,
-) -> bool {
-    let mut due = context.clock.boot();
-    let mut earliest = due;
-    // Turns in a row that panicked.
-    let mut panics = 0;
-    loop {
-        let next = next_turn(&autoscaler.status, &autoscaler.membership, panics, due);
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return is_answered(context, &mut autoscaler),
-            edited = autoscaler.edited() => match edited {
-                Some(()) => {
-                    due = context.clock.boot().max(earliest);
-                    continue;
-                }
-                None => return true,
-            },
-            () = context.clock.sleep_until(next) => {}
+    /// Turns in a row that panicked.
+    panics: u32,
+}
+
+impl<'a> Worker<'a> {
+    fn new(context: &'a Context, autoscaler: Autoscaler, stop: &'a CancellationToken, evaluation: Evaluation) -> Self {
+        Self {
+            context,
+            autoscaler,
+            stop,
+            evaluation,
+            panics: 0,
         }
-        if context.clock.boot() < due {
-            catch_panics(context, &mut autoscaler, &mut panics, Turn::Look, stop, evaluation).await;
-            continue;
+    }
+
+    async fn take_turns(&mut self, pace: &Pace) -> bool {
+        let Context { clock, metrics, .. } = self.context;
+        let mut due = clock.boot();
+        let mut earliest = due;
+        loop {
+            let next = self.next_look().map_or(due, |look| look.min(due));
+            tokio::select! {
+                biased;
+                () = self.stop.cancelled() => return self.is_answered(),
+                edited = self.autoscaler.edited() => match edited {
+                    Some(()) => {
+                        due = clock.boot().max(earliest);
+                        continue;
+                    }
+                    None => return true,
+                },
+                () = clock.sleep_until(next) => {}
+            }
+            let began = clock.boot();
+            if began < due {
+                self.take(Turn::Look).await;
+                continue;
+            }
+            earliest = began.plus(self.context.settings.min_interval);
+            let outcome = self.take(Turn::Evaluate).await;
+            metrics.evaluated(outcome, began.since(due), clock.boot().since(began));
+            due = self.next_evaluation();
+            pace.due(due, self.autoscaler.interval());
         }
-        earliest = context.clock.boot().plus(context.settings.min_interval);
-        let began = context.clock.boot();
-        let lateness = began.since(due);
-        let outcome = catch_panics(context, &mut autoscaler, &mut panics, Turn::Evaluate, stop, evaluation).await;
-        let took = context.clock.boot().since(began);
-        context.metrics.evaluated(outcome, lateness, took);
-        due = next_due(context, &autoscaler, panics);
-        pace.due(due, autoscaler.interval());
     }
-}
 
-/// Nothing of this term is on its way: neither a status nor a size.
-fn is_answered(context: &Context, autoscaler: &mut Autoscaler) -> bool {
-    let now = autoscaler.now(&context.clock);
-    let is_over = autoscaler
-        .memory
-        .unconfirmed
-        .as_ref()
-        .is_none_or(|attempt| attempt.is_over(now));
-    is_over && autoscaler.status.is_flushed()
-}
-
-/// An evaluation, or a look before it.
-fn next_turn(stored: &StoredStatus, membership: &MembershipState, panics: u32, evaluation: BootTime) -> BootTime {
-    let look = membership.due().filter(|_| panics == 0 && !stored.is_gone);
-    look.map_or(evaluation, |look| look.min(evaluation))
-}
-
-/// One evaluation, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
-async fn catch_panics(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    panics: &mut u32,
-    turn: Turn,
-    stop: &CancellationToken,
-    evaluation: Evaluation,
-) -> EvaluationOutcome {
-    let evaluated = AssertUnwindSafe(evaluation(context, autoscaler, turn, stop)).catch_unwind();
-    let outcome = evaluated.await.unwrap_or(EvaluationOutcome::Panicked);
-    if outcome == EvaluationOutcome::Panicked {
-        *panics += 1;
-        quarantine(context, autoscaler, *panics).await;
-    } else {
-        *panics = 0;
+    /// One turn, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
+    async fn take(&mut self, turn: Turn) -> EvaluationOutcome {
+        let taken = AssertUnwindSafe((self.evaluation)(self.context, &mut self.autoscaler, turn, self.stop));
+        if let Ok(outcome) = taken.catch_unwind().await {
+            self.panics = 0;
+            return outcome;
+        }
+        Box::pin(self.quarantine()).await;
+        EvaluationOutcome::Panicked
     }
-    outcome
-}
 
-/// Says so in log and status, and makes the next evaluation wait longer.
-async fn quarantine(context: &Context, autoscaler: &mut Autoscaler, panics: u32) {
-    let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
-    tracing::error!(%namespace, %name, panics, "an evaluation panicked; the object is quarantined for a while");
-    let message = "the operator failed on this object; its log has the place in the code".to_owned();
-    let now = autoscaler.now(&context.clock);
-    let blocked = Blocked::new(reason::INTERNAL_ERROR, message, now);
-    // What panicked may be the report itself.
-    let report = AssertUnwindSafe(report(context, autoscaler, Acted::blocked(blocked))).catch_unwind();
-    drop(report.await);
-}
+    /// Says so in log and status, and makes the next evaluation wait longer.
+    async fn quarantine(&mut self) {
+        self.panics += 1;
+        let (Snapshot { namespace, name, .. }, panics) = (&*self.autoscaler.snapshot, self.panics);
+        tracing::error!(%namespace, %name, panics, "an evaluation panicked; the object is quarantined for a while");
+        let message = "the operator failed on this object; its log has the place in the code".to_owned();
+        let now = self.autoscaler.now(&self.context.clock);
+        let blocked = Acted::blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
+        // What panicked may be the report itself.
+        let report = AssertUnwindSafe(report(self.context, &mut self.autoscaler, blocked)).catch_unwind();
+        drop(report.await);
+    }
 
-/// When to evaluate next: on the beat that all who ask the same question share, or later after panics.
-fn next_due(context: &Context, autoscaler: &Autoscaler, panics: u32) -> BootTime {
-    let now = context.clock.boot();
-    if panics > 0 {
-        let pause = autoscaler.interval().saturating_mul(1 << panics.min(10));
-        return now.plus(pause.clamp(autoscaler.interval(), LONGEST_QUARANTINE.max(autoscaler.interval())));
+    /// Nothing of this term is on its way: neither a status nor a size.
+    fn is_answered(&mut self) -> bool {
+        let now = self.autoscaler.now(&self.context.clock);
+        let Autoscaler { memory, status, .. } = &self.autoscaler;
+        memory.unconfirmed.as_ref().is_none_or(|attempt| attempt.is_over(now)) && status.is_flushed()
     }
-    if autoscaler.status.is_gone {
-        return now.plus(ABSENCE);
+
+    fn next_look(&self) -> Option<BootTime> {
+        let Autoscaler { membership, status, .. } = &self.autoscaler;
+        membership.due().filter(|_| self.panics == 0 && !status.is_gone)
     }
-    let wall = u64::try_from(context.clock.now().as_millisecond()).unwrap_or(0);
-    now.plus(until_beat(
-        wall,
-        autoscaler.interval(),
-        question(&autoscaler.snapshot, &autoscaler.spec),
-    ))
+
+    /// On the beat that all who ask the same question share, or later after panics.
+    fn next_evaluation(&self) -> BootTime {
+        let (clock, autoscaler, interval) = (&self.context.clock, &self.autoscaler, self.autoscaler.interval());
+        let pause = if self.panics > 0 {
+            let pause = interval.saturating_mul(1 << self.panics.min(10));
+            pause.min(LONGEST_QUARANTINE).max(interval)
+        } else if autoscaler.status.is_gone {
+            ABSENCE
+        } else {
+            let wall = u64::try_from(clock.now().as_millisecond()).unwrap_or(0);
+            until_beat(wall, interval, question(&autoscaler.snapshot, &autoscaler.spec))
+        };
+        clock.boot().plus(pause)
+    }
 }
 
 /// Those who ask the same question are evaluated at the same instant, so that it is asked once; different questions are
@@ -213,7 +207,7 @@ mod tests {
             let (context, stop) = (context.clone(), stop.clone());
             tasks.spawn(async move {
                 let _newest = newest;
-                Box::pin(take_turns(&context, autoscaler, &pace, &stop, evaluation)).await
+                Box::pin(Worker::new(&context, autoscaler, &stop, evaluation).take_turns(&pace)).await
             });
         }
         tokio::time::sleep(Duration::from_mins(10)).await;

@@ -146,18 +146,12 @@ impl Events {
     }
 
     /// Sends one event about an autoscaler, related to its target.
-    pub(crate) async fn send(
-        &self,
-        metrics: &Metrics,
-        about: &Snapshot,
-        related: Option<&ScaleTargetRef>,
-        event_note: EventNote,
-        now: Timestamp,
-    ) {
+    pub(crate) async fn send(&self, metrics: &Metrics, about: &Snapshot, event_note: EventNote, now: Timestamp) {
         if !self.spend(&about.uid, event_note.reason == reason::OPERATION_BEGUN) {
             metrics.event(EventOutcome::Dropped);
             return;
         }
+        let related = about.spec().map(|spec| &spec.scale_target_ref);
         let event = self.event(about, related, event_note, now);
         self.create(metrics, &about.namespace, &event).await;
     }

@@ -1,6 +1,8 @@
 //! For tests: an API server that answers what it is told to, and goes on with everything else while a watch breaks.
 
 mod faults;
+pub(crate) mod lease;
+pub(crate) mod network;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -44,6 +46,8 @@ struct State {
     watches: BTreeMap<String, Watch>,
     /// Who listens to watches that are open, with the path.
     listeners: Vec<(String, UnboundedSender<Bytes>)>,
+    /// All that watches were told, with the path. A version is a number of these.
+    changes: Vec<(String, Bytes)>,
     /// Verb and path of each request.
     asked: Vec<String>,
     /// As many as there are open watches, and one.
@@ -106,12 +110,18 @@ impl ScriptedServer {
     /// Tells the open watches of an object: `ADDED`, `MODIFIED` or `DELETED`.
     pub(crate) fn tell(&self, path: &str, event: &str, object: &Value) {
         let line = Bytes::from(format!("{}\n", json!({"type": event, "object": object})));
-        let state = self.state();
+        let mut state = self.state();
+        state.changes.push((path.to_owned(), line.clone()));
         let listeners = state.listeners.iter().filter(|(listened, _)| listened == path);
         for (_, listener) in listeners {
             // One that has ended hears nothing.
             let _ = listener.send(line.clone());
         }
+    }
+
+    /// The watches of this moment stay open, but nothing comes.
+    pub(crate) fn silence_watches(&self) {
+        self.state().listeners.iter_mut().for_each(|(path, _)| path.clear());
     }
 
     /// How often this has been asked: `get` or `watch`, and a path.
@@ -151,16 +161,18 @@ impl ScriptedServer {
     async fn answer(self, request: Request<kube::client::Body>) -> Result<Response<Body>, BoxError> {
         let (Parts { method, uri, .. }, body) = request.into_parts();
         let body = body.collect_bytes().await?;
-        let is_watch = uri.query().is_some_and(|query| query.contains("watch=true"));
         Ok(match self.fault(method.as_str(), uri.path()) {
             Some(refused) => refused,
-            None if method == "GET" => self.read(uri.path(), is_watch),
+            None if method == "GET" => self.read(uri.path(), uri.query().unwrap_or_default()),
+            None if uri.path().starts_with(lease::LEASES) => {
+                self.write_lease(method.as_str(), serde_json::from_slice(&body)?)
+            }
             None => self.write(uri.path(), &serde_json::from_slice(&body)?),
         })
     }
 
-    fn read(&self, path: &str, is_watch: bool) -> Response<Body> {
-        let (mut state, path) = (self.state(), path.to_owned());
+    fn read(&self, path: &str, query: &str) -> Response<Body> {
+        let (mut state, path, is_watch) = (self.state(), path.to_owned(), query.contains("watch=true"));
         let verb = if is_watch { "watch" } else { "get" };
         state.asked.push(format!("{verb} {path}"));
         if !is_watch {
@@ -174,6 +186,11 @@ impl ScriptedServer {
             Watch::Refused(status) => refusal(status),
             Watch::Silent => {
                 let (listener, events) = tokio::sync::mpsc::unbounded_channel();
+                let version = query.split('&').find_map(|part| part.strip_prefix("resourceVersion="));
+                let missed = state.changes.iter().skip(version.unwrap().parse().unwrap());
+                for (_, line) in missed.filter(|(changed, _)| *changed == path) {
+                    listener.send(line.clone()).unwrap();
+                }
                 state.listeners.push((path, listener));
                 listening(state.open.clone(), events)
             }
@@ -211,7 +228,7 @@ fn refusal(status: u16) -> Response<Body> {
     respond(status, &refusal)
 }
 
-pub(crate) fn respond(status: u16, body: &Value) -> Response<Body> {
+fn respond(status: u16, body: &Value) -> Response<Body> {
     let response = Response::builder().status(status);
     response.body(Body::from(body.to_string())).unwrap()
 }

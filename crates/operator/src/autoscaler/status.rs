@@ -53,6 +53,16 @@ impl Remembered {
     }
 }
 
+/// What came of a write of the status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[must_use]
+pub(crate) enum StatusWrite {
+    Accepted,
+    NotAccepted,
+    /// Nor was this one, for somebody else has written the status: what we remember may not be all (R16).
+    Overwritten,
+}
+
 /// Why a status was not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Setback {
@@ -110,8 +120,14 @@ impl StoredStatus {
     }
 
     /// Whether an attempt may be made at all: what was refused is not sent again before its pause is over.
-    pub(crate) fn may_be_tried(&self, now: BootTime) -> bool {
-        now >= self.not_before
+    pub(crate) fn may_store(&self, now: BootTime) -> bool {
+        self.outdated_crd.is_none() && now >= self.not_before
+    }
+
+    /// The API server holds one that is not ours.
+    pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
+        self.accepted = found.cloned().unwrap_or_default();
+        StatusWrite::Overwritten
     }
 
     /// The API server holds it.

@@ -4,6 +4,7 @@
 mod sole_writer;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_api::v1beta1::MetricAutoscalerSpec;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Readiness, Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
@@ -25,8 +26,9 @@ use crate::workload::target::{KindError, TargetError, TargetView, deadline_of, l
 pub(super) use sole_writer::contended;
 use sole_writer::sole_writer;
 
-/// What an evaluation reads of its autoscaler.
+/// What an evaluation reads.
 pub(crate) struct Input<'a> {
+    pub context: &'a Context,
     pub snapshot: &'a Snapshot,
     pub spec: &'a Result<CompiledSpec, SpecError>,
     pub outdated_crd: Option<&'a OutdatedCrd>,
@@ -34,6 +36,17 @@ pub(crate) struct Input<'a> {
     /// A write has just found another target than the watch had told of, which may still be behind.
     pub is_anew: bool,
     pub now: Timestamp,
+}
+
+impl Input<'_> {
+    /// For a spec that has compiled.
+    fn parsed(&self) -> &MetricAutoscalerSpec {
+        self.snapshot.spec().expect("what is compiled was parsed")
+    }
+
+    fn contender(&self) -> Contender {
+        Contender::of(self.snapshot, &self.parsed().scale_target_ref)
+    }
 }
 
 /// Everything that a decision needs, once the readings are added.
@@ -104,12 +117,11 @@ impl Blocked {
 
 /// Observes all but the metrics.
 pub(crate) async fn observe(
-    context: &Context,
     input: Input<'_>,
     memory: &mut Memory,
     watch: &mut Option<TargetPods>,
 ) -> Result<Seen, Box<Blocked>> {
-    seen(context, &input, memory, watch).await.map_err(|obstacle| {
+    seen(&input, memory, watch).await.map_err(|obstacle| {
         let is_passing = obstacle.is_passing();
         if !is_passing {
             // Nothing asks about the pods any more.
@@ -161,28 +173,25 @@ impl Obstacle {
     }
 }
 
-async fn seen(
-    context: &Context,
-    input: &Input<'_>,
-    memory: &mut Memory,
-    watch: &mut Option<TargetPods>,
-) -> Result<Seen, Obstacle> {
-    let (mut spec, mode, reference) = intention(context, input)?;
-    let (namespace, now) = (input.snapshot.namespace.clone(), input.now);
-    let target = target(context, input, memory, &reference).await?;
+async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Seen, Obstacle> {
+    let (mut spec, mode, reference) = intention(input)?;
+    let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
+    let target = target(input, memory, &reference).await?;
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
-    note_sleep(context, input, memory, &spec, &reference, &target).await;
+    note_sleep(input, memory, &spec, &target).await;
     // Who merely reports need not be alone.
     if mode == EffectiveMode::Active {
-        let alone = sole_writer(context, input, memory, &mut spec, &reference, &target).await;
+        let alone = sole_writer(input, memory, &mut spec, &target).await;
         alone.map_err(|obstacle| obstacle.to(&target))?;
     }
     note_readiness(memory, &spec, &target, now);
     let rollout = rollout(memory, &target, now);
-    let (named, went_on) = ((&*namespace, &*reference.name), memory.rollout_since.map(|(at, _)| at));
-    let shortage = shortage::describe(&context.targets, &mut memory.shortage, named, &target, went_on, now);
-    spec.notes.extend(shortage.await);
+    let went_on = memory.rollout_since.map(|(at, _)| at);
+    if let Some(lasting) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
+        let note = lasting.describe(&context.targets, &namespace, &reference.name, &target);
+        spec.notes.extend(note.await);
+    }
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
         watch_pods(context, watch, &namespace, &target).await.map(Some)
     } else {
@@ -236,30 +245,23 @@ async fn watch_pods(
 }
 
 /// What is wanted of us, if anything is and it makes sense.
-fn intention(context: &Context, input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
+fn intention(input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
     let spec = input.spec.clone();
     let spec = spec.map_err(|error| Obstacle::new(reason::INVALID_SPEC, error.to_string()))?;
     if let Some(refused) = input.outdated_crd {
         return Err(Obstacle::new(reason::OUTDATED_DEFINITION, refused.to_string()));
     }
-    let parsed = input.snapshot.spec().expect("what is compiled was parsed");
-    let mode = EffectiveMode::of(parsed.mode, context.settings.max_mode);
+    let parsed = input.parsed();
+    let mode = EffectiveMode::of(parsed.mode, input.context.settings.max_mode);
     if mode == EffectiveMode::Paused {
-        return Err(Obstacle::new(reason::PAUSED, paused(context)));
+        return Err(Obstacle::new(reason::PAUSED, paused(input.context)));
     }
     Ok((spec, mode, parsed.scale_target_ref.clone()))
 }
 
 /// Whose a zero is, whether or not anything may be decided (R25): one that was there before this autoscaler, or that another one has
 /// written, is no pause. Else whoever takes a sleeping target over from KEDA would never wake it.
-async fn note_sleep(
-    context: &Context,
-    input: &Input<'_>,
-    memory: &mut Memory,
-    spec: &CompiledSpec,
-    reference: &ScaleTargetRef,
-    target: &TargetView,
-) {
+async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec, target: &TargetView) {
     let history = &mut memory.history;
     if target.replicas != Some(Replicas::ZERO) {
         history.sleep.since = None;
@@ -269,8 +271,8 @@ async fn note_sleep(
     if is_known || spec.policy.bounds.sleeps_after().is_none() {
         return;
     }
-    let me = Contender::of(input.snapshot, reference);
-    let (rivals, namespace) = (&context.rivals, &input.snapshot.namespace);
+    let me = input.contender();
+    let (rivals, namespace) = (&input.context.rivals, &input.snapshot.namespace);
     let is_a_rivals =
         async { matches!(rivals.of(namespace, &me).await, Rivalry::Rival(_)) && rivals.may_write_zero(namespace, &me) };
     if history.last_replicas.is_none() || is_a_rivals.await {
@@ -300,13 +302,8 @@ fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<R
 }
 
 /// The target from the watch; live if the watch contradicts what we know, for it may lag behind a write of ours.
-async fn target(
-    context: &Context,
-    input: &Input<'_>,
-    memory: &Memory,
-    reference: &ScaleTargetRef,
-) -> Result<TargetView, TargetError> {
-    let namespace = &input.snapshot.namespace;
+async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) -> Result<TargetView, TargetError> {
+    let (context, namespace) = (input.context, &input.snapshot.namespace);
     if input.is_anew {
         return context.targets.live(reference, namespace).await;
     }

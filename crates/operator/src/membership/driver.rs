@@ -9,12 +9,12 @@ use jiff::Timestamp;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::look::{Look, Obstacle};
-use super::{conditions, execute, finalizer, look, takeover};
+use super::{conditions, deletion, execute, finalizer, look, takeover};
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::leftovers::Leftovers;
 use crate::autoscaler::membership::{CurrentOperation, LastLook, MembershipReport, MembershipState};
+use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
@@ -26,20 +26,16 @@ const PACE: Duration = Duration::from_secs(1);
 const SELDOM: Duration = Duration::from_mins(5);
 
 /// After an evaluation: what it asks for is the wish.
-pub(crate) async fn follow(context: &Context, autoscaler: &mut Autoscaler, intent: Intent) {
-    if intent.is_stopped() && !autoscaler.membership.is_busy() {
+pub(crate) fn follow(snapshot: &Snapshot, membership: &mut MembershipState, intent: Intent) {
+    if intent.is_stopped() && !membership.is_busy() {
         // Whoever acts again has clocks that start anew (R14): no goal of before passes them by (M20).
-        autoscaler.membership.past.goal = None;
+        membership.past.goal = None;
     }
-    wish_for(&autoscaler.snapshot, &mut autoscaler.membership, intent);
-    autoscaler.membership.is_new = true;
-    let membership = &mut autoscaler.membership;
-    let requests = &autoscaler.snapshot.requests;
-    membership
-        .past
-        .let_retry(autoscaler.snapshot.generation, requests.retry.as_deref());
-    membership.past.let_forget(&requests.forget);
-    look_after(context, autoscaler).await;
+    wish_for(snapshot, membership, intent);
+    membership.is_new = true;
+    let (past, requests) = (&mut membership.past, &snapshot.requests);
+    past.let_retry(snapshot.generation, requests.retry.as_deref());
+    past.let_forget(&requests.forget);
 }
 
 /// While the first evaluation of a term waits: whoever the last term has made to leave for good is looked after without it.
@@ -66,47 +62,46 @@ fn wish_for(snapshot: &Snapshot, membership: &mut MembershipState, intent: Inten
 }
 
 /// A look, if one is due. The wish is that of the last evaluation.
-pub(crate) async fn look_after(context: &Context, autoscaler: &mut Autoscaler) {
-    let membership = &mut autoscaler.membership;
+pub(crate) async fn look_after(context: &Context, parts: &mut MembershipParts<'_>) {
+    let membership = &mut *parts.membership;
     membership.due = None;
     if let Some(report) = &mut membership.report {
         report.line = None;
     }
-    let is_wanted = autoscaler.snapshot.spec().map(|spec| spec.membership.is_some());
+    let is_wanted = parts.snapshot.spec().map(|spec| spec.membership.is_some());
     match &membership.current {
         CurrentOperation::Nothing => {
-            if autoscaler.snapshot.has_finalizer || autoscaler.membership.has_finalizer {
-                finalizer::release(context, autoscaler).await;
+            if parts.snapshot.has_finalizer || parts.membership.has_finalizer {
+                finalizer::release(context, parts).await;
             }
             match is_wanted {
                 Some(true) => {}
-                Some(false) => return autoscaler.membership.forget(),
+                Some(false) => return parts.membership.forget(),
                 // Nothing can be looked at, and what is remembered is kept.
-                None => return autoscaler.membership.report = None,
+                None => return parts.membership.report = None,
             }
         }
         CurrentOperation::Unreadable { why, .. } => {
             membership.report = Some(conditions::unreadable(why));
-            let now = autoscaler.now(&context.clock);
             // Whoever can read it may be about to lead again.
-            if let Some(report) = execute::overdue(context, autoscaler, now).await {
-                autoscaler.membership.report = Some(report);
+            if let Some(report) = deletion::overdue(context, parts).await {
+                parts.membership.report = Some(report);
             }
             return;
         }
         CurrentOperation::Operation(_) => {}
     }
-    let now = autoscaler.now(&context.clock);
-    autoscaler.membership.no_later_than(now);
-    take_reply(&mut autoscaler.membership, now).await;
-    if is_due(context, &autoscaler.memory, &autoscaler.membership) {
-        let report = turn(context, autoscaler, now).await;
-        let membership = &mut autoscaler.membership;
+    let now = parts.began;
+    parts.membership.no_later_than(now);
+    take_reply(parts.membership, now).await;
+    if is_due(context, parts.memory, parts.membership) {
+        let report = turn(context, parts).await;
+        let membership = &mut *parts.membership;
         membership.is_new = false;
         membership.report = Some(report);
     }
-    if autoscaler.membership.is_busy() && autoscaler.membership.due.is_none() {
-        autoscaler.membership.due = Some(context.clock.boot().plus(PACE));
+    if parts.membership.is_busy() && parts.membership.due.is_none() {
+        parts.membership.due = Some(context.clock.boot().plus(PACE));
     }
 }
 
@@ -141,38 +136,30 @@ fn is_due(context: &Context, memory: &Memory, membership: &MembershipState) -> b
 }
 
 /// One look, and what follows from it.
-async fn turn(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) -> MembershipReport {
-    if let Some(report) = execute::overdue(context, autoscaler, now).await {
+async fn turn(context: &Context, parts: &mut MembershipParts<'_>) -> MembershipReport {
+    if let Some(report) = deletion::overdue(context, parts).await {
         return report;
     }
-    let (reference, profile, intent) = match prepare(context, &autoscaler.snapshot, &mut autoscaler.membership).await {
+    let (reference, profile, intent) = match prepare(context, parts.snapshot, parts.membership).await {
         Ok(needed) => needed,
-        Err(obstacle) => return hindered(&autoscaler.snapshot, &mut autoscaler.membership, &obstacle),
+        Err(obstacle) => return hindered(parts.snapshot, parts.membership, &obstacle),
     };
-    let must_wait = takeover::must_wait(context, &mut autoscaler.membership, &profile, now);
-    let looked = look::look(context, autoscaler, &reference, profile, &intent, now).await;
+    let must_wait = takeover::must_wait(context, parts.membership, &profile, parts.began);
+    let looked = look::look(context, parts, &reference, profile, &intent).await;
     let look = match looked {
         Ok(look) => look,
         // While the autoscaler stays, a missing target is waited for: one that is replaced (`--cascade=orphan`) is missing for a moment.
-        Err(Obstacle::NoTarget(_))
-            if autoscaler.snapshot.terminating && autoscaler.membership.is_busy() && !must_wait =>
-        {
-            return execute::end_without_target(context, autoscaler, now).await;
+        Err(Obstacle::NoTarget(_)) if parts.snapshot.terminating && parts.membership.is_busy() && !must_wait => {
+            return deletion::end_without_target(context, parts).await;
         }
-        Err(obstacle) => return hindered(&autoscaler.snapshot, &mut autoscaler.membership, &obstacle),
+        Err(obstacle) => return hindered(parts.snapshot, parts.membership, &obstacle),
     };
-    let report = match autoscaler.membership.operation().cloned() {
-        Some(operation) if must_wait => takeover::look_ahead(context, autoscaler, &look, &operation).await,
-        Some(operation) => execute::advance(context, autoscaler, &look, operation).await,
-        None => execute::begin(
-            context,
-            &autoscaler.snapshot.requests,
-            &mut autoscaler.membership,
-            &look,
-            &intent,
-        ),
+    let report = match parts.membership.operation().cloned() {
+        Some(operation) if must_wait => takeover::look_ahead(context, parts, &look, &operation).await,
+        Some(operation) => execute::advance(context, parts, &look, operation).await,
+        None => execute::begin(context, parts, &look, &intent),
     };
-    note(context, &mut autoscaler.membership, &look, &report);
+    note(context, parts.membership, &look, &report);
     report
 }
 

@@ -14,7 +14,7 @@ use autoscaler_core::membership::{
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use autoscaler_member_client::{ActRequest, Members};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Api;
 use kube::api::Patch;
@@ -26,12 +26,10 @@ use super::look::{Look, reader};
 use super::{conditions, finalizer};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
-use crate::api_server::snapshot::Requests;
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
+use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
-use crate::autoscaler::status::StoredStatus;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::metrics::ScaleWriteOutcome;
@@ -44,12 +42,11 @@ const SOON: Duration = Duration::from_millis(100);
 /// Which operation begins, if any.
 pub(super) fn begin(
     context: &Context,
-    requests: &Requests,
-    membership: &mut MembershipState,
+    parts: &mut MembershipParts<'_>,
     look: &Look,
     intent: &Intent,
 ) -> MembershipReport {
-    let now = look.now;
+    let (now, requests, membership) = (look.now, &parts.snapshot.requests, &mut *parts.membership);
     let healthy = conditions::healthy(&look.world, None, look.undrained.as_deref(), &look.trouble);
     let machine = look.profile.compiled.machine();
     let name = |ordinal| Members::name(&look.profile.compiled, &look.live.cluster, ordinal);
@@ -103,7 +100,7 @@ fn id_of(replicas: Replicas, now: Timestamp) -> String {
 /// An operation goes on.
 pub(super) async fn advance(
     context: &Context,
-    autoscaler: &mut Autoscaler,
+    parts: &mut MembershipParts<'_>,
     look: &Look,
     before: Operation,
 ) -> MembershipReport {
@@ -114,7 +111,7 @@ pub(super) async fn advance(
         Then::Wait(wait) => Some(wait.clone()),
         Then::Act(_) | Then::Look | Then::End(_) => None,
     };
-    let (stable, doing) = conditions::under_way(&after, wait.as_ref(), &autoscaler.snapshot.requests);
+    let (stable, doing) = conditions::under_way(&after, wait.as_ref(), &parts.snapshot.requests);
     let healthy = conditions::healthy(&look.world, Some(&after), look.undrained.as_deref(), &look.trouble);
     let mut report = MembershipReport::new(healthy, stable);
     // What keeps a gate from being answered is no fault of a member's health.
@@ -124,9 +121,8 @@ pub(super) async fn advance(
     let is_join = matches!(after.work, Work::Join(_));
     let kept_back = look.live.kept_back(after.member.ordinal).filter(|_| is_join);
     let is_held = wait == Some(Wait::Agreement) && is_join;
-    let lost = || {
-        conditions::without_majority(&look.world, machine.quorum, autoscaler.membership.past.agreed).filter(|_| is_held)
-    };
+    let lost =
+        || conditions::without_majority(&look.world, machine.quorum, parts.membership.past.agreed).filter(|_| is_held);
     if let Some(why) = kept_back.or_else(lost) {
         report.add(&why);
         report.doing = Some(format!("{doing}; {why}"));
@@ -138,48 +134,65 @@ pub(super) async fn advance(
     }
     report.events.extend(conditions::advanced(&before, &after));
     let is_stuck = wait.as_ref().is_some_and(conditions::is_stalled);
-    let was_stuck = std::mem::replace(&mut autoscaler.membership.is_stuck, is_stuck);
+    let was_stuck = std::mem::replace(&mut parts.membership.is_stuck, is_stuck);
     if is_stuck && !was_stuck {
         context.metrics.operation_stalled();
     }
     match next.then {
-        Then::Wait(_) => autoscaler.membership.current = CurrentOperation::Operation(Box::new(after)),
+        Then::Wait(_) => parts.membership.current = CurrentOperation::Operation(Box::new(after)),
         Then::Look => {
-            autoscaler.membership.current = CurrentOperation::Operation(Box::new(after));
-            look_soon(context, &mut autoscaler.membership);
+            parts.membership.current = CurrentOperation::Operation(Box::new(after));
+            look_soon(context, parts.membership);
         }
-        Then::End(ended) => end(context, autoscaler, &after, ended, look.now, &mut report).await,
-        Then::Act(effect) => store_and_act(context, autoscaler, look, &after, effect, &mut report).await,
+        Then::End(ended) => end(context, parts, &after, ended, &mut report).await,
+        Then::Act(effect) => store_and_act(context, parts, Act::new(look, after, effect), &mut report).await,
     }
     report
+}
+
+/// What is to be done on the strength of a look.
+pub(super) struct Act<'a> {
+    look: &'a Look,
+    /// As it is once this is intended.
+    operation: Operation,
+    effect: Effect,
+}
+
+impl<'a> Act<'a> {
+    pub(super) fn new(look: &'a Look, operation: Operation, effect: Effect) -> Self {
+        Self {
+            look,
+            operation,
+            effect,
+        }
+    }
 }
 
 /// What is intended is stored, and then done.
 pub(super) async fn store_and_act(
     context: &Context,
-    autoscaler: &mut Autoscaler,
-    look: &Look,
-    intended: &Operation,
-    effect: Effect,
+    parts: &mut MembershipParts<'_>,
+    mut act: Act<'_>,
     report: &mut MembershipReport,
 ) {
-    let before = autoscaler.membership.operation().cloned();
-    let ready = take_finalizer(context, autoscaler, intended).await;
+    let before = parts.membership.operation().cloned();
+    let ready = take_finalizer(context, parts, &act.operation).await;
     // It may be under way from now on: looking, and what came before this, took their time.
-    let (stamped, stored_at) = (autoscaler.now(&context.clock), context.clock.boot());
-    let intended = &intended.sent_at(stamped);
+    let (stamped, stored_at) = (parts.now(&context.clock), context.clock.boot());
+    act.operation = act.operation.sent_at(stamped);
+    let intended = &act.operation;
     let ready = match ready {
-        Ok(()) => store_intent(context, autoscaler, before.as_ref(), intended, report).await,
+        Ok(()) => store_intent(context, parts, intended, report).await,
         Err(why) => Err(why),
     };
     if let Err(why) = ready {
         // Nothing is intended, but what was seen counts, such as load that has come back (M5); unless somebody else's is held now.
-        if let Some(before) = before.filter(|before| autoscaler.membership.operation() == Some(before)) {
-            autoscaler.membership.current = CurrentOperation::Operation(Box::new(before.having_seen(intended)));
+        if let Some(before) = before.filter(|before| parts.membership.operation() == Some(before)) {
+            parts.membership.current = CurrentOperation::Operation(Box::new(before.having_seen(intended)));
         }
         // What is told is what is held, which may still be taken back, and not what was intended.
-        if let Some(current) = autoscaler.membership.operation() {
-            let (stable, doing) = conditions::under_way(current, None, &autoscaler.snapshot.requests);
+        if let Some(current) = parts.membership.operation() {
+            let (stable, doing) = conditions::under_way(current, None, &parts.snapshot.requests);
             (report.stable, report.doing) = (stable, Some(doing));
         }
         if let NotReady::Finalizer(ApiError::Forbidden(right)) = &why {
@@ -189,19 +202,19 @@ pub(super) async fn store_and_act(
         report.events.clear();
         return;
     }
-    autoscaler.membership.current = CurrentOperation::Operation(Box::new(intended.clone()));
-    let (from, to, written) = match effect {
+    parts.membership.current = CurrentOperation::Operation(Box::new(intended.clone()));
+    let (from, to, written) = match act.effect {
         Effect::Drain(_) | Effect::Undo(_) | Effect::Forget => {
-            autoscaler.membership.flight = send(context, look, intended, effect, stored_at).await;
+            parts.membership.flight = send(context, act, stored_at).await;
             return;
         }
-        Effect::Lower { from, to } => (from, to, lower(context, look, intended, from, to).await),
-        Effect::Raise { from, to } => (from, to, raise(context, look, to).await),
+        Effect::Lower { from, to } => (from, to, lower(context, &act, from, to).await),
+        Effect::Raise { from, to } => (from, to, raise(context, act.look, to).await),
     };
     if matches!(written, ScaleWrite::Written(_) | ScaleWrite::Unknown) {
-        look_soon(context, &mut autoscaler.membership);
+        look_soon(context, parts.membership);
     }
-    note_resize(autoscaler, look, intended, (from, to), written, report);
+    note_resize(parts, &act, (from, to), written, report);
 }
 
 /// Why an act is not done yet.
@@ -221,89 +234,82 @@ enum NotReady {
 }
 
 /// Our finalizer is on before an act.
-async fn take_finalizer(context: &Context, autoscaler: &mut Autoscaler, intended: &Operation) -> Result<(), NotReady> {
+async fn take_finalizer(
+    context: &Context,
+    parts: &mut MembershipParts<'_>,
+    intended: &Operation,
+) -> Result<(), NotReady> {
     let needs_finalizer = matches!(intended.work, Work::Leave(_) | Work::Forget);
     // What the watch has told may be of the operation before this one, whose finalizer is off again.
-    let has_finalizer = autoscaler.membership.has_finalizer;
-    let is_on = !needs_finalizer
-        || has_finalizer
-        || autoscaler.snapshot.terminating
-        || finalizer::set(context, autoscaler, true).await?;
+    let has_finalizer = parts.membership.has_finalizer;
+    let is_on =
+        !needs_finalizer || has_finalizer || parts.snapshot.terminating || finalizer::set(context, parts, true).await?;
     is_on.then_some(()).ok_or(NotReady::Changed)
 }
 
 /// What is intended is stored: where a person could still call it off, only if nobody has.
 async fn store_intent(
     context: &Context,
-    autoscaler: &mut Autoscaler,
-    before: Option<&Operation>,
+    parts: &mut MembershipParts<'_>,
     intended: &Operation,
     report: &MembershipReport,
 ) -> Result<(), NotReady> {
-    let operation = Some(autoscaler.membership.status_of(intended, report.doing.clone()));
-    let next = status_with(&autoscaler.status, &autoscaler.membership, operation);
-    let intent = autoscaler.membership.intent.as_ref();
-    let is_as_decided = intent.is_some_and(|intent| intent.is_of(&autoscaler.snapshot));
-    let is_stored = if before.is_some_and(Operation::can_be_called_off) {
-        is_as_decided && store_as_asked(context, autoscaler, &next).await
-    } else {
-        store(context, autoscaler, &next).await
+    let operation = Some(parts.membership.status_of(intended, report.doing.clone()));
+    let next = status_with(parts, operation);
+    let intent = parts.membership.intent.as_ref();
+    let is_as_decided = intent.is_some_and(|intent| intent.is_of(parts.snapshot));
+    let written = match parts.membership.operation().filter(|before| before.can_be_called_off()) {
+        Some(_) if !is_as_decided => return Err(NotReady::NotStored),
+        Some(_) => store_as_asked(context, parts.snapshot, parts.status, &next).await,
+        None => store(context, parts.snapshot, parts.status, &next).await,
     };
-    is_stored.then_some(()).ok_or(NotReady::NotStored)
+    parts.note_write(written).then_some(()).ok_or(NotReady::NotStored)
 }
 
 /// An operation is at its end.
-async fn store_end(context: &Context, autoscaler: &mut Autoscaler) -> bool {
-    let next = status_with(&autoscaler.status, &autoscaler.membership, None);
-    store(context, autoscaler, &next).await
+pub(super) async fn store_end(context: &Context, parts: &mut MembershipParts<'_>) -> bool {
+    let next = status_with(parts, None);
+    let written = store(context, parts.snapshot, parts.status, &next).await;
+    parts.note_write(written)
 }
 
-fn status_with(
-    stored: &StoredStatus,
-    membership: &MembershipState,
-    operation: Option<OperationStatus>,
-) -> MetricAutoscalerStatus {
+fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) -> MetricAutoscalerStatus {
     MetricAutoscalerStatus {
         operation,
-        membership: membership.past.status(),
-        ..stored.newest().clone()
+        membership: parts.membership.past.status(),
+        ..parts.status.newest().clone()
     }
 }
 
 /// Remembers and reports what came of a write of the size.
 fn note_resize(
-    autoscaler: &mut Autoscaler,
-    look: &Look,
-    intended: &Operation,
+    parts: &mut MembershipParts<'_>,
+    Act { look, operation, .. }: &Act<'_>,
     (from, to): (Replicas, Replicas),
     written: ScaleWrite,
     report: &mut MembershipReport,
 ) {
     let now = look.now;
-    let refusals = &mut autoscaler.membership.refusals;
+    let refusals = &mut parts.membership.refusals;
     *refusals = match &written {
         ScaleWrite::Refused(_) => refusals.saturating_add(1),
         ScaleWrite::Written(_) | ScaleWrite::NotSent | ScaleWrite::Unknown => 0,
     };
-    let replied = step(
-        intended,
-        &Event::Replied(written.reply()),
-        look.profile.compiled.machine(),
-        now,
-    );
-    autoscaler.membership.current = CurrentOperation::Operation(Box::new(replied.operation));
-    let why = explain::operation(intended);
+    let machine = look.profile.compiled.machine();
+    let replied = step(operation, &Event::Replied(written.reply()), machine, now);
+    parts.membership.current = CurrentOperation::Operation(Box::new(replied.operation));
+    let why = explain::operation(operation);
     let line = format!("{}: {from} -> {to}: {why}", whole_seconds(now));
     match written {
         ScaleWrite::Written(stored) if stored != from => {
             // A change of ours is no change by somebody else (R14).
             let (to, at, cause) = (stored, now, ChangeCause::Ours);
-            autoscaler.record_change(Change { from, to, at, cause });
+            parts.outcome.change = Some(Change { from, to, at, cause });
             report.events.push(EventNote::rescaled(from, stored, &why));
             report.line = Some(line);
         }
         ScaleWrite::Unknown => {
-            autoscaler.memory.unconfirmed = Some(ScaleAttempt {
+            parts.outcome.unconfirmed = Some(ScaleAttempt {
                 target_uid: look.live.target.uid.clone(),
                 from,
                 to,
@@ -316,7 +322,7 @@ fn note_resize(
         ScaleWrite::Refused(why) => {
             report.add(&why);
             report.doing = report.doing.take().map(|doing| format!("{doing}; {why}"));
-            report.refused = (autoscaler.membership.refusals > 1).then_some(why);
+            report.refused = (parts.membership.refusals > 1).then_some(why);
         }
         ScaleWrite::NotSent => {
             report.add("what was seen was too old to change the replicas on it: somebody answers slowly");
@@ -360,13 +366,8 @@ impl ScaleWrite {
 ///
 /// A member may give up what it began when whoever asked goes away: VerneMQ does, as long as it waits for the others to be
 /// ready. Then the member is found to be back, and told once more, which is no second commit.
-async fn send(
-    context: &Context,
-    look: &Look,
-    operation: &Operation,
-    effect: Effect,
-    intended: BootTime,
-) -> Option<AbortOnDropHandle<Reply>> {
+async fn send(context: &Context, act: Act<'_>, intended: BootTime) -> Option<AbortOnDropHandle<Reply>> {
+    let (look, operation, effect) = (act.look, &act.operation, act.effect);
     let reader = &reader(context, &look.live.cluster.namespace, &look.live.cluster.target);
     let is_as_seen = match effect {
         _ if look.profile.compiled.outliving().is_undone_by(operation, effect) => true,
@@ -419,7 +420,7 @@ async fn is_same_pod(reader: &Reader<'_>, live: &LiveTarget, operation: &Operati
 }
 
 /// Lowers the replicas by one, on a proof that is not too old.
-async fn lower(context: &Context, look: &Look, operation: &Operation, from: Replicas, to: Replicas) -> ScaleWrite {
+async fn lower(context: &Context, Act { look, operation, .. }: &Act<'_>, from: Replicas, to: Replicas) -> ScaleWrite {
     let is_leave = matches!(operation.work, Work::Leave(_));
     let has_committed = is_leave && operation.plan.steps.iter().any(|step| step.commits);
     let patch = if has_committed {
@@ -464,33 +465,29 @@ async fn write(context: &Context, look: &Look, patch: Patch<Value>, last: Option
     written
 }
 
-/// How long a deleted autoscaler is held where its profile is not known.
-const LONGEST_HELD: SignedDuration = SignedDuration::from_hours(1);
-
 /// One that is at its end.
-async fn end(
+pub(super) async fn end(
     context: &Context,
-    autoscaler: &mut Autoscaler,
+    parts: &mut MembershipParts<'_>,
     operation: &Operation,
     ended: Ended,
-    now: Timestamp,
     report: &mut MembershipReport,
 ) {
-    let generation = autoscaler.snapshot.generation;
-    let before = autoscaler.membership.past.clone();
-    let past = &mut autoscaler.membership.past;
-    past.ends(operation, ended, generation, now);
-    past.let_forget(&autoscaler.snapshot.requests.forget);
-    autoscaler.membership.current = CurrentOperation::Operation(Box::new(operation.clone()));
-    if !store_end(context, autoscaler).await {
-        autoscaler.membership.past = before;
+    let generation = parts.snapshot.generation;
+    let before = parts.membership.past.clone();
+    let past = &mut parts.membership.past;
+    past.ends(operation, ended, generation, parts.began);
+    past.let_forget(&parts.snapshot.requests.forget);
+    parts.membership.current = CurrentOperation::Operation(Box::new(operation.clone()));
+    if !store_end(context, parts).await {
+        parts.membership.past = before;
         report.add("its end could not be stored yet");
         return;
     }
-    autoscaler.membership.rest();
+    parts.membership.rest();
     if ended == Ended::Aborted(AbortCause::ReplicasChanged) {
         // Somebody else has set the size: that is decided on before anything else begins (R20).
-        autoscaler.membership.intent = Some(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec));
+        parts.membership.intent = Some(Intent::undecided(parts.snapshot, parts.spec));
     }
     context.metrics.operation_ended(operation, ended);
     let sentence = explain::ended(operation, ended);
@@ -504,75 +501,6 @@ async fn end(
         .push(EventNote::operation(reason, is_warning, sentence.clone()));
     report.doing = None;
     report.stable = (Status::True, reason::STABLE, sentence);
-    finalizer::release(context, autoscaler).await;
-    look_soon(context, &mut autoscaler.membership);
-}
-
-/// The target is gone, and so is whatever was to be done about its members (M13).
-pub(super) async fn end_without_target(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    now: Timestamp,
-) -> MembershipReport {
-    let mut report = MembershipReport::unknown("the StatefulSet does not exist any more");
-    if let Some(operation) = autoscaler.membership.operation().cloned() {
-        let gone = Ended::Aborted(AbortCause::TargetGoing);
-        end(context, autoscaler, &operation, gone, now, &mut report).await;
-    }
-    report
-}
-
-/// An autoscaler that is being deleted is not held for ever: at a deadline it is let go whatever became of its operation
-/// (M13).
-pub(super) async fn overdue(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    now: Timestamp,
-) -> Option<MembershipReport> {
-    let deleted = autoscaler
-        .snapshot
-        .deleted
-        .filter(|_| autoscaler.membership.is_busy())?;
-    let profile = autoscaler.membership.own_profile();
-    let total = profile.map_or(LONGEST_HELD, |profile| {
-        profile.compiled.machine().times.total.duration()
-    });
-    let ends = deleted.saturating_add(total).ok()?;
-    if now < ends {
-        return None;
-    }
-    abandon(context, autoscaler).await;
-    Some(MembershipReport::unknown(
-        "the autoscaler is deleted, and its operation was given up at the deadline",
-    ))
-}
-
-/// Gives an operation up, with an event on the target: the autoscaler will not be there to be asked.
-async fn abandon(context: &Context, autoscaler: &mut Autoscaler) {
-    let what = match &autoscaler.membership.current {
-        CurrentOperation::Nothing => return,
-        CurrentOperation::Operation(operation) => explain::operation(operation),
-        CurrentOperation::Unreadable { why, .. } => why.clone(),
-    };
-    let note = format!(
-        "the MetricAutoscaler {} was deleted while an operation was under way, which is given up: {what}; look whether every \
-         pod is a member and every member has a pod",
-        autoscaler.snapshot.name
-    );
-    let is_stored = store_end(context, autoscaler).await;
-    // What is refused would be refused for ever, and the autoscaler is let go all the same; everything else is tried again.
-    let is_refused = autoscaler.status.outdated_crd.is_some() || !autoscaler.status.may_be_tried(context.clock.boot());
-    if !is_stored && !is_refused {
-        return;
-    }
-    let now = autoscaler.now(&context.clock);
-    let event_note = EventNote::operation(reason::OPERATION_ABANDONED, true, note);
-    if let Some(reference) = autoscaler.membership.reference.clone() {
-        let events = &context.events;
-        events
-            .send_on_target(&context.metrics, &autoscaler.snapshot, &reference, event_note, now)
-            .await;
-    }
-    autoscaler.membership.rest();
-    finalizer::release(context, autoscaler).await;
+    finalizer::release(context, parts).await;
+    look_soon(context, parts.membership);
 }

@@ -11,13 +11,13 @@ use crate::api_server::guard::CallError;
 use crate::api_server::rbac::MissingBinding;
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{as_field_manager, resources};
-use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
 
 /// Puts it on, or takes it off. Returns whether it is as wanted now: not if somebody else has written the status meanwhile.
-pub(super) async fn set(context: &Context, autoscaler: &mut Autoscaler, wanted: bool) -> Result<bool, ApiError> {
-    let (namespace, name) = (autoscaler.snapshot.namespace.clone(), autoscaler.snapshot.name.clone());
-    let api = resources::in_version(&context.client, autoscaler.snapshot.version, Some(&namespace));
+pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, wanted: bool) -> Result<bool, ApiError> {
+    let (namespace, name) = (parts.snapshot.namespace.clone(), parts.snapshot.name.clone());
+    let api = resources::in_version(&context.client, parts.snapshot.version, Some(&namespace));
     let is_namespaced = context.settings.namespace.is_some();
     let refused = |error: CallError| match MissingBinding::of(
         &error,
@@ -29,15 +29,15 @@ pub(super) async fn set(context: &Context, autoscaler: &mut Autoscaler, wanted: 
         None => ApiError::Call(error),
     };
     let object = context.guard.read("read the autoscaler", api.get(&name)).await?;
-    let Some(present) = Snapshot::of(&object).filter(|present| present.uid == autoscaler.snapshot.uid) else {
+    let Some(present) = Snapshot::of(&object).filter(|present| present.uid == parts.snapshot.uid) else {
         return Ok(false);
     };
-    if !autoscaler.status.is_ours(present.status()) {
-        autoscaler.distrust_memory(&present);
-        return Ok(false);
+    if !parts.status.is_ours(present.status()) {
+        let overwritten = parts.status.overwritten_by(present.status());
+        return Ok(parts.note_write(overwritten));
     }
     if present.has_finalizer == wanted {
-        autoscaler.status.resource_version.clone_from(&present.resource_version);
+        parts.status.resource_version.clone_from(&present.resource_version);
     } else {
         let mut finalizers = object.finalizers().to_vec();
         finalizers.retain(|finalizer| finalizer != FINALIZER);
@@ -49,19 +49,19 @@ pub(super) async fn set(context: &Context, autoscaler: &mut Autoscaler, wanted: 
         let parameters = as_field_manager();
         let patched = api.patch(&name, &parameters, &patch);
         match context.guard.write("write the finalizer", patched).await {
-            Ok(patched) => autoscaler.status.resource_version = patched.metadata.resource_version.unwrap_or_default(),
+            Ok(patched) => parts.status.resource_version = patched.metadata.resource_version.unwrap_or_default(),
             // It was the last finalizer of an object that is being deleted.
             Err(error) if error.is_not_found() && !wanted => {}
             Err(error) => return Err(refused(error)),
         }
     }
-    autoscaler.membership.has_finalizer = wanted;
+    parts.membership.has_finalizer = wanted;
     Ok(true)
 }
 
 /// Takes it off; a failure is tried again at the next turn.
-pub(super) async fn release(context: &Context, autoscaler: &mut Autoscaler) {
-    if let Err(error) = set(context, autoscaler, false).await {
-        tracing::warn!(name = autoscaler.snapshot.name, %error, "failed to release the autoscaler");
+pub(super) async fn release(context: &Context, parts: &mut MembershipParts<'_>) {
+    if let Err(error) = set(context, parts, false).await {
+        tracing::warn!(name = parts.snapshot.name, %error, "failed to release the autoscaler");
     }
 }

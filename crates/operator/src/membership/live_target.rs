@@ -16,7 +16,7 @@ use kube::{Api, Client, ResourceExt};
 
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
-use crate::workload::target::Revisions;
+use crate::workload::target::rolls;
 
 /// The taint by which a person says that a node is down for good (KEP-2268).
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
@@ -226,22 +226,10 @@ fn state(target: &StatefulSet) -> TargetState {
         uid: target.uid().unwrap_or_default(),
         replicas: Replicas::from(spec.replicas.unwrap_or(1)),
         first_ordinal: u32::try_from(start).unwrap_or(0),
-        is_settled: !is_going && status.observed_generation == target.metadata.generation && !revisions(target).roll(),
+        is_settled: !is_going
+            && status.observed_generation == target.metadata.generation
+            && !rolls(&serde_json::json!(target)),
         is_going: is_going && !leaves_pods,
-    }
-}
-
-fn revisions(target: &StatefulSet) -> Revisions {
-    let (spec, status) = (target.spec.as_ref(), target.status.as_ref());
-    let strategy = spec.and_then(|spec| spec.update_strategy.as_ref());
-    let rolling = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
-    Revisions {
-        differ: status.is_some_and(|status| status.current_revision != status.update_revision),
-        on_delete: strategy.is_some_and(|strategy| strategy.type_.as_deref() == Some("OnDelete")),
-        partition: rolling.and_then(|rolling| rolling.partition).unwrap_or(0).into(),
-        wanted: spec.and_then(|spec| spec.replicas).unwrap_or(1).into(),
-        present: status.map_or(0, |status| status.replicas).into(),
-        updated: status.and_then(|status| status.updated_replicas).unwrap_or(0).into(),
     }
 }
 

@@ -8,7 +8,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
 };
-use autoscaler_member_client::{Compiled, Found, LookRequest, Members};
+use autoscaler_member_client::{Found, LookRequest, Members};
 use jiff::Timestamp;
 
 use super::credentials;
@@ -16,11 +16,10 @@ use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
-use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::leftovers::disregard;
 use crate::autoscaler::membership::{MembershipReport, MembershipState};
+use crate::autoscaler::membership_parts::MembershipParts;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::profiles::{CheckedProfile, ProfileError};
@@ -99,14 +98,13 @@ impl Obstacle {
 /// Looks: about the member of the operation under way, or else about one after the other, and then the highest.
 pub(super) async fn look(
     context: &Context,
-    autoscaler: &Autoscaler,
+    parts: &MembershipParts<'_>,
     reference: &ScaleTargetRef,
     profile: Arc<CheckedProfile>,
     intent: &Intent,
-    now: Timestamp,
 ) -> Result<Look, Obstacle> {
     let at = context.clock.boot();
-    let namespace = &autoscaler.snapshot.namespace;
+    let namespace = &parts.snapshot.namespace;
     let settings = &context.settings;
     let directory = settings.credentials_dir.as_deref();
     let credential = credentials::read(directory, namespace, &profile.compiled).await?;
@@ -114,12 +112,12 @@ pub(super) async fn look(
     let reader = reader(context, namespace, &reference.name);
     let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
     let live = live.ok_or_else(|| Obstacle::NoTarget(reference.name.clone()))?;
-    let operation = autoscaler.membership.operation();
+    let operation = parts.membership.operation();
     let about = match operation {
         Some(operation) => operation.member.ordinal,
-        None => (autoscaler.membership.leftovers.next(&live.target.ordinals())).ok_or(Obstacle::Stopped)?,
+        None => (parts.membership.leftovers.next(&live.target.ordinals())).ok_or(Obstacle::Stopped)?,
     };
-    let questions = ProfileQueries::of(context, autoscaler.memory.sources.first(), namespace);
+    let questions = ProfileQueries::of(context, parts.memory.sources.first(), namespace);
     let request = LookRequest {
         profile: &profile.compiled,
         cluster: &live.cluster,
@@ -127,21 +125,15 @@ pub(super) async fn look(
         operation,
     };
     let asked = context.members.look(request, &questions);
-    let (found, extra) = tokio::join!(asked, extra(&reader, &autoscaler.snapshot, &live, operation, about));
+    let (found, extra) = tokio::join!(asked, extra(&reader, parts, &live, about));
     let (trouble, mut extra) = (found.trouble.clone(), extra?);
     let lacks = extra.lacks.take();
     let in_flight = profile.compiled.machine().times.in_flight;
-    extra.is_record_lost = autoscaler.membership.is_record_lost(in_flight, at);
-    let is_new = autoscaler.membership.is_new;
-    let wish = intent.wish(
-        &autoscaler.snapshot,
-        &autoscaler.membership,
-        operation,
-        live.target.replicas,
-        is_new,
-    );
-    let mut seen = world(context.epoch, &live, &profile.compiled, found, extra, wish, about);
-    if operation.is_none() && !autoscaler.membership.settled.is_new(about, &seen.target) {
+    extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
+    extra.epoch = context.epoch;
+    let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas);
+    let mut seen = world(&request, &live, found, extra, wish);
+    if operation.is_none() && !parts.membership.settled.is_new(about, &seen.target) {
         disregard(
             &mut seen.residue,
             profile.compiled.outliving().places(&profile.compiled.machine().drain),
@@ -157,12 +149,12 @@ pub(super) async fn look(
         seen.subject.has_stale_claim = reader.data(&live, *ordinal).await?;
     }
     if let Some(operation) = operation.filter(|operation| matches!(operation.work, Work::Join(_))) {
-        let missing = missing(&autoscaler.membership, operation, &seen, &profile.compiled, &live);
+        let missing = missing(parts.membership, operation, &seen, &request);
         seen.views.extend(missing);
     }
     Ok(Look {
         at,
-        now,
+        now: parts.began,
         undrained: left.map(|(_, name)| name),
         live,
         profile,
@@ -174,19 +166,13 @@ pub(super) async fn look(
 }
 
 /// What members believe that are to come back: that they belong to the cluster, for nobody has drained them.
-fn missing(
-    membership: &MembershipState,
-    operation: &Operation,
-    seen: &World,
-    profile: &Compiled,
-    live: &LiveTarget,
-) -> Vec<View> {
+fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &LookRequest<'_>) -> Vec<View> {
     let first = seen.target.first_ordinal;
     let agreed = membership.past.agreed.map_or(0, Replicas::get);
     let members = first..first.saturating_add(agreed);
     let names = members
         .clone()
-        .map(|ordinal| Members::name(profile, &live.cluster, ordinal));
+        .map(|ordinal| Members::name(request.profile, request.cluster, ordinal));
     let names: Vec<String> = names.collect();
     let missing = members.filter(|ordinal| *ordinal >= operation.member.ordinal && seen.pod(*ordinal).is_none());
     let view = |ordinal| View {
@@ -200,12 +186,11 @@ fn missing(
 /// What only some operations need.
 async fn extra(
     reader: &Reader<'_>,
-    snapshot: &Snapshot,
+    parts: &MembershipParts<'_>,
     live: &LiveTarget,
-    operation: Option<&Operation>,
     about: u32,
 ) -> Result<Extra, ApiError> {
-    let work = operation.map(|operation| operation.work);
+    let work = parts.membership.operation().map(|operation| operation.work);
     let mut extra = Extra {
         uid: reader.pod(live, about).await?,
         ..Extra::default()
@@ -225,7 +210,7 @@ async fn extra(
         Some(Work::Leave(Leave::Gone)) => extra.claim = Some(reader.data(live, about).await?),
         Some(Work::Leave(_)) | None => {}
     }
-    if snapshot.terminating && operation.is_some() {
+    if parts.snapshot.terminating && work.is_some() {
         extra.is_namespace_going = reader.is_namespace_going().await?;
     }
     Ok(extra)
@@ -242,9 +227,11 @@ pub(super) fn reader<'a>(context: &'a Context, namespace: &'a str, name: &'a str
     }
 }
 
-/// What only some operations need.
+/// What neither the target nor the members tell.
 #[derive(Debug, Clone, Default)]
 struct Extra {
+    /// The number of this term.
+    pub epoch: u64,
     /// UID of the pod that the look is about.
     pub uid: Option<String>,
     /// Whether a claim is there for its ordinal.
@@ -262,21 +249,15 @@ struct Extra {
 }
 
 /// Puts everything together.
-fn world(
-    epoch: u64,
-    live: &LiveTarget,
-    profile: &Compiled,
-    found: Found,
-    extra: Extra,
-    wish: Wish,
-    about: u32,
-) -> World {
-    let pods: Vec<PodState> = pods(live, profile);
-    let is_ready = pods.iter().any(|pod| pod.ordinal == about && pod.is_ready);
+fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extra, wish: Wish) -> World {
+    let pods: Vec<PodState> = pods(request);
+    let is_ready = pods
+        .iter()
+        .any(|pod| Some(pod.ordinal) == request.about && pod.is_ready);
     let mut target = live.target.clone();
     target.is_going |= extra.is_namespace_going;
     World {
-        epoch,
+        epoch: extra.epoch,
         target,
         pods,
         views: found.views,
@@ -299,13 +280,13 @@ fn world(
     }
 }
 
-fn pods(live: &LiveTarget, profile: &Compiled) -> Vec<PodState> {
+fn pods(request: &LookRequest<'_>) -> Vec<PodState> {
     let state = |pod: &autoscaler_member_client::Pod| PodState {
         ordinal: pod.ordinal,
         uid: pod.uid.clone(),
-        member: Members::name(profile, &live.cluster, pod.ordinal),
+        member: Members::name(request.profile, request.cluster, pod.ordinal),
         is_ready: pod.is_ready,
         is_terminating: pod.is_terminating,
     };
-    live.cluster.pods.iter().map(state).collect()
+    request.cluster.pods.iter().map(state).collect()
 }

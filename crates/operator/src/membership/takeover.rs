@@ -13,11 +13,11 @@ use autoscaler_core::membership::{Effect, Leave, Operation, Then, Wait, Work};
 use jiff::Timestamp;
 
 use super::conditions;
-use super::execute::{look_soon, store_and_act};
+use super::execute::{Act, look_soon, store_and_act};
 use super::look::Look;
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
+use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
 use crate::profiles::CheckedProfile;
 
@@ -45,13 +45,13 @@ pub(super) fn must_wait(
 /// Looks where the operation would be by now, and lowers the replicas if it would; everything else waits.
 pub(super) async fn look_ahead(
     context: &Context,
-    autoscaler: &mut Autoscaler,
+    parts: &mut MembershipParts<'_>,
     look: &Look,
     current: &Operation,
 ) -> MembershipReport {
-    let mut report = waiting(&autoscaler.snapshot, current);
+    let mut report = waiting(parts.snapshot, current);
     report.healthy = conditions::healthy(&look.world, Some(current), look.undrained.as_deref(), &look.trouble);
-    let ahead = autoscaler.membership.takeover.ahead.take();
+    let ahead = parts.membership.takeover.ahead.take();
     let before = ahead.unwrap_or_else(|| current.clone());
     let next = look.step(&before);
     let after = next.operation;
@@ -59,17 +59,17 @@ pub(super) async fn look_ahead(
     let ahead = match next.then {
         Then::Act(effect @ Effect::Lower { .. }) if is_removal => {
             report.events.extend(conditions::advanced(current, &after));
-            store_and_act(context, autoscaler, look, &after, effect, &mut report).await;
+            store_and_act(context, parts, Act::new(look, after, effect), &mut report).await;
             return report;
         }
         Then::Look => {
-            look_soon(context, &mut autoscaler.membership);
+            look_soon(context, parts.membership);
             after
         }
         Then::Wait(_) => after,
         Then::Act(_) | Then::End(_) => before.having_seen(&after),
     };
-    autoscaler.membership.takeover.ahead = Some(ahead);
+    parts.membership.takeover.ahead = Some(ahead);
     report
 }
 

@@ -1,10 +1,11 @@
-use autoscaler_api::VERSION;
+use autoscaler_api::{MetricAutoscalerStatus, VERSION};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use rstest::rstest;
 use serde_json::Value;
 
 use super::*;
 use crate::api_server::scripted::ScriptedServer;
+use crate::report::send;
 
 fn object(uid: &str) -> DynamicObject {
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, VERSION, KIND));

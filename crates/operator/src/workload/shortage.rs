@@ -61,43 +61,45 @@ impl Shortage {
     pub(crate) fn lasting(&self, now: Timestamp) -> Option<Timestamp> {
         (now.duration_since(self.since) >= LASTING).then_some(self.since)
     }
+
+    /// "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z, until this is solved: …".
+    pub(crate) async fn describe(
+        &mut self,
+        targets: &Targets,
+        namespace: &str,
+        name: &str,
+        target: &TargetView,
+    ) -> Option<String> {
+        let boot = targets.clock.boot();
+        let (of_pods, _) = match self.pods.take().filter(|(_, asked)| boot < asked.plus(ASK_AGAIN)) {
+            Some(known) => self.pods.insert(known),
+            None => self.pods.insert((ask(targets, namespace, name, target).await, boot)),
+        };
+        let why = [&target.failure, of_pods, &target.timed_out]
+            .into_iter()
+            .flatten()
+            .next();
+        let why = why.map(|why| clip(why.trim_end_matches('.').to_owned(), MAX_REASON));
+        let why = why.map_or(String::new(), |why| format!(", until this is solved: {why}"));
+        let (ready, wanted, since) = (target.ready?, target.replicas?, explain::time(self.since));
+        Some(format!(
+            "only {ready} of {wanted} replicas are Ready since {since}{why}"
+        ))
+    }
 }
 
-/// Follows it, and tells it if it lasts: "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z, until this is solved: …". While a
-/// rollout goes on it does not.
-pub(crate) async fn describe(
-    targets: &Targets,
-    shortage: &mut Option<Shortage>,
-    (namespace, name): (&str, &str),
+/// Follows it, and returns it if it lasts. While a rollout goes on it does not.
+pub(crate) fn observe<'a>(
+    shortage: &'a mut Option<Shortage>,
     target: &TargetView,
     rollout: Option<Timestamp>,
     now: Timestamp,
-) -> Option<String> {
+) -> Option<&'a mut Shortage> {
     let (ready, wanted) = target.ready.zip(target.replicas)?;
     *shortage = Shortage::follow(shortage.take(), ready, wanted, now);
     let short = shortage.as_mut()?;
     short.since = rollout.map_or(short.since, |went_on| went_on.max(short.since));
-    let since = explain::time(short.lasting(now)?);
-    let boot = targets.clock.boot();
-    let known = short.pods.take().filter(|(_, asked)| boot < asked.plus(ASK_AGAIN));
-    let (of_pods, _) = match known {
-        Some(known) => short.pods.insert(known),
-        None => short.pods.insert((ask(targets, namespace, name, target).await, boot)),
-    };
-    let why = target
-        .failure
-        .as_ref()
-        .or(of_pods.as_ref())
-        .or(target.timed_out.as_ref());
-    let why = why.map_or(String::new(), |why| {
-        format!(
-            ", until this is solved: {}",
-            clip(why.trim_end_matches('.').to_owned(), MAX_REASON)
-        )
-    });
-    Some(format!(
-        "only {ready} of {wanted} replicas are Ready since {since}{why}"
-    ))
+    short.lasting(now).and(Some(short))
 }
 
 /// What keeps the first pod that is not Ready, or what kept one from being made. Who may not ask, tells nothing.

@@ -23,10 +23,12 @@ use tokio_util::sync::CancellationToken;
 use crate::api_server::cache::Trouble;
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingRight;
+use crate::api_server::resources::dynamic;
 use crate::clock::{BootTime, Clock};
 pub(crate) use kind::{Kind, KindError};
-pub(crate) use rollout::Revisions;
-pub(crate) use scale::{ScaleOutcome, compare_and_swap, only_at_version, patch_scale, replicas_of, write_scale};
+pub(crate) use rollout::rolls;
+use scale::TargetApi;
+pub(crate) use scale::{ScaleOutcome, compare_and_swap, only_at_version, patch_scale, replicas_of};
 pub(crate) use view::{Shape, TargetView, deadline_of, last_progress};
 
 /// The same where nobody said what the kind is, doubled up to [`ASK_AGAIN`].
@@ -112,7 +114,7 @@ type Slot = Arc<Mutex<Option<Entry>>>;
 
 #[derive(Debug)]
 enum Entry {
-    ResilientWatcher(Arc<Kind>),
+    Watched(Arc<Kind>),
     Refused {
         error: KindError,
         pause: Duration,
@@ -130,7 +132,7 @@ impl Entry {
         };
         let pause = match before {
             Some(Self::Refused { pause, .. }) => pause.saturating_mul(2).clamp(first, longest),
-            Some(Self::ResilientWatcher(_)) | None => first,
+            Some(Self::Watched(_)) | None => first,
         };
         let until = now.plus(pause);
         Self::Refused { error, pause, until }
@@ -183,7 +185,7 @@ impl Targets {
         let slot = self.slot(reference).await;
         let mut entry = slot.lock().await;
         match &*entry {
-            Some(Entry::ResilientWatcher(kind)) => return Ok(kind.clone()),
+            Some(Entry::Watched(kind)) => return Ok(kind.clone()),
             Some(Entry::Refused { error, until, .. }) if self.clock.boot() < *until => return Err(error.clone()),
             Some(Entry::Refused { .. }) | None => {}
         }
@@ -199,7 +201,7 @@ impl Targets {
             Ok(kind) => {
                 let kind = Arc::new(kind);
                 kind.clone().watch(&self.client, self.stop.clone());
-                *entry = Some(Entry::ResilientWatcher(kind.clone()));
+                *entry = Some(Entry::Watched(kind.clone()));
                 Ok(kind)
             }
             Err(error) => {
@@ -244,10 +246,15 @@ impl Targets {
     }
 
     async fn read(&self, kind: &Kind, reference: &ScaleTargetRef, namespace: &str) -> Result<TargetView, TargetError> {
-        let view = scale::read_live(&self.client, &self.guard, kind, namespace, &reference.name).await?;
+        let view = scale::read_live(&self.api(kind, namespace, &reference.name)).await?;
         let view = view.ok_or_else(|| not_found(reference, Vec::new()))?;
         kind.keep(namespace, &reference.name, &view);
         Ok(view)
+    }
+
+    fn api<'a>(&'a self, kind: &'a Kind, namespace: &str, name: &'a str) -> TargetApi<'a> {
+        let (api, guard) = (dynamic(&self.client, &kind.resource, Some(namespace)), &self.guard);
+        TargetApi { api, guard, kind, name }
     }
 
     /// Writes the count, if the object is still the one decided on.
@@ -259,16 +266,7 @@ impl Targets {
         to: Replicas,
     ) -> Result<ScaleOutcome, TargetError> {
         let kind = self.kind(reference).await?;
-        let outcome = write_scale(
-            &self.client,
-            &self.guard,
-            &kind,
-            namespace,
-            &reference.name,
-            decided_on,
-            to,
-        )
-        .await?;
+        let outcome = scale::write_scale(&self.api(&kind, namespace, &reference.name), decided_on, to).await?;
         if let ScaleOutcome::Written {
             replicas,
             resource_version,

@@ -33,7 +33,7 @@ impl ScriptedServer {
                 self.state().events.push(sent.clone());
                 respond(201, sent)
             }
-            None => self.read(path, false),
+            None => self.read(path, ""),
         }
     }
 

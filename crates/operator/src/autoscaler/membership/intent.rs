@@ -5,7 +5,7 @@
 
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::membership::{Idle, Operation, Stop, Wish, Work};
+use autoscaler_core::membership::{Idle, Stop, Wish, Work};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds};
 
 use super::MembershipState;
@@ -155,14 +155,8 @@ impl Intent {
     }
 
     /// The wish as of this look.
-    pub(crate) fn wish(
-        &self,
-        snapshot: &Snapshot,
-        membership: &MembershipState,
-        operation: Option<&Operation>,
-        replicas: Replicas,
-        is_new: bool,
-    ) -> Wish {
+    pub(crate) fn wish(&self, snapshot: &Snapshot, membership: &MembershipState, replicas: Replicas) -> Wish {
+        let operation = membership.operation();
         let (floor, ceiling) = self.bounds.unzip();
         let under_way = operation.filter(|operation| operation.work != Work::Forget);
         let desired = match (under_way, self.wanted) {
@@ -178,7 +172,7 @@ impl Intent {
             desired,
             at_any_rate: limited.map_or(desired, |wanted| wanted.at_any_rate),
             asked: self.asked,
-            is_new,
+            is_new: membership.is_new,
             floor: floor
                 .or(operation.map(|operation| operation.floor))
                 .unwrap_or(Replicas::new(1)),

@@ -9,21 +9,18 @@ use jiff::Timestamp;
 use super::{Input, Obstacle};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
-use crate::context::Context;
-use crate::workload::rivals::{Contender, Rivalry};
+use crate::workload::rivals::Rivalry;
 use crate::workload::target::TargetView;
 
 /// Nobody else does.
 pub(super) async fn sole_writer(
-    context: &Context,
     input: &Input<'_>,
     memory: &mut Memory,
     spec: &mut CompiledSpec,
-    reference: &ScaleTargetRef,
     target: &TargetView,
 ) -> Result<(), Obstacle> {
-    let me = Contender::of(input.snapshot, reference);
-    let rivalry = context.rivals.of(&input.snapshot.namespace, &me).await;
+    let (me, reference) = (input.contender(), &input.parsed().scale_target_ref);
+    let rivalry = input.context.rivals.of(&input.snapshot.namespace, &me).await;
     let alone = no_rival(rivalry, reference).and_then(|kept| {
         free(reference, target)?;
         kept.map_or(Ok(()), |(hpa, bounds)| keep_within(&hpa, bounds, spec))
@@ -157,6 +154,7 @@ mod tests {
 
     use super::*;
     use crate::api_server::scripted::{ScriptedServer, Watch};
+    use crate::workload::rivals::Contender;
     use crate::workload::rivals::{Rivals, TargetKey};
 
     const HPAS: &str = "/apis/autoscaling/v2/horizontalpodautoscalers";

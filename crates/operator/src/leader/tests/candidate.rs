@@ -7,8 +7,10 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::replica::settings;
-use super::server::{NAME, NAMESPACE, Network, Server};
 use crate::api_server::guard::Fence;
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::scripted::lease::{NAME, NAMESPACE};
+use crate::api_server::scripted::network::Network;
 use crate::clock::Clock;
 use crate::health::Checks;
 use crate::leader::{Elector, Term, record};
@@ -23,11 +25,11 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    pub(super) fn new(server: &Server, identity: &str) -> Self {
+    pub(super) fn new(server: &ScriptedServer, identity: &str) -> Self {
         let (network, health, ready) = (Network::new(), Checks::default(), Checks::default());
         let clock = Clock::simulated(0);
         let fence = Fence::closed(clock.clone());
-        let client = server.client(&network);
+        let client = server.client_behind(&network);
         let elector = Elector::new(client, clock, fence.clone(), settings(identity), &health, &ready);
         Self {
             elector,
@@ -47,28 +49,28 @@ impl Candidate {
 }
 
 /// A server with the Lease as it is shipped.
-pub(super) fn shipped() -> Server {
-    let server = Server::default();
-    server.create(record::missing(NAMESPACE, NAME));
+pub(super) fn shipped() -> ScriptedServer {
+    let server = ScriptedServer::without_lease();
+    server.create_lease(record::missing(NAMESPACE, NAME));
     server
 }
 
-pub(super) fn spec(server: &Server) -> LeaseSpec {
+pub(super) fn spec(server: &ScriptedServer) -> LeaseSpec {
     server
         .lease()
         .and_then(|lease| lease.spec)
         .expect("a lease with a spec")
 }
 
-pub(super) fn edit_spec(server: &Server, edit: impl FnOnce(&mut LeaseSpec)) {
-    server.edit(|lease| edit(lease.spec.get_or_insert_default()));
+pub(super) fn edit_spec(server: &ScriptedServer, edit: impl FnOnce(&mut LeaseSpec)) {
+    server.edit_lease(|lease| edit(lease.spec.get_or_insert_default()));
 }
 
-pub(super) fn epoch(server: &Server) -> Option<i32> {
+pub(super) fn epoch(server: &ScriptedServer) -> Option<i32> {
     server.lease()?.spec?.lease_transitions
 }
 
-pub(super) fn holder(server: &Server) -> Option<String> {
+pub(super) fn holder(server: &ScriptedServer) -> Option<String> {
     server.lease()?.spec?.holder_identity
 }
 

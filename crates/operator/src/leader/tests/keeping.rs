@@ -8,7 +8,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::candidate::{Candidate, edit_spec, epoch, shipped, spec};
 use super::replica::LEASE;
-use super::server::{FAST, NAME, NAMESPACE, Server, Way};
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::scripted::lease::{NAME, NAMESPACE};
+use crate::api_server::scripted::network::{FAST, Way};
 use crate::leader::{LONGEST_RELEASE, Lost, record};
 
 #[tokio::test(start_paused = true)]
@@ -82,13 +84,13 @@ async fn a_renewal_whose_answer_is_lost_does_not_end_the_term() {
 }
 
 #[rstest]
-#[case::deleted(|server: &Server| server.delete())]
-#[case::erased(|server: &Server| edit_spec(server, |spec| spec.holder_identity = None))]
-#[case::emptied(|server: &Server| server.edit(|lease| lease.spec = None))]
-#[case::shortened(|server: &Server| edit_spec(server, |spec| spec.lease_duration_seconds = Some(1)))]
-#[case::replaced(|server: &Server| { server.delete(); server.create(record::missing(NAMESPACE, NAME)); })]
+#[case::deleted(|server: &ScriptedServer| server.delete_lease())]
+#[case::erased(|server: &ScriptedServer| edit_spec(server, |spec| spec.holder_identity = None))]
+#[case::emptied(|server: &ScriptedServer| server.edit_lease(|lease| lease.spec = None))]
+#[case::shortened(|server: &ScriptedServer| edit_spec(server, |spec| spec.lease_duration_seconds = Some(1)))]
+#[case::replaced(|server: &ScriptedServer| { server.delete_lease(); server.create_lease(record::missing(NAMESPACE, NAME)); })]
 #[tokio::test(start_paused = true)]
-async fn a_leader_repairs_its_lease_and_goes_on(#[case] damage: impl Fn(&Server)) {
+async fn a_leader_repairs_its_lease_and_goes_on(#[case] damage: impl Fn(&ScriptedServer)) {
     let server = shipped();
     let mut leader = Candidate::new(&server, "a");
     leader.acquire().await;
@@ -128,7 +130,7 @@ async fn a_leader_that_finds_another_name_stops_at_once() {
 #[tokio::test(start_paused = true)]
 async fn what_others_wrote_into_the_lease_stays() {
     let server = shipped();
-    server.edit(|lease: &mut Lease| {
+    server.edit_lease(|lease: &mut Lease| {
         lease
             .metadata
             .labels

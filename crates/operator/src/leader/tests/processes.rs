@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::candidate::{epoch, holder, shipped, until};
 use super::replica::{Journal, LEASE, Replica};
-use super::server::{FAST, Way};
+use crate::api_server::scripted::network::{FAST, Way};
 use crate::leader::Term;
 use crate::leader::terms::Stopped;
 

@@ -10,7 +10,8 @@ use proptest::test_runner::TestCaseError;
 use tokio::time::{Instant, sleep};
 
 use super::replica::{Journal, LEASE, Replica};
-use super::server::{FAST, Server, Way};
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::scripted::network::{FAST, Way};
 
 const REPLICAS: usize = 3;
 
@@ -74,7 +75,7 @@ fn script() -> impl Strategy<Value = Vec<(Duration, Fault)>> {
 }
 
 struct World {
-    server: Server,
+    server: ScriptedServer,
     journal: Journal,
     replicas: Vec<Replica>,
     started: usize,
@@ -83,7 +84,7 @@ struct World {
 impl World {
     fn new() -> Self {
         let mut world = Self {
-            server: Server::default(),
+            server: ScriptedServer::without_lease(),
             journal: Journal::default(),
             replicas: Vec::new(),
             started: 0,
@@ -121,9 +122,9 @@ impl World {
             }
             Fault::Edit(edit) => {
                 let names: Vec<_> = self.replicas.iter().map(|replica| replica.identity.clone()).collect();
-                self.server.edit(|lease| apply(edit, lease, &names));
+                self.server.edit_lease(|lease| apply(edit, lease, &names));
             }
-            Fault::Delete => self.server.delete(),
+            Fault::Delete => self.server.delete_lease(),
         }
     }
 

@@ -9,8 +9,10 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::server::{NAME, NAMESPACE, Network, Server};
 use crate::api_server::guard::Fence;
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::scripted::lease::{NAME, NAMESPACE};
+use crate::api_server::scripted::network::Network;
 use crate::clock::Clock;
 use crate::health::Checks;
 use crate::leader::terms::{self, Stopped};
@@ -101,7 +103,7 @@ pub(super) struct Replica {
 
 impl Replica {
     /// Starts a process whose clock is fast or slow by so many parts in a thousand.
-    pub(super) fn start(server: &Server, journal: &Journal, identity: &str, permille: i32) -> Self {
+    pub(super) fn start(server: &ScriptedServer, journal: &Journal, identity: &str, permille: i32) -> Self {
         Self::start_with(server, identity, permille, {
             let (journal, identity) = (journal.clone(), identity.to_owned());
             move |fence, term, stop| write_until(fence, journal.clone(), identity.clone(), term, stop)
@@ -110,7 +112,7 @@ impl Replica {
 
     /// Starts a process that does that work while it leads.
     pub(super) fn start_with<Leading>(
-        server: &Server,
+        server: &ScriptedServer,
         identity: &str,
         permille: i32,
         lead: impl Fn(Fence, Term, CancellationToken) -> Leading + Send + Sync + 'static,
@@ -122,7 +124,7 @@ impl Replica {
         let clock = Clock::simulated(permille);
         let fence = Fence::closed(clock.clone());
         let settings = settings(identity);
-        let (client, shutdown) = (server.client(&network), CancellationToken::new());
+        let (client, shutdown) = (server.client_behind(&network), CancellationToken::new());
         let (metrics, _registry) = Metrics::new(&clock);
         let elector = Elector::new(client, clock, fence.clone(), settings, &health, &ready);
         let told = shutdown.clone();

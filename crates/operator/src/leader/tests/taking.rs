@@ -7,7 +7,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::candidate::{Candidate, edit_spec, holder, shipped, spec};
 use super::replica::LEASE;
-use super::server::{FAST, Server, Way};
+use crate::api_server::scripted::ScriptedServer;
+use crate::api_server::scripted::network::{FAST, Way};
 use crate::leader::{Handover, Lost, Term};
 
 const FIRST: Term = Term {
@@ -39,7 +40,7 @@ async fn a_lease_that_was_never_held_is_taken_at_once_and_opens_the_fence() {
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_lease_is_created_and_taken_after_its_duration() {
-    let server = Server::default();
+    let server = ScriptedServer::without_lease();
     let mut candidate = Candidate::new(&server, "a");
     let began = Instant::now();
     let term = candidate.acquire().await;

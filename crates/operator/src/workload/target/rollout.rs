@@ -1,26 +1,42 @@
 //! Answers: does a StatefulSet roll?
 
+use serde_json::Value;
+
+/// See [`Revisions::roll`].
+pub(crate) fn rolls(set: &Value) -> bool {
+    let (strategy, status) = (&set["spec"]["updateStrategy"], &set["status"]);
+    let revisions = Revisions {
+        differ: status["currentRevision"] != status["updateRevision"],
+        on_delete: strategy["type"] == "OnDelete",
+        partition: strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0),
+        wanted: set["spec"]["replicas"].as_i64().unwrap_or(1),
+        present: status["replicas"].as_i64().unwrap_or(0),
+        updated: status["updatedReplicas"].as_i64().unwrap_or(0),
+    };
+    revisions.roll()
+}
+
 /// What of a `StatefulSet` decides it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Revisions {
+struct Revisions {
     /// Its two revisions differ. They go on to differ when a `partition` has been reached, and with `OnDelete`
     /// (kubernetes/kubernetes issue 73492).
-    pub(crate) differ: bool,
+    differ: bool,
     /// Pods are replaced when somebody deletes them, and not by the controller.
-    pub(crate) on_delete: bool,
+    on_delete: bool,
     /// Pods below this ordinal keep the old revision.
-    pub(crate) partition: i64,
+    partition: i64,
     /// `spec.replicas`.
-    pub(crate) wanted: i64,
+    wanted: i64,
     /// `status.replicas`.
-    pub(crate) present: i64,
+    present: i64,
     /// `status.updatedReplicas`.
-    pub(crate) updated: i64,
+    updated: i64,
 }
 
 impl Revisions {
     /// Whether the controller still replaces pods: more are outdated than are meant to be. Missing pods are not outdated.
-    pub(crate) fn roll(self) -> bool {
+    fn roll(self) -> bool {
         let meant = self.partition.min(self.wanted);
         self.differ && !self.on_delete && self.present - self.updated > meant
     }

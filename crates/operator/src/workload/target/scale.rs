@@ -2,9 +2,9 @@
 
 use autoscaler_core::Replicas;
 use k8s_openapi::api::autoscaling::v1::Scale;
+use kube::Api;
 use kube::api::Patch;
-use kube::core::ApiResource;
-use kube::{Api, Client};
+use kube::core::{ApiResource, DynamicObject};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -12,7 +12,6 @@ use super::view::{Shape, TargetView};
 use super::{Kind, KindError, TargetError};
 use crate::api_server::as_field_manager;
 use crate::api_server::guard::{ApiGuard, CallError};
-use crate::api_server::resources::dynamic;
 use crate::clock::BootTime;
 
 /// What became of a write.
@@ -29,17 +28,19 @@ pub(crate) enum ScaleOutcome {
     Superseded,
 }
 
+/// One target on the API server.
+pub(super) struct TargetApi<'a> {
+    pub api: Api<DynamicObject>,
+    pub guard: &'a ApiGuard,
+    pub kind: &'a Kind,
+    pub name: &'a str,
+}
+
 /// The object as it is now. Built-in kinds answer everything at once; a custom resource is asked for its scale too, until
 /// both answers are of the same version.
-pub(super) async fn read_live(
-    client: &Client,
-    guard: &ApiGuard,
-    kind: &Kind,
-    namespace: &str,
-    name: &str,
-) -> Result<Option<TargetView>, TargetError> {
+pub(super) async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetError> {
     const TRIES: usize = 3;
-    let api = dynamic(client, &kind.resource, Some(namespace));
+    let TargetApi { api, guard, kind, name } = target;
     let mut has_scale = true;
     for _ in 0..TRIES {
         let object = match guard.read("read the target", api.get_opt(name)).await {
@@ -86,23 +87,19 @@ pub(super) async fn read_live(
 ///
 /// Built-in kinds: JSON patch with tests, no resourceVersion, which every pod that turns Ready bumps. Custom resources:
 /// the UID is not enforced in a patch of the scale, so the resourceVersion guards it.
-pub(crate) async fn write_scale(
-    client: &Client,
-    guard: &ApiGuard,
-    kind: &Kind,
-    namespace: &str,
-    name: &str,
+pub(super) async fn write_scale(
+    target: &TargetApi<'_>,
     decided_on: &TargetView,
     to: Replicas,
 ) -> Result<ScaleOutcome, TargetError> {
-    let api = dynamic(client, &kind.resource, Some(namespace));
+    let TargetApi { api, guard, kind, name } = target;
     let patch = match kind.shape {
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => {
             compare_and_swap(&decided_on.uid, decided_on.replicas.unwrap_or(Replicas::ZERO), to)
         }
         Shape::Custom => only_at_version(&decided_on.resource_version, to),
     };
-    match patch_scale(guard, &api, name, &patch, None).await {
+    match patch_scale(guard, api, name, &patch, None).await {
         Ok(scale) => Ok(ScaleOutcome::Written {
             replicas: replicas_of(&scale),
             resource_version: scale.metadata.resource_version.unwrap_or_default(),
@@ -111,7 +108,7 @@ pub(crate) async fn write_scale(
         Err(error) if matches!(error.code(), Some(404 | 409)) => Ok(ScaleOutcome::Superseded),
         // 422: a test of the JSON patch failed, or an admission policy denies the write. Only the target can tell.
         Err(error) if error.code() == Some(422) => {
-            let live = read_live(client, guard, kind, namespace, name).await?;
+            let live = read_live(target).await?;
             let same = |live: &TargetView| live.uid == decided_on.uid && live.replicas == decided_on.replicas;
             if live.as_ref().is_some_and(same) {
                 return Err(TargetError::Call(error));

@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::core::{DynamicObject, Selector};
 use serde_json::Value;
 
-use super::rollout::Revisions;
+use super::rollout::rolls;
 use super::writers::{Owner, applied_by, last_set_by};
 
 /// `progressDeadlineSeconds` of a Deployment that gives none, and what stands in for it on a StatefulSet.
@@ -179,20 +179,8 @@ fn rollout(object: &DynamicObject, shape: Shape) -> Option<Rollout> {
         Shape::Deployment if text(data, "/spec/strategy/type") != Some("Recreate") && !is_stuck(data) => {
             updating(data, progress_deadline(data))
         }
-        Shape::StatefulSet if revisions(data).roll() => updating(data, None),
+        Shape::StatefulSet if rolls(data) => updating(data, None),
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet | Shape::Custom => None,
-    }
-}
-
-fn revisions(data: &Value) -> Revisions {
-    let number = |pointer| data.pointer(pointer).and_then(Value::as_i64);
-    Revisions {
-        differ: text(data, "/status/currentRevision") != text(data, "/status/updateRevision"),
-        on_delete: text(data, "/spec/updateStrategy/type") == Some("OnDelete"),
-        partition: number("/spec/updateStrategy/rollingUpdate/partition").unwrap_or(0),
-        wanted: number("/spec/replicas").unwrap_or(1),
-        present: number("/status/replicas").unwrap_or(0),
-        updated: number("/status/updatedReplicas").unwrap_or(0),
     }
 }
 
