@@ -50,22 +50,6 @@ impl TestEnv {
     }
 }
 
-impl Operator {
-    async fn leads(&self) -> bool {
-        self.metric("metric_autoscaler_leader", "").await > 0.5
-    }
-
-    async fn wait_leads(&self, leads: bool) {
-        let what = if leads { "it leads" } else { "it leads no more" };
-        eventually(what, DEADLINE, || async { self.leads().await == leads }).await;
-    }
-
-    async fn scale_writes(&self) -> f64 {
-        self.metric("metric_autoscaler_api_requests_total", "resource=\"deployments/scale\"")
-            .await
-    }
-}
-
 fn is_held_by(lease: &LeaseSpec, name: &str) -> bool {
     // The rest of the name is random.
     let holder = lease.holder_identity.as_deref().unwrap_or_default();

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Error};
-use autoscaler_testkit::wait::within;
+use anyhow::Context;
+use autoscaler_testkit::exporter::Exporter;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::api::{Api, ListParams, ResourceExt};
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, retry};
 
 /// One message in five seconds, as the script in `load.yaml` sends them.
 const MESSAGES_PER_PUBLISHER: f64 = 0.2;
@@ -24,14 +24,19 @@ const SETTLING: Duration = Duration::from_secs(5);
 pub(crate) async fn export(cluster: &Cluster) -> anyhow::Result<()> {
     let pods = Api::<Pod>::namespaced(cluster.plane.client_as_admin(), "default");
     let maps = Api::<ConfigMap>::namespaced(cluster.plane.client_as_admin(), "default");
-    let ([apps, brokers], all) = (&cluster.exporters, ListParams::default());
+    let running = ListParams::default().fields("status.phase=Running");
+    let (apps, brokers) = (Exporter::start(), Exporter::start());
+    let app_series = |pod: &str| format!("fake_load{{pod={pod:?}}}");
+    let broker_series = |pod: &str| format!("vernemq_mqtt_publish_received{{mqtt_version=\"4\",pod={pod:?}}}");
+    for (job, at) in [("metrics-app", apps.address()), ("vernemq", brokers.address())] {
+        cluster.prometheus.add_target(job, at, &[("namespace", "default")])?;
+    }
     let (mut ready_since, mut swings_since) = (BTreeMap::<String, Instant>::new(), None);
     loop {
-        let read = || async { tokio::try_join!(pods.list(&all), maps.get_opt("fake-load")) };
-        let read = within(PATIENCE, read).await.map_err(Error::msg);
-        let (pods, settings) = read.context("failed to read the pods, so there is no load")?;
+        let read = || async { tokio::try_join!(pods.list(&running), maps.get_opt("fake-load")) };
+        let (pods, settings) = retry(read).await.context("failed to read the pods")?;
         let now = Instant::now();
-        let ready: Vec<_> = pods.into_iter().filter(is_ready).map(|pod| pod.name_any()).collect();
+        let ready: Vec<_> = pods.iter().map(ResourceExt::name_any).collect();
         for (gone, _) in ready_since.extract_if(.., |pod, _| !ready.contains(pod)) {
             apps.remove(&app_series(&gone));
             brokers.remove(&broker_series(&gone));
@@ -56,12 +61,6 @@ pub(crate) async fn export(cluster: &Cluster) -> anyhow::Result<()> {
     }
 }
 
-fn is_ready(pod: &Pod) -> bool {
-    let conditions = pod.status.as_ref().and_then(|status| status.conditions.as_ref());
-    let ready = conditions.is_some_and(|all| all.iter().any(|one| one.type_ == "Ready" && one.status == "True"));
-    ready && pod.metadata.deletion_timestamp.is_none()
-}
-
 /// What `metrics_app.py` computes, from the moment the settings are there: rising first.
 fn sinusoid(settings: &ConfigMap, elapsed: Duration) -> f64 {
     let setting = |name: &str, default: f64| {
@@ -70,13 +69,4 @@ fn sinusoid(settings: &ConfigMap, elapsed: Duration) -> f64 {
     };
     let angle = std::f64::consts::TAU * elapsed.as_secs_f64() / setting("periodSeconds", 1.0);
     setting("middle", 0.0) + setting("amplitude", 0.0) * angle.sin()
-}
-
-fn app_series(pod: &str) -> String {
-    format!("fake_load{{pod=\"{pod}\"}}")
-}
-
-fn broker_series(pod: &str) -> String {
-    let node = format!("VerneMQ@{pod}.vernemq-headless.default.svc.cluster.local");
-    format!("vernemq_mqtt_publish_received{{mqtt_version=\"4\",node=\"{node}\",pod=\"{pod}\"}}")
 }

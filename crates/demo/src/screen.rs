@@ -2,9 +2,10 @@
 
 use std::env::var_os;
 use std::io::{self, IsTerminal, Write};
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use tokio::sync::Notify;
 
 /// Notified when the reader has gone, as in `make demo | head`.
@@ -23,49 +24,32 @@ pub(crate) enum Tone {
 }
 
 pub(crate) fn say(tone: Tone, text: &str) {
-    if is_terminal() && var_os("NO_COLOR").is_none_or(|value| value.is_empty()) {
-        write(&format!("\x1b[{}m{text}\x1b[0m\n", tone as u8));
-    } else {
-        write(&format!("{text}\n"));
+    let has_colour = var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    let colour = if has_colour { tone as u8 } else { 0 };
+    write(&format!("\r\x1b[K\x1b[{colour}m{text}\x1b[0m\n"), &format!("{text}\n"));
+}
+
+/// Waits for one step of the set-up, and says how long after the first one began it was done.
+pub(crate) async fn step<T>(what: &str, work: impl Future<Output = Result<T, impl Into<anyhow::Error>>>) -> Result<T> {
+    static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let (line, mut work) = (
+        || format!("{:>6.1} s  {what}", BEGAN.elapsed().as_secs_f64()),
+        Box::pin(work),
+    );
+    loop {
+        // With wrapping off (DECAWM): a line that wrapped could not be written over.
+        write(&format!("\r\x1b[?7l{} ...\x1b[?7h", line()), "");
+        if let Ok(outcome) = tokio::time::timeout(Duration::from_millis(200), &mut work).await {
+            say(Tone::Plain, &line());
+            return outcome.map_err(Into::into).context(format!("failed at \"{what}\""));
+        }
     }
 }
 
-pub(crate) fn clear_line() {
-    write(if is_terminal() { "\r\x1b[K" } else { "" });
-}
-
-/// Waits for one step of the set-up, and says how long after `began` it was done.
-pub(crate) async fn step<T, E>(
-    began: Instant,
-    what: &str,
-    work: impl Future<Output = Result<T, E>>,
-) -> anyhow::Result<T>
-where
-    Result<T, E>: Context<T, E>,
-{
-    let seconds = || format!("{:>6.1} s", began.elapsed().as_secs_f64());
-    let tick = Duration::from_millis(if is_terminal() { 200 } else { 15_000 });
-    let mut work = Box::pin(work);
-    let outcome = loop {
-        match tokio::time::timeout(tick, &mut work).await {
-            Ok(outcome) => break outcome,
-            // With wrapping off (DECAWM): a line that wrapped could not be written over.
-            Err(_) if is_terminal() => write(&format!("\r\x1b[?7l{}  {what} ...\x1b[?7h", seconds())),
-            Err(_) => say(Tone::Plain, &format!("{}  still: {what}", seconds())),
-        }
-    };
-    clear_line();
-    let done = outcome.with_context(|| format!("failed at the step \"{what}\""))?;
-    say(Tone::Plain, &format!("{}  {what}", seconds()));
-    Ok(done)
-}
-
-fn is_terminal() -> bool {
-    io::stdout().is_terminal() && var_os("TERM").is_none_or(|value| value != "dumb")
-}
-
-fn write(text: &str) {
+fn write(for_a_terminal: &str, for_a_file: &str) {
     let mut out = io::stdout().lock();
+    let is_terminal = out.is_terminal() && var_os("TERM").is_none_or(|value| value != "dumb");
+    let text = if is_terminal { for_a_terminal } else { for_a_file };
     if out.write_all(text.as_bytes()).and_then(|()| out.flush()).is_err() {
         CLOSED.notify_one();
     }

@@ -1,25 +1,38 @@
 //! What is shown, from top to bottom: load comes and goes, both targets follow, and whether they really did is checked.
 
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Error, Result, anyhow, bail, ensure};
+use anyhow::{Result, ensure};
 use autoscaler_testkit::binaries::{Program, Versions};
-use autoscaler_testkit::wait::within;
 use k8s_openapi::jiff::Timestamp;
 
-use crate::cluster::{Cluster, DEADLINE, PATIENCE};
+use crate::cluster::{Cluster, kubectl, retry};
 use crate::screen::{Tone, say, step};
 use crate::table::{self, Rows};
 use crate::workload::Workload;
 
+pub(crate) const BROKERS: Workload = Workload {
+    name: "vernemq",
+    kind: "StatefulSet",
+    sizes: (1, 4), // 0.2 messages a second, 0.06 of them for each broker
+};
+const APP: Workload = Workload {
+    name: "metrics-app",
+    kind: "Deployment",
+    sizes: (2, 5), // minReplicas and maxReplicas: 5 to 35 is far below and far above the target of 20
+};
+
 /// When the demo gives up. On an idle machine it takes 75 seconds.
-const LIMIT_SECONDS: u64 = 112;
+const LIMIT: Duration = Duration::from_secs(112);
 /// How long the brokers stay at their peak before their client leaves.
 const AT_PEAK: Duration = Duration::from_secs(4);
 
 pub(crate) const NEXT: &str =
     "\nNext: `KEEP=1 make demo` stays up for you to play with; README.md has a first autoscaler for your own cluster.";
+
+const LEGEND: &str = "
+METRIC/TARGET is the metric against its target, both per replica (avg); 60m is 0.060. DESIRED is what the operator
+decides, REPLICAS what the workload has: # is ready, . is starting or stopping. REASON is from the status, shortened.\n";
 
 pub(crate) fn introduce() {
     let title = "MetricAutoscaler demo: two workloads grow and shrink with what Prometheus says";
@@ -39,183 +52,112 @@ runs in these pods that could leave before its pod goes.
 ";
     say(Tone::Title, title);
     say(Tone::Plain, text);
+    say(Tone::Title, "Setting up");
 }
 
 /// Fails unless both targets grow to their peak and shrink again.
 pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
-    let mut workloads = [
-        // 0.2 messages a second, 0.06 of them for each broker.
-        Workload::new("vernemq", "StatefulSet", 1, 4),
-        // minReplicas and maxReplicas: 5 to 35 is far below and far above the target of 20.
-        Workload::new("metrics-app", "Deployment", 2, 5),
-    ];
-    install(cluster, &workloads).await?;
-    let followed = follow(cluster, &mut workloads).await;
-    let all = "Everything about one: what was measured, what was wanted, what limited it, and the last decisions";
-    for (about, command) in [
-        ("Both autoscalers at a glance", "get mas -A"),
-        (
-            "The same, with why it is Ready and what limits the size",
-            "get mas -A -o wide",
-        ),
-        (all, "describe mas vernemq"),
-    ] {
+    install(cluster).await?;
+    let sizes = follow(cluster).await;
+    let wide = "The same, with why it is Ready and what limits the size";
+    let one = "Everything about one: what was measured, what was wanted, what limited it, and the last decisions";
+    let commands = ["get mas -A", "get mas -A -o wide", "describe mas vernemq"];
+    for (about, command) in ["Both autoscalers at a glance", wide, one].into_iter().zip(commands) {
         say(Tone::Title, &format!("\n{about}"));
         say(Tone::Load, &format!("$ kubectl {command}"));
-        let words: Vec<_> = command.split(' ').collect();
-        say(Tone::Plain, cluster.kubectl(&words).await?.trim_end());
+        say(Tone::Plain, kubectl(&cluster.plane, command).await?.trim_end());
     }
-    followed?;
-    let lacks: Vec<_> = workloads.iter().filter_map(Workload::lacks).collect();
-    if !lacks.is_empty() {
-        bail!("{LIMIT_SECONDS} s of load have passed, and {}", lacks.join("; and "));
-    }
-    let title = "\nBoth grew with their load and shrank again. Their sizes, read from the workloads themselves:";
-    say(Tone::Growth, title);
-    for workload in workloads {
-        say(Tone::Plain, &format!("  {:12} {}", workload.name, workload.path()));
-    }
+    let title = "Both grew with their load and shrank again. Their sizes, read from the workloads themselves:";
+    say(Tone::Growth, &format!("\n{title}{}", sizes?));
     Ok(())
 }
 
 /// Both examples, at rest without load.
-async fn install(cluster: &Cluster, workloads: &[Workload]) -> Result<()> {
-    let apply = async |file| {
-        let what = format!("kubectl apply -f examples/{file}");
-        step(cluster.began, &what, cluster.apply(file)).await
-    };
+async fn install(cluster: &Cluster) -> Result<()> {
+    let apply = async |file| step(&format!("kubectl apply -f examples/{file}"), cluster.apply(file)).await;
     apply("vernemq-publish-rate/workload.yaml").await?;
     apply("fake-load/workload.yaml").await?;
-    let scraped = async {
-        let query = "sum(fake_load) + sum(rate(vernemq_mqtt_publish_received[4s]))";
-        let known = within(DEADLINE, || cluster.prometheus.value(query)).await;
-        known.map_err(|last| anyhow!("Prometheus has no answer to {query} ({last})"))
-    };
-    step(cluster.began, "Prometheus has the metrics of both", scraped).await?;
+    let query = "sum(fake_load) + sum(rate(vernemq_mqtt_publish_received[4s]))";
+    let scraped = retry(|| cluster.prometheus.value(query));
+    step("Prometheus has the metrics of both", scraped).await?;
     apply("vernemq-publish-rate/autoscaler.yaml").await?;
     apply("fake-load/autoscaler.yaml").await?;
-    let client = cluster.plane.client_as_admin();
-    let at_floor = || async {
-        for workload @ Workload { name, floor, .. } in workloads {
-            let seen = workload.get(&client).await?;
-            let rests = seen.trouble.is_none() && seen.is_at_rest() && seen.ready == *floor;
-            ensure!(rests, "{name} did not come to rest at {floor} replicas: {seen:?}");
+    let ready = retry(|| async {
+        for workload @ Workload { name, sizes, .. } in [BROKERS, APP] {
+            let seen = workload.get(&cluster.plane.client_as_admin()).await?;
+            let rests = seen.trouble().is_none() && seen.is_at_rest() && seen.ready == sizes.0;
+            ensure!(rests, "{name} did not come to rest: {}", seen.status["summary"]);
         }
         Ok(())
-    };
-    let wait = "kubectl wait --for=condition=Ready mas --all";
-    let ready = async { within(DEADLINE, at_floor).await.map_err(Error::msg) };
-    step(cluster.began, &format!("{wait:74}  # both metrics can be read"), ready).await
+    });
+    step("kubectl wait --for=condition=Ready mas --all", ready).await
 }
 
-/// The table, until both targets are back at their floor or time is up.
-async fn follow(cluster: &Cluster, workloads: &mut [Workload; 2]) -> Result<()> {
+/// The table, until both targets are back at their floor. Returns the sizes that they have had.
+async fn follow(cluster: &Cluster) -> Result<String> {
     let (client, began, zero) = (cluster.plane.client_as_admin(), Instant::now(), Timestamp::now());
-    let mut rows = workloads.each_ref().map(|workload| Rows::new(workload.name, zero));
-    let note = |command: &str| {
-        let now = table::clock(zero, Timestamp::now());
-        say(Tone::Load, &format!("{now:>4}  kubectl {command}"));
-    };
-    let mut look = async |workloads: &mut [Workload; 2]| {
-        let mut is_over = true;
-        for (workload, rows) in workloads.iter_mut().zip(&mut rows) {
-            let seen = within(PATIENCE, || workload.get(&client)).await.map_err(Error::msg);
-            let seen = seen.with_context(|| format!("failed to read {} and its autoscaler", workload.name))?;
-            workload.observe(seen.replicas, seen.ready);
-            is_over &= workload.has_returned && seen.is_at_rest();
-            if let Some((tone, row)) = rows.news(&seen) {
+    let mut targets = [BROKERS, APP].map(|workload| (Rows::new(workload.name, zero), workload, Vec::new()));
+    let now = || table::clock(zero, Timestamp::now());
+    let note = |command| say(Tone::Load, &format!("{:>4}  kubectl {command}", now()));
+    let (mut peaked, mut stop) = (
+        None,
+        Some("scale deployment mqtt-publisher --replicas=0  # no more messages"),
+    );
+    say(Tone::Faint, LEGEND);
+    say(Tone::Title, table::HEADING);
+    loop {
+        let (mut is_over, mut sizes) = (true, Vec::new());
+        for (rows, workload, looks) in &mut targets {
+            let seen = retry(|| workload.get(&client)).await?;
+            let query = seen.metric["prometheus"]["query"].as_str().unwrap_or_default();
+            if let Some((tone, row)) = rows.next(&seen, cluster.prometheus.value(query).await) {
                 say(tone, &row);
-            } else if rows.is_silent() {
-                let total = cluster.prometheus.value(&seen.query).await;
-                say(Tone::Faint, &rows.heartbeat(&seen, total));
             }
+            is_over &= workload.has_returned(looks) && seen.is_at_rest();
+            looks.push(seen);
+            let path = table::path(looks.iter().map(|seen| seen.replicas));
+            sizes.push(format!("\n  {:12} {path}", workload.name));
         }
-        anyhow::Ok(is_over)
-    };
-    say(Tone::Faint, &format!("\n{}\n", table::LEGEND));
-    say(Tone::Title, &table::heading());
-    look(workloads).await?;
-    note("apply -f examples/fake-load/load.yaml  # the number swings from 5 to 35");
-    cluster.apply("fake-load/load.yaml").await?;
-    note("apply -f examples/vernemq-publish-rate/load.yaml  # 0.2 messages a second");
-    cluster.apply("vernemq-publish-rate/load.yaml").await?;
-    let (mut publishes, mut peaked) = (true, None);
-    while !look(workloads).await? && began.elapsed().as_secs() < LIMIT_SECONDS {
-        if publishes && workloads[0].has_peaked && peaked.get_or_insert_with(Instant::now).elapsed() >= AT_PEAK {
-            let stop = ["scale", "deployment", "mqtt-publisher", "--replicas=0"];
-            note(&format!("{}  # no more messages", stop.join(" ")));
-            cluster.kubectl(&stop).await?;
-            publishes = false;
+        let ([(.., brokers), _], sizes) = (&targets, sizes.concat());
+        if is_over {
+            return Ok(sizes);
+        }
+        ensure!(began.elapsed() < LIMIT, "not both have grown and shrunk:{sizes}");
+        if brokers.len() == 1 {
+            note("apply -f examples/fake-load/load.yaml  # the number swings from 5 to 35");
+            cluster.apply("fake-load/load.yaml").await?;
+            note("apply -f examples/vernemq-publish-rate/load.yaml  # 0.2 messages a second");
+            cluster.apply("vernemq-publish-rate/load.yaml").await?;
+        }
+        peaked = peaked.or(brokers.iter().any(|it| it.ready >= BROKERS.sizes.1).then(Instant::now));
+        if let Some(stop) = stop.take_if(|_| peaked.is_some_and(|at| at.elapsed() >= AT_PEAK)) {
+            note(stop);
+            kubectl(&cluster.plane, stop).await?;
         }
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
-    Ok(())
 }
 
 /// Tells how to look around while it stays up.
-pub(crate) fn invite(cluster: &Cluster, operator: SocketAddr) -> Result<()> {
+pub(crate) fn invite(cluster: &Cluster) -> Result<()> {
     let title = "\nKEEP=1: everything stays up, and the load goes on. In another terminal:";
     let commands = format!(
         "  export KUBECONFIG={}
   alias kubectl={}
   kubectl get mas --watch
   kubectl scale deployment mqtt-publisher --replicas=2    # 0.4 messages a second: 7 brokers; 3 make it 10, 0 none
-  kubectl edit configmap fake-load                        # middle, amplitude and period of the swing",
+  kubectl edit configmap fake-load                        # middle, amplitude and period of the swing
+  Prometheus          {}
+  operator's metrics  http://{}/metrics
+  logs                {}",
         cluster.plane.kubeconfig_path().display(),
         Versions::Supported.locate(Program::Kubectl)?.display(),
-    );
-    let places = format!(
-        "  Prometheus          {}
-  operator's metrics  http://{operator}/metrics
-  operator's log      {}
-  the other logs      {}",
         cluster.prometheus.url(),
-        cluster.operator_log().display(),
+        cluster.operator.address,
         cluster.plane.directory().display(),
     );
     say(Tone::Title, title);
     say(Tone::Load, &commands);
-    say(Tone::Plain, &places);
     say(Tone::Title, "Ctrl-C ends it, and removes everything.");
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use crate::cluster::REPOSITORY;
-
-    /// The texts and sizes above, and the durations of `speed_up`, are about these lines.
-    #[test]
-    fn the_examples_are_what_the_demo_says_about_them() {
-        let lines = [
-            ("vernemq-publish-rate/autoscaler.yaml", "kind: StatefulSet"),
-            ("vernemq-publish-rate/autoscaler.yaml", "minReplicas: 1"),
-            ("vernemq-publish-rate/autoscaler.yaml", "[1m]"),
-            ("vernemq-publish-rate/autoscaler.yaml", "averageValue: 60m"),
-            ("vernemq-publish-rate/load.yaml", "replicas: 1"),
-            ("vernemq-publish-rate/load.yaml", "sleep 5"),
-            ("fake-load/autoscaler.yaml", "kind: Deployment"),
-            ("fake-load/autoscaler.yaml", "minReplicas: 2"),
-            ("fake-load/autoscaler.yaml", "maxReplicas: 5"),
-            ("fake-load/autoscaler.yaml", "averageValue: 20"),
-            ("fake-load/autoscaler.yaml", "stabilizationWindowSeconds: 60"),
-            ("fake-load/load.yaml", "middle: \"20\""),
-            ("fake-load/load.yaml", "amplitude: \"15\""),
-            ("fake-load/load.yaml", "periodSeconds: \"600\""),
-            ("vernemq-publish-rate/autoscaler.yaml", "scaleUpSeconds: 30\n"),
-            ("vernemq-publish-rate/autoscaler.yaml", "scaleDownSeconds: 300\n"),
-        ];
-        for (file, line) in lines {
-            let text = fs::read_to_string(format!("{REPOSITORY}/examples/{file}")).unwrap();
-            assert!(text.contains(line), "{line:?} is no longer in {file}");
-        }
-        let brokers = format!("{REPOSITORY}/examples/vernemq-publish-rate/autoscaler.yaml");
-        let text = fs::read_to_string(brokers).unwrap();
-        assert!(
-            !text.contains("stabilizationWindowSeconds"),
-            "vernemq has the default window"
-        );
-    }
 }

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use autoscaler_core::Quantity;
 use k8s_openapi::jiff::Timestamp;
 
 use crate::screen::Tone;
-use crate::workload::{Condition, Seen};
+use crate::workload::Seen;
 
 /// How long a change may take to show everywhere before a line shows it half done: pods become ready in a moment.
 const HALF_DONE: Duration = Duration::from_millis(1500);
@@ -13,15 +14,7 @@ const HALF_DONE: Duration = Duration::from_millis(1500);
 /// How long a target may be without a line.
 const HEARTBEAT: Duration = Duration::from_secs(10);
 
-/// What the words of the table mean.
-pub(crate) const LEGEND: &str = "\
-METRIC/TARGET is the metric against its target, both per replica (avg); 60m is 0.060. DESIRED is what the operator
-decides, REPLICAS what the workload has: # is ready, . is starting or stopping. REASON is from the status, shortened.";
-
-/// The line above the table.
-pub(crate) fn heading() -> String {
-    line(["TIME", "WORKLOAD", "METRIC/TARGET", "DESIRED", "REPLICAS", "REASON"])
-}
+pub(crate) const HEADING: &str = "TIME  WORKLOAD     METRIC/TARGET       DESIRED  REPLICAS  REASON";
 
 /// The rows about one target.
 #[derive(Default)]
@@ -29,8 +22,8 @@ pub(crate) struct Rows {
     name: &'static str,
     /// When the load began.
     zero: Timestamp,
-    told: Option<(Seen, Instant)>,
-    half_done: Option<Instant>,
+    last: Option<(Seen, Instant)>,
+    settled: Option<Instant>,
 }
 
 impl Rows {
@@ -42,79 +35,62 @@ impl Rows {
         }
     }
 
-    /// What has happened since the last line, if anything has.
-    pub(crate) fn news(&mut self, seen: &Seen) -> Option<(Tone, String)> {
+    /// What has happened since the last row, or that nothing has. `total` is what Prometheus says now: a status at rest is not
+    /// written again.
+    pub(crate) fn next(&mut self, seen: &Seen, total: Option<f64>) -> Option<(Tone, String)> {
         if seen.is_settled() {
-            self.half_done = None;
-        } else if self.half_done.get_or_insert_with(Instant::now).elapsed() < HALF_DONE {
+            self.settled = Some(Instant::now());
+        } else if self.settled?.elapsed() < HALF_DONE {
             return None;
         }
-        let (tone, reason) = match &self.told {
-            Some((last, _)) => difference(last, seen)?,
+        let heartbeat = |at: &Instant| (at.elapsed() >= HEARTBEAT).then(|| seen.hold().unwrap_or("nothing to change"));
+        let (tone, reason) = match &self.last {
+            Some((last, at)) => news(last, seen).or_else(|| Some((Tone::Faint, heartbeat(at)?.to_owned())))?,
             None => (Tone::Plain, "no load yet".to_owned()),
         };
-        let desired = match &self.told {
-            Some((last, _)) if last.desired != seen.desired => format!("{} -> {}", last.desired, seen.desired),
-            _ => seen.desired.to_string(),
+        let average = total.and_then(|total| Quantity::from_f64(total / f64::from(seen.replicas)));
+        let average = average.map_or("?".to_owned(), |average| average.to_string());
+        let metric = match tone {
+            Tone::Faint => format!("{average}/{} (avg)", seen.metric["target"]["averageValue"]).replace('"', ""),
+            _ => seen.status["targets"].as_str().unwrap_or_default().to_owned(),
         };
-        Some((tone, self.row(seen, &seen.targets, &desired, &reason)))
-    }
-
-    /// Whether there has been no line for a while.
-    pub(crate) fn is_silent(&self) -> bool {
-        self.told.as_ref().is_some_and(|(_, at)| at.elapsed() >= HEARTBEAT)
-    }
-
-    /// A line without news. The metric is what Prometheus says now: a status at rest is not written again.
-    pub(crate) fn heartbeat(&mut self, seen: &Seen, total: Option<f64>) -> String {
-        let average = total.map(|total| total / f64::from(seen.replicas.max(1)));
-        let metric = format!("{}/{} (avg)", average.map_or("?".to_owned(), figure), seen.target);
-        let reason = seen.hold.as_ref().map_or("nothing to change", |hold| &hold.message);
-        self.row(seen, &metric, &seen.desired.to_string(), reason)
-    }
-
-    fn row(&mut self, seen: &Seen, metric: &str, desired: &str, reason: &str) -> String {
-        self.told = Some((seen.clone(), Instant::now()));
+        let last = self.last.replace((seen.clone(), Instant::now())).map(|(last, _)| last);
+        let desired = path(last.iter().chain([seen]).map(|it| &it.status["desiredReplicas"]));
         let ready = "#".repeat(seen.ready.min(seen.replicas) as usize);
-        let others = ".".repeat(seen.ready.abs_diff(seen.replicas) as usize);
-        let replicas = format!("{} {ready}{others}", seen.replicas);
-        let (now, reason) = (clock(self.zero, Timestamp::now()), translate(self.zero, reason));
-        line([&now, self.name, metric, desired, &replicas, &reason])
+        let replicas = format!("{} {ready:.<1$}", seen.replicas, seen.ready.max(seen.replicas) as usize);
+        let (time, name) = (clock(self.zero, Timestamp::now()), self.name);
+        let columns = format!("{time:>4}  {name:11}  {metric:18}  {desired:7}  {replicas:8}  ");
+        // A number and its unit stay together.
+        let reason = translate(self.zero, &reason).replace(" s ", "\u{a0}s ");
+        let reason = textwrap::wrap(&reason, 61).join(&format!("\n{:58}", ""));
+        Some((tone, columns + &reason.replace('\u{a0}', " ")))
     }
 }
 
 /// What is different, the most telling first.
-fn difference(told: &Seen, seen: &Seen) -> Option<(Tone, String)> {
-    if reason(seen.trouble.as_ref()) != reason(told.trouble.as_ref()) {
-        return Some(match &seen.trouble {
-            Some(trouble) => (Tone::Trouble, trouble.message.clone()),
-            None => (Tone::Plain, "works again".to_owned()),
-        });
-    }
-    if seen.desired != told.desired || seen.decisions != told.decisions {
-        let grows = seen.desired > told.desired;
-        let tone = if grows { Tone::Growth } else { Tone::Shrinking };
-        return Some((tone, short(seen.why().unwrap_or_default())));
-    }
-    let untold = seen.hold.as_ref().filter(|hold| !is_in_decision(seen, hold));
-    match untold {
-        Some(hold) if reason(untold) != reason(told.hold.as_ref()) => Some((Tone::Plain, hold.message.clone())),
-        _ if (seen.replicas, seen.ready) != (told.replicas, told.ready) => {
-            Some((Tone::Plain, format!("{} of {} ready", seen.ready, seen.replicas)))
-        }
-        _ => None,
-    }
+fn news(last: &Seen, seen: &Seen) -> Option<(Tone, String)> {
+    let [before, desired] = [last, seen].map(|it| it.status["desiredReplicas"].as_u64());
+    // A hold whose end has moved is the same one.
+    let gist = seen
+        .hold()
+        .and_then(|hold| hold.split(" until ").next()?.split(" before ").next());
+    let is_new = |gist| !last.hold().iter().chain(&seen.why()).any(|said| said.contains(gist));
+    Some(match (last.trouble(), seen.trouble()) {
+        (None, Some(trouble)) => (Tone::Trouble, trouble.to_owned()),
+        (Some(_), None) => (Tone::Plain, "works again".to_owned()),
+        _ if desired > before => (Tone::Growth, short(seen.why()?)),
+        _ if desired < before => (Tone::Shrinking, short(seen.why()?)),
+        _ if gist.is_some_and(is_new) => (Tone::Plain, seen.hold()?.to_owned()),
+        _ if (seen.replicas, seen.ready) == (last.replicas, last.ready) => return None,
+        _ => (Tone::Plain, format!("{} of {} ready", seen.ready, seen.replicas)),
+    })
 }
 
-fn reason(condition: Option<&Condition>) -> Option<&str> {
-    condition.map(|condition| condition.reason.as_str())
-}
-
-/// Whether the last decision was told with the same hold, but for its time.
-fn is_in_decision(seen: &Seen, hold: &Condition) -> bool {
-    let gist = hold.message.split(" until ").next().unwrap_or_default();
-    let gist = gist.split(" before ").next().unwrap_or_default();
-    seen.why().is_some_and(|why| why.contains(gist))
+/// `1 -> 4 -> 3 -> 2 -> 1`.
+pub(crate) fn path(sizes: impl Iterator<Item = impl ToString>) -> String {
+    let mut sizes: Vec<_> = sizes.map(|size| size.to_string()).collect();
+    sizes.dedup();
+    sizes.join(" -> ")
 }
 
 /// `metric fake-load: 22.4 per replica, target 20, asks for 3` without the numbers, which have a column of their own.
@@ -123,15 +99,6 @@ fn short(reason: &str) -> String {
     match metric.zip(reason.split_once(", asks for ")) {
         Some(((metric, _), (_, asked))) => format!("{metric} asks for {asked}"),
         None => reason.to_owned(),
-    }
-}
-
-/// As the operator writes them: thousandths below one.
-fn figure(value: f64) -> String {
-    match (value * 1e6).round() / 1e3 {
-        0.0 => "0".to_owned(),
-        thousandths if value.abs() < 1.0 => format!("{thousandths}m"),
-        thousandths => (thousandths.round() / 1e3).to_string(),
     }
 }
 
@@ -151,21 +118,3 @@ fn translate(zero: Timestamp, text: &str) -> String {
     });
     words.collect::<Vec<_>>().join(" ")
 }
-
-/// 119 columns, of which the reason has 61 and wraps; a number and its unit stay together.
-fn line([time, workload, metric, desired, replicas, reason]: [&str; 6]) -> String {
-    let mut text = format!("{time:>4}  {workload:11}  {metric:18}  {desired:7}  {replicas:8} ");
-    let (indent, mut used) = (" ".repeat(text.len()), 0);
-    for word in reason.replace(" s ", "\u{a0}s ").split(' ') {
-        if used > 0 && used + word.chars().count() > 61 {
-            text.extend(["\n", &indent]);
-            used = 0;
-        }
-        text.extend([" ", word]);
-        used += word.chars().count() + 1;
-    }
-    text.replace('\u{a0}', " ")
-}
-
-#[cfg(test)]
-mod tests;

@@ -149,7 +149,7 @@ impl Program {
 pub enum BinaryError {
     /// It would have to be built, and there is no Go.
     #[error(
-        "{program} {wanted} is missing: install Go >= 1.26 and it is built once, or put it on the PATH, or set \
+        "{program} {wanted} is missing: install Go >= 1.26.4 and it is built once, or put it on the PATH, or set \
          KUBEBUILDER_ASSETS to a directory that has it"
     )]
     NoGo {

@@ -25,6 +25,7 @@ pub mod label_proxy;
 pub mod listener;
 pub mod metrics_api;
 pub mod node;
+pub mod operator;
 pub mod plane;
 pub mod ports;
 pub mod process;

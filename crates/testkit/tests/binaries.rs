@@ -72,7 +72,7 @@ fn named(name: &str, directory: &Path) -> String {
 #[test]
 fn without_go_one_line_says_what_is_missing_and_how_to_get_it() {
     let output = Machine::new().command().output().unwrap();
-    let expected = "Error: etcd 3.5 or newer is missing: install Go >= 1.26 and it is built once, or put it on the PATH, \
+    let expected = "Error: etcd 3.5 or newer is missing: install Go >= 1.26.4 and it is built once, or put it on the PATH, \
                     or set KUBEBUILDER_ASSETS to a directory that has it";
     assert_eq!(lines(&output.stderr), [expected]);
     assert!(!output.status.success());

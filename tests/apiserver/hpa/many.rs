@@ -4,8 +4,7 @@
 use std::time::{Duration, Instant};
 
 use autoscaler_testkit::metrics_api::Answer;
-use autoscaler_testkit::ports::free_address;
-use autoscaler_testkit::process::{Process, ProcessSpec};
+use autoscaler_testkit::process::ProcessSpec;
 use autoscaler_testkit::wait::patiently;
 use futures::future::join_all;
 use serde_json::json;
@@ -37,19 +36,10 @@ async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
         env.serve(move |_| Answer::Usage(usage.clone()));
     };
     join_all((0..NAMESPACES).map(fill)).await;
-    let address = free_address();
     let spec = ProcessSpec::new("operator", operator_binary(), plane.directory().join("operator.log"))
         .args(["--kubeconfig", &plane.kubeconfig_path().display().to_string()])
-        .args([
-            "--lease-namespace=default",
-            "--min-interval=1",
-            "--listen-address",
-            &address.to_string(),
-        ]);
-    let operator = Operator {
-        process: Process::spawn(&spec).unwrap(),
-        address,
-    };
+        .args(["--lease-namespace=default", "--min-interval=1"]);
+    let operator = Operator::spawn(spec).unwrap();
     patiently("all are measured", PATIENCE, || async {
         let ready = r#"type="Ready",status="True""#;
         operator.metric("metric_autoscaler_condition", ready).await >= f64::from(count)

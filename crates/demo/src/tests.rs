@@ -1,0 +1,62 @@
+use k8s_openapi::jiff::Timestamp;
+use serde_json::json;
+
+use crate::story::BROKERS;
+use crate::table::Rows;
+use crate::workload::Seen;
+
+fn seen((replicas, ready): (u32, u32)) -> Seen {
+    let why = "T 2 -> 5: metric load: 27.1 per replica, target 20, asks for 6; maxReplicas is 5";
+    let status = json!({"desiredReplicas": replicas, "targets": "27.1/20 (avg)", "decisions": [why]});
+    Seen {
+        replicas,
+        ready,
+        status,
+        ..Seen::default()
+    }
+}
+
+#[test]
+fn decisions_holds_and_trouble_are_told_once_each() {
+    let mut rows = Rows::new("web", Timestamp::UNIX_EPOCH);
+    let mut row = |size, (kind, status), message: &str| {
+        let mut seen = seen(size);
+        seen.status["conditions"] = json!([{"type": kind, "status": status, "message": message}]);
+        rows.next(&seen, None).map(|(_, text)| text).unwrap_or_default()
+    };
+    let (well, held) = (("Ready", "True"), ("ScalingLimited", "True"));
+    assert!(row((2, 2), well, "").ends_with("no load yet"));
+    assert_eq!(row((5, 2), well, ""), "", "half done");
+    let text = "web          27.1/20 (avg)       2 -> 5   5 #####   load asks for 6; maxReplicas is 5";
+    assert!(row((5, 5), well, "").ends_with(text));
+    assert_eq!(row((5, 5), held, "maxReplicas is 5"), "", "it came with the decision");
+    assert!(row((5, 5), held, "holds 5 until 1970-01-01T00:01:05Z;").ends_with("holds 5 until 1:05;"));
+    assert_eq!(row((5, 5), held, "holds 5 until 1:06"), "", "only its time has moved");
+    let trouble = row((5, 5), ("Ready", "False"), &"no metric can be read ".repeat(9));
+    assert!(trouble.lines().count() > 1 && trouble.lines().skip(1).all(|line| line.len() <= 119));
+    assert!(row((5, 5), well, "").ends_with("works again"));
+}
+
+#[test]
+fn only_ready_replicas_count_for_growing_and_shrinking() {
+    assert!(BROKERS.has_returned(&[(1, 1), (4, 1), (4, 4), (1, 1), (3, 3)].map(seen)));
+    assert!(!BROKERS.has_returned(&[(1, 1), (4, 2), (1, 1)].map(seen)));
+    assert!(!BROKERS.has_returned(&[(4, 4), (1, 1)].map(seen)));
+    assert!(!BROKERS.has_returned(&[(1, 1), (4, 4), (1, 4)].map(seen)));
+}
+
+#[test]
+fn the_examples_are_what_the_demo_says_about_them() {
+    let has = |example: &str, lines: &str| {
+        let read = |file| std::fs::read_to_string(format!("../../examples/{example}/{file}.yaml")).unwrap();
+        let text = read("autoscaler") + &read("load");
+        lines.split(", ").all(|line| text.contains(line))
+    };
+    let (brokers, app) = ("vernemq-publish-rate", "fake-load");
+    assert!(has(brokers, "StatefulSet, minReplicas: 1, [1m], Value: 60m"));
+    assert!(has(brokers, "replicas: 1, sleep 5") && !has(brokers, "WindowSeconds"));
+    assert!(has(brokers, "scaleUpSeconds: 30\n, scaleDownSeconds: 300\n"));
+    assert!(has(app, "Deployment, minReplicas: 2, maxReplicas: 5"));
+    assert!(has(app, "averageValue: 20, WindowSeconds: 60"));
+    assert!(has(app, r#"middle: "20", amplitude: "15", periodSeconds: "600""#));
+}
