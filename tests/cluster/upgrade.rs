@@ -80,10 +80,14 @@ async fn memory(ns: &TestNamespace) -> Value {
         .as_u64()
         .unwrap();
     let status = edit(ns, json!({"maxReplicas": most + 1})).await;
-    // The window (`d…`) goes on with time. Lost, it would hold nothing; begun anew, it would leave a word of its own.
     let words = status["history"].as_str().unwrap().split(' ');
-    let history: Vec<&str> = words.filter(|word| !word.starts_with('d')).collect();
-    json!({"history": history, "decisions": status["decisions"], "desired": status["desiredReplicas"]})
+    let (window, history): (Vec<&str>, Vec<&str>) = words.partition(|word| word.starts_with('d'));
+    // The window goes on with time, but since when 3 was recommended stays: `d1-3@since+length`.
+    let since = window
+        .iter()
+        .find_map(|run| run.split_once("3@")?.1.split('+').next())
+        .unwrap();
+    json!({"history": history, "window": since, "decisions": status["decisions"], "desired": status["desiredReplicas"]})
 }
 
 /// The status after an edit.
