@@ -508,7 +508,7 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: "a step that commits cannot be undone: leave out undo, or commits"
+                  - message: "a step that commits cannot be undone: set either undo or commits, not both"
                     rule: "!(has(self.commits) && self.commits && has(self.undo))"
                 maxItems: 8
                 minItems: 1

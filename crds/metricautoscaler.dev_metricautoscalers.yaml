@@ -1820,7 +1820,7 @@ spec:
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. For a query, Prometheus must have answered and scraped targets for one look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and object metrics need whenMissing: Zero to let the target sleep.
+                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and object metrics need whenMissing: Zero to let the target sleep.
 
                         Ignore: the decision is made without this metric.
                       type: string
@@ -1846,7 +1846,9 @@ spec:
                     message: "type names another source than the one that is set: leave type out, or make the two agree"
                     fieldPath: .type
                   - rule: has(self.prometheus) == has(self.target)
-                    message: target stands beside prometheus, and inside every other source
+                    message: >-
+                      put target beside prometheus; for other types of metric put it inside, as in
+                      resource.target
                   - rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
                     message: "with perPod set target.averageValue: what each pod should carry"
                   - rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"

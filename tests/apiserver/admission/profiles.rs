@@ -28,7 +28,7 @@ async fn a_shipped_profile_is_stored_as_it_is(#[case] name: &str) {
 
 #[rstest]
 #[case::both_ways("/gates/0/ask/http", json!({"path": "/"}), "spec.gates[0].ask: Invalid value: ask by http or by promql, not by both")]
-#[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0]: Invalid value: a step that commits cannot be undone: leave out undo, or commits")]
+#[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0]: Invalid value: a step that commits cannot be undone: set either undo or commits, not both")]
 #[case::name("/drain/0/name", json!("So ft"), "spec.drain[0].name: Invalid value: \"So ft\": name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last")]
 #[case::credential("/member/credential/name", json!("../key"), "spec.member.credential.name: Invalid value: \"../key\": name must be lower case letters, digits and '-', with a letter or digit first and last")]
 #[case::sizes("/sizes", json!({"allowed": "Any", "list": [3]}), "spec.sizes: Invalid value: set list if and only if allowed is List")]

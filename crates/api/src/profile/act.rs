@@ -20,7 +20,7 @@ use crate::limits::{MAX_ACT_SECONDS, MAX_EXPRESSION, MAX_METRIC_NAME};
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!(has(self.commits) && self.commits && has(self.undo))")
-    .message("a step that commits cannot be undone: leave out undo, or commits"))]
+    .message("a step that commits cannot be undone: set either undo or commits, not both"))]
 pub struct ProfileStep {
     /// Name of the step, unique in the list. The status and the events use it.
     #[schemars(length(min = 1, max = MAX_METRIC_NAME))]

@@ -37,7 +37,7 @@ pub(crate) const SOURCES: [&str; 6] = [
     .message("type names another source than the one that is set: leave type out, or make the two agree")
     .field_path(".type"))]
 #[x_kube(validation = Rule::new("has(self.prometheus) == has(self.target)")
-    .message("target stands beside prometheus, and inside every other source"))]
+    .message("put target beside prometheus; for other types of metric put it inside, as in resource.target"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)")
     .message("with perPod set target.averageValue: what each pod should carry"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.maxSampleAgeSeconds)")
@@ -121,7 +121,7 @@ pub struct Metric {
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. For a query, Prometheus must have answered and scraped targets for one look-back (see
+    /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see
     /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a
     /// scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir,
     /// Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and

@@ -38,8 +38,8 @@ pub(super) const AUTOSCALER: Page = Page {
 `name`, and no `minReplicas: 0`.
 
 Durations are whole seconds. Quantities are those of Kubernetes: integers, or strings such as `60m`, `1e3`, `2Gi`.
-Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). The description says what applies without
-an optional field.
+Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). If you leave an optional field out, its
+description says what happens.
 ",
     types: &[
         Type {
