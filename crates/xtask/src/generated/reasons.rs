@@ -12,8 +12,8 @@ const INTRODUCTION: &str = "\
 ";
 
 const EVENTS_INTRODUCTION: &str = "\
-Limits change with the load, so they have no events, except `ScaleDownBlockedByMetric`. An autoscaler can send 25
-events at once, and then one every five minutes.
+The reasons of `ScalingLimited` change with the load, so they send no events, except `ScaleDownBlockedByMetric`. An
+autoscaler can send 25 events at once, and then one every five minutes.
 ";
 
 pub(super) fn markdown() -> String {
