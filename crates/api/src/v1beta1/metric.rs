@@ -124,8 +124,8 @@ pub struct Metric {
     /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see
     /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a
     /// scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir,
-    /// Thanos): a scraper that stops looks like no load. Adapters also answer 0 when they have no data. So external and
-    /// object metrics need whenMissing: Zero to let the target sleep.
+    /// Thanos): a scraper that stops looks like no load. An adapter's 0 can mean no load or no data. So a 0 of an
+    /// external or object metric lets the target sleep only with whenMissing: Zero.
     ///
     /// Ignore: the decision is made without this metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]
