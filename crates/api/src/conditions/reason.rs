@@ -316,8 +316,8 @@ reasons! {
          persistentVolumeClaimRetentionPolicy.whenScaled: Delete on the StatefulSet.";
     /// A step has shown no progress for longer than the profile allows, and it cannot be undone.
     STEP_STALLED = "StepStalled", UNDER_WAY,
-        "Look at the log of the member that the message names: its sessions or queues do not move. If the leave \
-         ended with an error, restart the container of the member. The operator then drains it again.";
+        "Look at the log of the member that the message names: its sessions or queues do not move. If that log \
+         shows that the member's own leave command failed, restart its container. The operator then drains it again.";
     /// The operator does not know whether a step that cannot be undone has happened. The next checks will show it.
     IN_DOUBT = "InDoubt", UNDER_WAY, "Wait. The operator does not repeat the step before it knows.";
     /// The proof that the member has left is not complete. Another member does not answer or still lists it, or it is
