@@ -4,7 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::policy::Target;
 use crate::ratio::Ratio;
-pub use crate::replicas::Rescale;
+pub use crate::replicas::{Direction, Rescale};
 use crate::{History, Quantity, Reading, Replicas, Rollout, Seconds};
 
 /// What to do, why, and what to remember.
@@ -24,50 +24,6 @@ pub struct Decision {
     pub next_change: Option<Timestamp>,
     /// The memory after this evaluation; a change made because of it is recorded separately.
     pub history: History,
-}
-
-/// Up or down.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Direction {
-    /// More replicas.
-    Up,
-    /// Fewer replicas.
-    Down,
-}
-
-impl Direction {
-    /// The direction from one count to another.
-    pub fn between(from: Replicas, to: Replicas) -> Option<Self> {
-        match to.cmp(&from) {
-            std::cmp::Ordering::Greater => Some(Self::Up),
-            std::cmp::Ordering::Less => Some(Self::Down),
-            std::cmp::Ordering::Equal => None,
-        }
-    }
-
-    /// The stable name used in labels.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Up => "up",
-            Self::Down => "down",
-        }
-    }
-
-    /// Of two counts the one that lies farther in this direction.
-    pub fn farther(self, one: Replicas, other: Replicas) -> Replicas {
-        match self {
-            Self::Up => one.max(other),
-            Self::Down => one.min(other),
-        }
-    }
-
-    /// Of two counts the one that lies less far in this direction.
-    pub fn nearer(self, one: Replicas, other: Replicas) -> Replicas {
-        match self {
-            Self::Up => one.min(other),
-            Self::Down => one.max(other),
-        }
-    }
 }
 
 /// The reasons of a decision as data. Text is made of it in [`crate::explain`] only.

@@ -20,16 +20,18 @@ pub mod quantity;
 pub mod ratio;
 pub mod reading;
 pub mod replicas;
+mod rollout;
 
 pub use coverage::{Coverage, Expected, Fill, ReplicasBefore};
 pub use decide::{decide, decide_with};
-pub use decision::{Decision, Direction, Limit, LimitCause, MetricStep, Trail};
+pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
-pub use observation::{Details, MetricReading, Observation, Rollout, Standing};
+pub use observation::{Details, MetricReading, Observation, Standing};
 pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
 pub use quantity::Quantity;
 pub use reading::{Evidence, Failure, FailureClass, PartialCause, Question, Reading};
-pub use replicas::{Replicas, Seconds};
+pub use replicas::{Direction, Replicas, Seconds};
+pub use rollout::Rollout;

@@ -164,7 +164,14 @@ pub fn step_with(
 ) -> Step {
     let step = match event {
         Event::Replied(reply) => replied(operation, *reply),
-        Event::Looked(world) => looked(operation, world, profile, outliving, now),
+        Event::Looked(world) => looked(Round {
+            operation,
+            at: (),
+            world,
+            profile,
+            outliving,
+            now,
+        }),
     };
     debug_assert_eq!(safety::wrongs_of(operation, &step, event, profile), [], "{step:?}");
     step
@@ -190,7 +197,25 @@ fn replied(operation: &Operation, reply: Reply) -> Step {
     }
 }
 
-fn looked(operation: &Operation, world: &World, profile: &Profile, outliving: &Outliving, now: Timestamp) -> Step {
+/// One look at an operation that is in the phase `at`.
+#[derive(Debug, Clone, Copy)]
+struct Round<'a, Phase> {
+    operation: &'a Operation,
+    at: Phase,
+    world: &'a World,
+    profile: &'a Profile,
+    outliving: &'a Outliving,
+    now: Timestamp,
+}
+
+fn looked(round: Round<'_, ()>) -> Step {
+    let Round {
+        operation,
+        world,
+        profile,
+        now,
+        ..
+    } = round;
     if world.epoch < operation.epoch {
         return wait(operation, Wait::Deposed);
     }
@@ -214,8 +239,8 @@ fn looked(operation: &Operation, world: &World, profile: &Profile, outliving: &O
                 wait(operation, Wait::Stopped)
             }
         }
-        Work::Leave(at) => leave::step(operation, at, world, profile, outliving, now),
-        Work::Join(at) => join::step(operation, at, world, profile, outliving, now),
+        Work::Leave(at) => leave::step(round.in_phase(at)),
+        Work::Join(at) => join::step(round.in_phase(at)),
         Work::Forget => forget::step(operation, world, profile, now),
     }
 }
@@ -253,31 +278,66 @@ fn held_by_gate(world: &World, at_start: bool) -> Option<Wait> {
     world.shut_gate(at_start).map(|gate| Wait::Gate(gate.name.clone()))
 }
 
-/// How a pod that is too many is waited for.
-fn until_gone(operation: &Operation, world: &World, profile: &Profile, now: Timestamp) -> Wait {
-    let pod = world.pod(operation.member.ordinal);
-    if !has_passed(Some(operation.since), profile.times.stall, now) {
-        Wait::PodGone
-    } else if pod.is_some_and(|pod| pod.is_terminating) {
-        Wait::DeletionStalled
-    } else {
-        Wait::LeaverLingers
+impl<'a, Phase: Copy> Round<'a, Phase> {
+    fn in_phase<Other>(self, at: Other) -> Round<'a, Other> {
+        let Self {
+            operation,
+            world,
+            profile,
+            outliving,
+            now,
+            ..
+        } = self;
+        Round {
+            operation,
+            at,
+            world,
+            profile,
+            outliving,
+            now,
+        }
     }
-}
 
-/// The last of an operation: it is done when everybody has agreed for a while, and goes back if somebody does not.
-fn settle(operation: &Operation, world: &World, profile: &Profile, now: Timestamp, back: (Work, Wait)) -> Step {
-    if !world.is_in_order() {
-        let (work, wait) = back;
-        return Step {
-            operation: operation.at(work, now),
-            then: Then::Wait(wait),
-        };
+    /// How a pod that is too many is waited for.
+    fn until_gone(self) -> Wait {
+        let Self {
+            operation,
+            world,
+            profile,
+            now,
+            ..
+        } = self;
+        let pod = world.pod(operation.member.ordinal);
+        if !has_passed(Some(operation.since), profile.times.stall, now) {
+            Wait::PodGone
+        } else if pod.is_some_and(|pod| pod.is_terminating) {
+            Wait::DeletionStalled
+        } else {
+            Wait::LeaverLingers
+        }
     }
-    if has_passed(Some(operation.since), profile.times.settle, now) {
-        return end(operation, Ended::Done);
+
+    /// The last of an operation: it is done when everybody has agreed for a while, and goes back if somebody does not.
+    fn settle(self, back: (Work, Wait)) -> Step {
+        let Self {
+            operation,
+            world,
+            profile,
+            now,
+            ..
+        } = self;
+        if !world.is_in_order() {
+            let (work, wait) = back;
+            return Step {
+                operation: operation.at(work, now),
+                then: Then::Wait(wait),
+            };
+        }
+        if has_passed(Some(operation.since), profile.times.settle, now) {
+            return end(operation, Ended::Done);
+        }
+        wait(operation, Wait::Settled)
     }
-    wait(operation, Wait::Settled)
 }
 
 /// Whether so long a time has passed since an instant.

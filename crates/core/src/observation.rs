@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
 use crate::per_pod::{Pod, PodSamples};
+pub use crate::rollout::Rollout;
 use crate::{Reading, Replicas, Seconds};
 
 /// Everything one decision may depend on, apart from the policy and the memory.
@@ -57,22 +58,6 @@ impl MetricReading {
             pods: None,
         }
     }
-}
-
-/// Why the target is in a rollout.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rollout {
-    /// The controller of the target has not seen its newest generation yet.
-    GenerationLags,
-    /// Fewer replicas than wanted run the newest revision.
-    Updating {
-        /// Replicas on the newest revision.
-        updated: Replicas,
-        /// Replicas wanted.
-        replicas: Replicas,
-        /// When a stuck rollout stops counting (`progressDeadlineSeconds`), if the kind has such a deadline.
-        until: Option<Timestamp>,
-    },
 }
 
 /// How far the clocks of operator and API server may be apart: one interval, and at least five seconds, for a `Date`

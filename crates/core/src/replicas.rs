@@ -88,6 +88,50 @@ impl fmt::Display for Seconds {
     }
 }
 
+/// Up or down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Direction {
+    /// More replicas.
+    Up,
+    /// Fewer replicas.
+    Down,
+}
+
+impl Direction {
+    /// The direction from one count to another.
+    pub fn between(from: Replicas, to: Replicas) -> Option<Self> {
+        match to.cmp(&from) {
+            std::cmp::Ordering::Greater => Some(Self::Up),
+            std::cmp::Ordering::Less => Some(Self::Down),
+            std::cmp::Ordering::Equal => None,
+        }
+    }
+
+    /// The stable name used in labels.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Up => "up",
+            Self::Down => "down",
+        }
+    }
+
+    /// Of two counts the one that lies farther in this direction.
+    pub fn farther(self, one: Replicas, other: Replicas) -> Replicas {
+        match self {
+            Self::Up => one.max(other),
+            Self::Down => one.min(other),
+        }
+    }
+
+    /// Of two counts the one that lies less far in this direction.
+    pub fn nearer(self, one: Replicas, other: Replicas) -> Replicas {
+        match self {
+            Self::Up => one.min(other),
+            Self::Down => one.max(other),
+        }
+    }
+}
+
 /// From one count to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rescale {

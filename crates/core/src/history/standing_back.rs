@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::changes::CONTENTION_SPAN;
 use super::{Change, ChangeCause, Contention, History, horizon};
-use crate::decision::Rescale;
+use crate::replicas::Rescale;
 use crate::{Policy, Replicas};
 
 /// A minimum that others have left alone for so long is restored at once when it is gone again.

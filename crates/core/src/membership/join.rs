@@ -1,40 +1,26 @@
 //! A member more: gates, patch, and a pod that is not only Ready but in the cluster.
 
-use jiff::Timestamp;
-
 use super::operation::{Attempt, Join, Looks, Member, Operation, Work};
 use super::plan::{asked, others};
 use super::profile::Profile;
 use super::world::{Fact, Listed, View, World};
-use super::{
-    AbortCause, Effect, Ended, Outliving, Reply, Step, Wait, act, end, has_passed, look, settle, until_gone, wait,
-};
+use super::{AbortCause, Effect, Ended, Reply, Round, Step, Wait, act, end, has_passed, look, wait};
 
 /// One look at a member that comes.
-#[derive(Debug, Clone, Copy)]
-struct Joining<'a> {
-    operation: &'a Operation,
-    world: &'a World,
-    profile: &'a Profile,
-    outliving: &'a Outliving,
-    now: Timestamp,
-}
+type Joining<'a> = Round<'a, Join>;
 
-pub(super) fn step(
-    operation: &Operation,
-    at: Join,
-    world: &World,
-    profile: &Profile,
-    outliving: &Outliving,
-    now: Timestamp,
-) -> Step {
-    let noted = noted(operation, world, profile);
-    let joining = Joining {
-        operation: &noted,
+pub(super) fn step(joining: Joining<'_>) -> Step {
+    let Round {
+        operation,
+        at,
         world,
         profile,
-        outliving,
-        now,
+        ..
+    } = joining;
+    let noted = noted(operation, world, profile);
+    let joining = Round {
+        operation: &noted,
+        ..joining
     };
     if at != Join::Gating && world.target.uid != operation.target {
         return end(operation, Ended::Aborted(AbortCause::TargetChanged));
@@ -210,18 +196,12 @@ impl Joining<'_> {
     }
 
     fn settling(self) -> Step {
-        let Self {
-            operation,
-            world,
-            profile,
-            now,
-            ..
-        } = self;
+        let Self { operation, world, .. } = self;
         if world.target.replicas != operation.to {
             return end(operation, Ended::Aborted(AbortCause::ReplicasChanged));
         }
         let back = (Work::Join(Join::Patched), Wait::Joined);
-        settle(operation, world, profile, now, back)
+        self.settle(back)
     }
 
     fn withdrawing(self) -> Step {
@@ -240,7 +220,7 @@ impl Joining<'_> {
             return end(operation, Ended::Aborted(AbortCause::ReplicasChanged));
         }
         if world.subject.uid.is_some() {
-            return wait(operation, until_gone(operation, world, self.profile, now));
+            return wait(operation, self.until_gone());
         }
         end(operation, Ended::Withdrawn)
     }

@@ -7,46 +7,26 @@
 mod abort;
 mod evidence;
 
-use jiff::Timestamp;
-
 use super::operation::{AbortCause, Join, Leave, Member, Operation, Work};
-use super::profile::{DrainStep, Profile};
-use super::world::{Fact, Listed, Stop, World};
-use super::{Effect, Ended, Outliving, Reply, Step, Wait, act, end, has_passed, look, settle, until_gone, wait};
+use super::profile::DrainStep;
+use super::world::{Fact, Listed, Stop};
+use super::{Effect, Ended, Reply, Round, Step, Wait, act, end, has_passed, look, wait};
 use crate::Replicas;
 use evidence::is_done;
 
 /// One look at a member that leaves.
-#[derive(Debug, Clone, Copy)]
-struct Leaving<'a> {
-    operation: &'a Operation,
-    world: &'a World,
-    profile: &'a Profile,
-    outliving: &'a Outliving,
-    now: Timestamp,
-}
+type Leaving<'a> = Round<'a, Leave>;
 
-pub(super) fn step(
-    operation: &Operation,
-    at: Leave,
-    world: &World,
-    profile: &Profile,
-    outliving: &Outliving,
-    now: Timestamp,
-) -> Step {
-    let leaving = |operation| Leaving {
-        operation,
-        world,
-        profile,
-        outliving,
-        now,
+pub(super) fn step(leaving: Leaving<'_>) -> Step {
+    let noted = leaving.noted();
+    let leaving = Round {
+        operation: &noted,
+        ..leaving
     };
-    let noted = leaving(operation).noted();
-    let leaving = leaving(&noted);
     if leaving.serves_again() {
         return end(&noted, Ended::Overtaken);
     }
-    match at {
+    match leaving.at {
         Leave::Gating => leaving.await_gates(),
         Leave::Draining { step, committed } => leaving.await_drain(step, committed),
         Leave::Drained { committed } => leaving.await_proof(committed),
@@ -181,11 +161,7 @@ impl Leaving<'_> {
     /// The replicas are being lowered: the patch is repeated while the proof holds, and then the pod must go.
     fn await_pod_gone(self) -> Step {
         let Self {
-            operation,
-            world,
-            profile,
-            now,
-            ..
+            operation, world, now, ..
         } = self;
         let (target, member) = (&world.target, &operation.member);
         let is_other_pod = world.subject.uid != member.uid;
@@ -222,7 +198,7 @@ impl Leaving<'_> {
         if is_other_pod {
             return self.removed();
         }
-        wait(operation, until_gone(operation, world, profile, now))
+        wait(operation, self.until_gone())
     }
 
     /// The pod is gone, and so must the member be, from the list of every survivor (M4).
@@ -241,7 +217,7 @@ impl Leaving<'_> {
         }
         if world.subject.uid.is_some() {
             // Another pod of that name, not gone yet.
-            return wait(operation, until_gone(operation, world, profile, now));
+            return wait(operation, self.until_gone());
         }
         // Some stay members until they are forgotten. Whoever is listed although that was no part of the proof had come back before its
         // pod went, and what it took in since then may be on its claim: then nobody but a person has it forgotten (M10).
@@ -267,11 +243,7 @@ impl Leaving<'_> {
     /// Everybody must agree that it is gone, and for a while (M4).
     fn await_settled(self) -> Step {
         let Self {
-            operation,
-            world,
-            profile,
-            now,
-            ..
+            operation, world, now, ..
         } = self;
         let member = &operation.member;
         let is_again = world.target.ordinals().contains(&member.ordinal);
@@ -292,7 +264,7 @@ impl Leaving<'_> {
         if is_again {
             return self.await_rejoin();
         }
-        settle(operation, world, profile, now, (operation.work, Wait::Agreement))
+        self.settle((operation.work, Wait::Agreement))
     }
 
     /// It has left, and the target is to have a pod of that name: somebody raised the replicas, or the pod was made anew before

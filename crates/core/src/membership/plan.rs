@@ -54,9 +54,15 @@ pub fn begin(
     }
     let goal = goal(world, profile).ok_or(Idle::NoAllowedSize)?;
     let (from, count) = (target.replicas, target.replicas.get());
+    let beginning = Beginning {
+        world,
+        profile,
+        id,
+        now,
+    };
     let next = |to: Replicas, ordinal: u32, work: Work| Operation {
         goal,
-        ..new(world, profile, (from, to), (ordinal, name(ordinal)), work, id, now)
+        ..beginning.operation((from, to), (ordinal, name(ordinal)), work)
     };
     let missing = undrained(world, &name);
     if goal > from {
@@ -124,41 +130,50 @@ pub(super) fn asked(world: &World, profile: &Profile) -> Option<Replicas> {
     Some(profile.sizes.fit(asked, wish.floor, wish.ceiling).unwrap_or(asked))
 }
 
-/// One that begins now, about the member at this ordinal, which the cluster calls so.
-fn new(
-    world: &World,
-    profile: &Profile,
-    (from, to): (Replicas, Replicas),
-    (ordinal, name): (u32, String),
-    work: Work,
-    id: &str,
+/// What every operation begins with.
+#[derive(Clone, Copy)]
+struct Beginning<'a> {
+    world: &'a World,
+    profile: &'a Profile,
+    id: &'a str,
     now: Timestamp,
-) -> Operation {
-    // One that comes, or is forgotten, has no pod.
-    let pod = world.pod(ordinal).filter(|_| matches!(work, Work::Leave(_)));
-    Operation {
-        id: id.to_owned(),
-        epoch: world.epoch,
-        target: world.target.uid.clone(),
-        goal: to,
-        from,
-        to,
-        floor: world.wish.floor,
-        member: Member {
-            ordinal,
-            uid: pod.map(|pod| pod.uid.clone()),
-            name,
-        },
-        survivors: others(world, ordinal),
-        reached: 0,
-        plan: Plan::of(profile),
-        work,
-        started: now,
-        since: now,
-        sent: None,
-        attempt: None,
-        progress: None,
-        looks: Looks::default(),
+}
+
+impl Beginning<'_> {
+    /// One about the member at this ordinal, which the cluster calls so.
+    fn operation(self, (from, to): (Replicas, Replicas), (ordinal, name): (u32, String), work: Work) -> Operation {
+        let Self {
+            world,
+            profile,
+            id,
+            now,
+        } = self;
+        // One that comes, or is forgotten, has no pod.
+        let pod = world.pod(ordinal).filter(|_| matches!(work, Work::Leave(_)));
+        Operation {
+            id: id.to_owned(),
+            epoch: world.epoch,
+            target: world.target.uid.clone(),
+            goal: to,
+            from,
+            to,
+            floor: world.wish.floor,
+            member: Member {
+                ordinal,
+                uid: pod.map(|pod| pod.uid.clone()),
+                name,
+            },
+            survivors: others(world, ordinal),
+            reached: 0,
+            plan: Plan::of(profile),
+            work,
+            started: now,
+            since: now,
+            sent: None,
+            attempt: None,
+            progress: None,
+            looks: Looks::default(),
+        }
     }
 }
 
@@ -190,20 +205,18 @@ pub fn adopt(
     let reached = profile.drain.len();
     let cause = AbortCause::Leftover;
     let taken_back = Work::Leave(Leave::Aborting { left: reached, cause });
+    let beginning = Beginning {
+        world,
+        profile,
+        id,
+        now,
+    };
     let adopted = Operation {
         // It stays, if it can be kept.
         goal: from,
         reached,
         sent: Some(now),
-        ..new(
-            world,
-            profile,
-            (from, to),
-            (ordinal, name(ordinal)),
-            taken_back,
-            id,
-            now,
-        )
+        ..beginning.operation((from, to), (ordinal, name(ordinal)), taken_back)
     };
     match adopted.plan.commit_sent_once() {
         Some(step) if world.is_leaving(ordinal) => Some(adopted.sent_by_somebody(step, now)),
