@@ -14,7 +14,7 @@ use crate::test_env::TestEnv;
 #[derive(Debug, Clone, Copy)]
 enum End {
     /// SIGTERM.
-    Told,
+    Terminated,
     /// SIGKILL, or the machine's.
     Killed,
 }
@@ -23,7 +23,7 @@ impl End {
     /// Ends an operator, and waits until it is gone.
     async fn of(self, operator: Operator) {
         match self {
-            Self::Told => {
+            Self::Terminated => {
                 let ended = operator.process.terminate(Duration::from_mins(1)).await;
                 assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
             }

@@ -74,12 +74,12 @@ async fn replayed<R: Real>(story: &Story, mut real: R) {
         }
         real.carry_out(&model, action).await;
         if !is_behind::<R>(&next) {
-            let predicted = Told::of(&next.world());
+            let predicted = Findings::of(&next.world());
             eventually(&format!("{number}: {action:?} leads to {next}"), DEADLINE, || async {
-                let told = Told::of(&real.look(&next).await);
-                (told == predicted)
+                let found = Findings::of(&real.look(&next).await);
+                (found == predicted)
                     .then_some(())
-                    .ok_or_else(|| format!("{told:?}, and not {predicted:?}"))
+                    .ok_or_else(|| format!("{found:?}, and not {predicted:?}"))
             })
             .await;
         }
@@ -113,14 +113,14 @@ async fn decides_alike(real: &impl Real, model: &Cluster) {
 
 /// Who lists whom, and what is known of the member that the operation is about.
 #[derive(Debug, PartialEq, Eq)]
-struct Told {
+struct Findings {
     lists: Vec<(u32, Option<BTreeSet<String>>)>,
     /// Whether it is stopped, and whether it is leaving for good.
     subject: Option<(Fact, Fact)>,
     drained: Fact,
 }
 
-impl Told {
+impl Findings {
     fn of(world: &World) -> Self {
         let lists = |view: &View| (view.ordinal, view.lists.clone().map(BTreeSet::from_iter));
         let subject = &world.subject;

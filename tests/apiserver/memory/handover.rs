@@ -32,7 +32,7 @@ async fn a_window_ends_when_it_would_have_ended_after_an_orderly_handover() {
     let env = TestEnv::new("handover").await;
     let (leader, standby, before) = held_by_a_window(&env).await;
     let ends = env.status("web").await.next_change_time;
-    End::Told.of(leader).await;
+    End::Terminated.of(leader).await;
 
     let mark = env.mark();
     standby.wait_evaluations(2).await;

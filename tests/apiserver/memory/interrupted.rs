@@ -180,7 +180,7 @@ async fn a_status_whose_answer_never_came_is_put_right_when_the_trouble_has_pass
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_eq!(env.history("web").await.unread_since, None);
     // Nothing is owed any more: the lease is given up, and nobody need wait ten minutes for it to expire.
-    End::Told.of(operator).await;
+    End::Terminated.of(operator).await;
     let successor = env.operator_with("successor", &PATIENT).await;
     successor.wait_evaluations(1).await;
 }

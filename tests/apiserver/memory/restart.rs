@@ -12,7 +12,7 @@ use super::End;
 use crate::test_env::{TestEnv, assert_contains};
 
 #[rstest]
-#[case(End::Told)]
+#[case(End::Terminated)]
 #[case(End::Killed)]
 #[tokio::test]
 async fn a_cooldown_goes_on_as_if_nothing_had_happened(#[case] end: End) {
@@ -79,7 +79,7 @@ async fn a_cooldown_that_spans_a_restart_ends_when_it_is_over() {
 }
 
 #[rstest]
-#[case(End::Told)]
+#[case(End::Terminated)]
 #[case(End::Killed)]
 #[tokio::test]
 async fn a_count_set_by_hand_while_no_operator_ran_is_kept_for_a_window(#[case] end: End) {
@@ -112,7 +112,7 @@ async fn a_memory_that_cannot_be_read_is_lost_and_not_empty() {
     let env = TestEnv::new("garbled").await;
     let first = env.operator_with("first", &[]).await;
     env.settle_at_five().await;
-    End::Told.of(first).await;
+    End::Terminated.of(first).await;
     let garbled = Patch::Merge(json!({"status": {"history": "9 of a later version"}}));
     let parameters = PatchParams::default();
     let api = env.autoscalers();
@@ -140,7 +140,7 @@ async fn r17_a_memory_of_the_future_holds_for_a_window_and_stops_no_growth() {
         (status.last_replicas == Some(6)).then_some(())
     })
     .await;
-    End::Told.of(first).await;
+    End::Terminated.of(first).await;
     // As a leader whose clock was that much ahead leaves it.
     let remembered = env.status("web").await.history.unwrap();
     let status = json!({"status": {"history": later(&remembered, TEN_YEARS)}});

@@ -39,7 +39,7 @@ pub struct Event {
     /// Counted from 1.
     pub line: usize,
     pub time: Seconds,
-    pub happening: Happening,
+    pub happening: ScriptEvent,
     /// As it is written.
     pub text: String,
 }
@@ -70,7 +70,7 @@ pub enum Setting {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Happening {
+pub enum ScriptEvent {
     Replicas(u8),
     Wish {
         desired: u8,

@@ -7,7 +7,7 @@ mod series;
 mod tests;
 mod timeline;
 
-use crate::scenario::{At, Entry, Event, Happening, Scenario};
+use crate::scenario::{At, Entry, Event, Scenario, TimelineEvent};
 use crate::text::{self, Found, Kind, Mark, ParseError, Statement, Written, misplaced};
 
 const VERBS: [&str; 5] = ["scenario", "policy", "load", "event", "at"];
@@ -44,7 +44,7 @@ fn entry(title: usize, part: Statement<'_>) -> Result<(Mark, Entry), ParseError>
         "event" => {
             let event = timeline::event(part)?;
             let kind = match event.happening {
-                Happening::Replicas(_) => Kind::Replicas,
+                TimelineEvent::Replicas(_) => Kind::Replicas,
                 _ => Kind::Event,
             };
             let Event { line, time, .. } = event;
@@ -75,8 +75,8 @@ fn names_of_sources(scenario: &Scenario) -> Result<(), ParseError> {
             continue;
         };
         match happening {
-            Happening::Policy(setting) => spec.set(setting.clone()),
-            Happening::Source {
+            TimelineEvent::Policy(setting) => spec.set(setting.clone()),
+            TimelineEvent::Source {
                 metric: Some(metric), ..
             } if spec.metrics.iter().all(|known| known.policy.name != *metric) => {
                 return Err(ParseError::new(

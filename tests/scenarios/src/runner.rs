@@ -6,7 +6,7 @@ use autoscaler_core::Continuity;
 use jiff::SignedDuration;
 
 use crate::operator::{Operator, Outcome};
-use crate::scenario::{At, Entry, Event, Happening, Next, Scenario};
+use crate::scenario::{At, Entry, Event, Next, Scenario, TimelineEvent};
 use crate::time;
 use crate::world::World;
 
@@ -84,7 +84,7 @@ impl Run<'_> {
         self.evaluate_until(event.time);
         self.world.happen(event);
         match event.happening {
-            Happening::Restart { graceful, down } => {
+            TimelineEvent::Restart { graceful, down } => {
                 let unbroken = graceful && self.operator.flushed && down <= self.interval;
                 self.due = event.time + down;
                 self.starts = Some(if unbroken {
@@ -94,18 +94,18 @@ impl Run<'_> {
                 });
             }
             // The spec was edited: evaluated at once.
-            Happening::Policy(_) | Happening::Mode(_) if self.starts.is_none() => self.due = event.time,
-            Happening::Policy(_)
-            | Happening::Mode(_)
-            | Happening::Replicas(_)
-            | Happening::Recreated(_)
-            | Happening::Ready(_)
-            | Happening::Rollout(_)
-            | Happening::Pods { .. }
-            | Happening::Source { .. }
-            | Happening::Skew(_)
-            | Happening::Clock(_)
-            | Happening::Status { .. } => {}
+            TimelineEvent::Policy(_) | TimelineEvent::Mode(_) if self.starts.is_none() => self.due = event.time,
+            TimelineEvent::Policy(_)
+            | TimelineEvent::Mode(_)
+            | TimelineEvent::Replicas(_)
+            | TimelineEvent::Recreated(_)
+            | TimelineEvent::Ready(_)
+            | TimelineEvent::Rollout(_)
+            | TimelineEvent::Pods { .. }
+            | TimelineEvent::Source { .. }
+            | TimelineEvent::Skew(_)
+            | TimelineEvent::Clock(_)
+            | TimelineEvent::Status { .. } => {}
         }
     }
 

@@ -93,12 +93,12 @@ pub struct Event {
     /// When.
     pub time: SignedDuration,
     /// What.
-    pub happening: Happening,
+    pub happening: TimelineEvent,
 }
 
 /// What may happen.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Happening {
+pub enum TimelineEvent {
     /// Somebody sets `spec.replicas`.
     Replicas(Replicas),
     /// Another target under the same name.

@@ -6,7 +6,7 @@ use autoscaler_core::{Replicas, Rollout};
 use jiff::SignedDuration;
 
 use crate::pods::Pods;
-use crate::scenario::{Answers, Event, Happening, Mode, Readiness, RolloutSeen, Scenario, Spec};
+use crate::scenario::{Answers, Event, Mode, Readiness, RolloutSeen, Scenario, Spec, TimelineEvent};
 use crate::series::Series;
 use crate::time;
 
@@ -78,25 +78,25 @@ impl<'a> World<'a> {
     pub(crate) fn happen(&mut self, event: &Event) {
         let now = event.time;
         match &event.happening {
-            Happening::Replicas(count) => self.target.resize(*count, now),
-            Happening::Recreated(count) => self.target = Target::new(*count, now, self.target.uid + 1),
-            Happening::Ready(readiness) => self.target.become_ready(*readiness, now),
-            Happening::Rollout(seen) => self.target.roll(*seen),
-            Happening::Pods { state, ordinals } => self.target.pods.show(ordinals, *state, now),
-            Happening::Source {
+            TimelineEvent::Replicas(count) => self.target.resize(*count, now),
+            TimelineEvent::Recreated(count) => self.target = Target::new(*count, now, self.target.uid + 1),
+            TimelineEvent::Ready(readiness) => self.target.become_ready(*readiness, now),
+            TimelineEvent::Rollout(seen) => self.target.roll(*seen),
+            TimelineEvent::Pods { state, ordinals } => self.target.pods.show(ordinals, *state, now),
+            TimelineEvent::Source {
                 answers,
                 metric: Some(metric),
             } => drop(self.source_of.insert(metric.clone(), *answers)),
-            Happening::Source { answers, metric: None } => {
+            TimelineEvent::Source { answers, metric: None } => {
                 self.source_of.clear();
                 self.source = *answers;
             }
-            Happening::Skew(skew) => self.skew = *skew,
-            Happening::Clock(ahead) => self.clock = *ahead,
-            Happening::Mode(mode) => self.object.mode = *mode,
-            Happening::Policy(setting) => self.object.spec.set(setting.clone()),
-            Happening::Status { accepted } => self.object.accepts_status = *accepted,
-            Happening::Restart { .. } => {}
+            TimelineEvent::Skew(skew) => self.skew = *skew,
+            TimelineEvent::Clock(ahead) => self.clock = *ahead,
+            TimelineEvent::Mode(mode) => self.object.mode = *mode,
+            TimelineEvent::Policy(setting) => self.object.spec.set(setting.clone()),
+            TimelineEvent::Status { accepted } => self.object.accepts_status = *accepted,
+            TimelineEvent::Restart { .. } => {}
         }
     }
 

@@ -31,7 +31,7 @@ const LAST_BACK_OFF: Duration = Duration::from_secs(6);
 /// Why the process does not run any more.
 enum Stopped {
     Exited(i32),
-    Told(Order),
+    Ordered(Order),
 }
 
 /// A pod that is being run.
@@ -189,9 +189,9 @@ impl PodWorker {
                     ports.iter().for_each(RecordedPort::open);
                     let stopped = self.watch(pod_command, &process, since).await;
                     let stopped = match stopped {
-                        Stopped::Told(Order::Delete) => {
+                        Stopped::Ordered(Order::Delete) => {
                             self.stop(pod_command, &process).await;
-                            Stopped::Told(Order::Delete)
+                            Stopped::Ordered(Order::Delete)
                         }
                         other => other,
                     };
@@ -203,7 +203,7 @@ impl PodWorker {
                 Err(code) => Stopped::Exited(code),
             };
             let code = match stopped {
-                Stopped::Told(order) => return order,
+                Stopped::Ordered(order) => return order,
                 Stopped::Exited(code) => code,
             };
             self.exited(code, since, pod_command.restarts);
@@ -255,7 +255,7 @@ impl PodWorker {
         loop {
             tokio::select! {
                 biased;
-                order = told(&mut orders) => return Stopped::Told(order),
+                order = told(&mut orders) => return Stopped::Ordered(order),
                 code = exit(process) => return Stopped::Exited(code),
                 Ok(()) = readiness.changed() => {
                     let is_ready = *readiness.borrow_and_update();

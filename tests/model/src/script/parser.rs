@@ -7,7 +7,7 @@ use autoscaler_core::{Replicas, Seconds};
 use scenario::ParseError;
 use scenario::text::{self, Found, Kind, Line, Mark, Statement, Words, Written, misplaced};
 
-use super::{At, Entry, Event, Fate, Happening, Held, Natural, Scenario, Setting};
+use super::{At, Entry, Event, Fate, Held, Natural, Scenario, ScriptEvent, Setting};
 use crate::{Action, ORDINALS, Progress, Storage, System};
 
 const VERBS: [&str; 4] = ["scenario", "policy", "event", "at"];
@@ -50,8 +50,8 @@ fn ordinals_fit(settings: &[Setting], timeline: &[Entry]) -> Result<(), ParseErr
             continue;
         };
         match happening {
-            Happening::Replicas(count) => replicas = *count,
-            Happening::Policy(Setting::Ordinals(from)) => first = *from,
+            ScriptEvent::Replicas(count) => replicas = *count,
+            ScriptEvent::Policy(Setting::Ordinals(from)) => first = *from,
             _ => continue,
         }
         if usize::from(first + replicas) > ORDINALS {
@@ -84,7 +84,7 @@ fn entry(part: Statement<'_>) -> Result<(Mark, Entry), ParseError> {
         "event" => {
             let event = event(part)?;
             let kind = match event.happening {
-                Happening::Replicas(_) => Kind::Replicas,
+                ScriptEvent::Replicas(_) => Kind::Replicas,
                 _ => Kind::Event,
             };
             Ok((mark(event.time, kind), Entry::Event(event)))
@@ -144,55 +144,55 @@ const SETTINGS: [(&str, Read<Setting>); 7] = [
     }),
 ];
 
-const HAPPENINGS: [(&str, Read<Happening>); 22] = [
-    ("replicas", |words| count(words).map(Happening::Replicas)),
+const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
+    ("replicas", |words| count(words).map(ScriptEvent::Replicas)),
     ("wish", |words| {
         let desired = count(words)?;
         let is_fresh = !words.take("not-fresh");
-        Ok(Happening::Wish { desired, is_fresh })
+        Ok(ScriptEvent::Wish { desired, is_fresh })
     }),
     ("evict", |words| mishap(words, Action::Evict)),
     ("crash", |words| mishap(words, Action::Crash)),
     ("rejoin", |words| mishap(words, Action::Rejoin)),
     ("delete-claim", |words| mishap(words, Action::Delete)),
     ("forget", |words| mishap(words, Action::Allow)),
-    ("shut-out", |words| ordinal(words).map(Happening::ShutOut)),
-    ("abort", |words| id(words).map(Happening::Abort)),
-    ("retry", |words| id(words).map(Happening::Retry)),
-    ("hold", |words| held(words).map(Happening::Hold)),
-    ("release", |words| held(words).map(Happening::Release)),
+    ("shut-out", |words| ordinal(words).map(ScriptEvent::ShutOut)),
+    ("abort", |words| id(words).map(ScriptEvent::Abort)),
+    ("retry", |words| id(words).map(ScriptEvent::Retry)),
+    ("hold", |words| held(words).map(ScriptEvent::Hold)),
+    ("release", |words| held(words).map(ScriptEvent::Release)),
     ("act", act),
     ("leader", |words| {
         words.keyword("another")?;
-        Ok(Happening::Mishap(Action::Takeover))
+        Ok(ScriptEvent::Mishap(Action::Takeover))
     }),
     ("restart", |words| {
         words.keyword("for")?;
-        words.seconds(1, LONGEST).map(Happening::Restart)
+        words.seconds(1, LONGEST).map(ScriptEvent::Restart)
     }),
     ("status", |words| {
         words.keyword("wiped")?;
-        Ok(Happening::Mishap(Action::Wipe))
+        Ok(ScriptEvent::Mishap(Action::Wipe))
     }),
     ("autoscaler", autoscaler),
     ("policy", |words| {
         let setting = words.one_of(&[BOUNDS, ORDINALS_FROM])?;
-        setting(words).map(Happening::Policy)
+        setting(words).map(ScriptEvent::Policy)
     }),
     ("profile", |words| {
         words.keyword("edited")?;
-        Ok(Happening::Mishap(Action::Edit))
+        Ok(ScriptEvent::Mishap(Action::Edit))
     }),
     ("gate", |words| {
         let gates = [("open", Fact::Yes), ("shut", Fact::No), ("unknown", Fact::Unknown)];
-        words.one_of(&gates).map(Happening::Gate)
+        words.one_of(&gates).map(ScriptEvent::Gate)
     }),
     ("progress", |words| {
         if words.take("unknown") {
-            return Ok(Happening::Progress(Progress::Unknown));
+            return Ok(ScriptEvent::Progress(Progress::Unknown));
         }
         let number = words.number(0, u32::from(u8::MAX))?;
-        Ok(Happening::Progress(Progress::Known(narrow(number))))
+        Ok(ScriptEvent::Progress(Progress::Known(narrow(number))))
     }),
     ("target", target),
 ];
@@ -204,7 +204,7 @@ fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     }
     let (line, text) = (words.line, words.rest());
     let time = time(&mut words)?;
-    let read = words.one_of::<Read<Happening>>(&HAPPENINGS)?;
+    let read = words.one_of::<Read<ScriptEvent>>(&HAPPENINGS)?;
     let happening = read(&mut words)?;
     words.end()?;
     Ok(Event {
@@ -256,8 +256,8 @@ fn sizes(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     Ok(Setting::Sizes(Sizes::List(sizes)))
 }
 
-fn mishap(words: &mut Words<'_>, of: fn(usize) -> Action) -> Result<Happening, ParseError> {
-    ordinal(words).map(of).map(Happening::Mishap)
+fn mishap(words: &mut Words<'_>, of: fn(usize) -> Action) -> Result<ScriptEvent, ParseError> {
+    ordinal(words).map(of).map(ScriptEvent::Mishap)
 }
 
 fn id(words: &mut Words<'_>) -> Result<String, ParseError> {
@@ -284,17 +284,17 @@ fn held(words: &mut Words<'_>) -> Result<Held, ParseError> {
     Ok(Held { what, ordinal })
 }
 
-fn act(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn act(words: &mut Words<'_>) -> Result<ScriptEvent, ParseError> {
     let fates = [
         ("lost", Fate::Lost),
         ("late", Fate::Late),
         ("unanswered", Fate::Unanswered),
         ("refused", Fate::Refused),
     ];
-    words.one_of(&fates).map(Happening::Act)
+    words.one_of(&fates).map(ScriptEvent::Act)
 }
 
-fn autoscaler(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn autoscaler(words: &mut Words<'_>) -> Result<ScriptEvent, ParseError> {
     let stops = [
         ("active", None),
         ("paused", Some(Stop::NotActive)),
@@ -302,17 +302,17 @@ fn autoscaler(words: &mut Words<'_>) -> Result<Happening, ParseError> {
         ("contended", Some(Stop::Contended)),
         ("deleted", Some(Stop::Deleted)),
     ];
-    words.one_of(&stops).map(Happening::Autoscaler)
+    words.one_of(&stops).map(ScriptEvent::Autoscaler)
 }
 
-fn target(words: &mut Words<'_>) -> Result<Happening, ParseError> {
-    let happening = words.one_of::<fn() -> Happening>(&[
-        ("rolls-out", || Happening::Rollout { is_over: false }),
-        ("settled", || Happening::Rollout { is_over: true }),
-        ("recreated", || Happening::TargetRecreated),
-        ("deleted", || Happening::TargetDeleted),
-        ("node-cut-off", || Happening::Node { is_cut_off: true }),
-        ("node-deleted", || Happening::Node { is_cut_off: false }),
+fn target(words: &mut Words<'_>) -> Result<ScriptEvent, ParseError> {
+    let happening = words.one_of::<fn() -> ScriptEvent>(&[
+        ("rolls-out", || ScriptEvent::Rollout { is_over: false }),
+        ("settled", || ScriptEvent::Rollout { is_over: true }),
+        ("recreated", || ScriptEvent::TargetRecreated),
+        ("deleted", || ScriptEvent::TargetDeleted),
+        ("node-cut-off", || ScriptEvent::Node { is_cut_off: true }),
+        ("node-deleted", || ScriptEvent::Node { is_cut_off: false }),
     ])?;
     Ok(happening())
 }

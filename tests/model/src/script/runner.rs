@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use scenario::{Form, Mismatch, time};
 
 use super::operator::{Operator, Seen, aim};
-use super::{At, Entry, Event, Fate, Happening, Held, Natural, Scenario, Setting};
+use super::{At, Entry, Event, Fate, Held, Natural, Scenario, ScriptEvent, Setting};
 use crate::rest::settle;
 use crate::{Action, Budget, Cluster, ORDINALS, step};
 
@@ -35,7 +35,7 @@ pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
 fn start(scenario: &Scenario) -> Cluster {
     let replicas = match scenario.timeline.first() {
         Some(Entry::Event(Event {
-            happening: Happening::Replicas(replicas),
+            happening: ScriptEvent::Replicas(replicas),
             ..
         })) => *replicas,
         _ => 0,
@@ -67,7 +67,7 @@ struct Run {
 impl Run {
     fn happen(&mut self, event: &Event) -> Option<Mismatch> {
         self.go_on_until(event.time.get());
-        if let Happening::Mishap(action) = &event.happening {
+        if let ScriptEvent::Mishap(action) = &event.happening {
             if !self.cluster.actions().contains(action) {
                 return Some(Mismatch {
                     line: event.line,
@@ -83,43 +83,43 @@ impl Run {
         None
     }
 
-    fn apply(&mut self, happening: &Happening) {
+    fn apply(&mut self, happening: &ScriptEvent) {
         let env = &mut self.cluster.env;
         match happening {
-            Happening::Replicas(replicas) => self.cluster.set_replicas(*replicas),
-            Happening::Wish { desired, is_fresh } => {
+            ScriptEvent::Replicas(replicas) => self.cluster.set_replicas(*replicas),
+            ScriptEvent::Wish { desired, is_fresh } => {
                 (env.is_fresh, self.cluster.desired) = (*is_fresh, *desired);
             }
-            Happening::Mishap(action) => self.cluster.act(*action, step),
-            Happening::Autoscaler(stop) => {
+            ScriptEvent::Mishap(action) => self.cluster.act(*action, step),
+            ScriptEvent::Autoscaler(stop) => {
                 let before = std::mem::replace(&mut self.cluster.stop, *stop);
                 // That somebody else scales is no edit of the spec.
                 if ![before, *stop].contains(&Some(Stop::Contended)) {
                     self.operator.let_retry(None);
                 }
             }
-            Happening::Policy(setting) => {
+            ScriptEvent::Policy(setting) => {
                 set(&mut self.cluster, setting);
                 self.operator.let_retry(None);
             }
-            Happening::Gate(gate) => env.gate = *gate,
-            Happening::Progress(progress) => env.progress = Some(*progress),
-            Happening::Rollout { is_over } => env.is_settled = *is_over,
-            Happening::TargetRecreated => {
+            ScriptEvent::Gate(gate) => env.gate = *gate,
+            ScriptEvent::Progress(progress) => env.progress = Some(*progress),
+            ScriptEvent::Rollout { is_over } => env.is_settled = *is_over,
+            ScriptEvent::TargetRecreated => {
                 env.target += 1;
                 // A patch carries the UID.
                 let is_patch = |effect| matches!(effect, Effect::Lower { .. } | Effect::Raise { .. });
                 self.cluster.flights.retain(|flight| !is_patch(flight.effect));
             }
-            Happening::TargetDeleted => env.is_going = true,
-            Happening::Node { is_cut_off } => env.is_node_cut_off = *is_cut_off,
-            Happening::ShutOut(at) => self.cluster.shut_out(*at, true),
-            Happening::Hold(held) => self.held.push(*held),
-            Happening::Release(held) => self.held.retain(|other| other != held),
-            Happening::Act(fate) => self.fate = Some(*fate),
-            Happening::Abort(id) => env.abort = Some(id.clone()),
-            Happening::Retry(id) => self.operator.let_retry(Some(id)),
-            Happening::Restart(down) => self.starts = Some(self.now.saturating_add(down.get())),
+            ScriptEvent::TargetDeleted => env.is_going = true,
+            ScriptEvent::Node { is_cut_off } => env.is_node_cut_off = *is_cut_off,
+            ScriptEvent::ShutOut(at) => self.cluster.shut_out(*at, true),
+            ScriptEvent::Hold(held) => self.held.push(*held),
+            ScriptEvent::Release(held) => self.held.retain(|other| other != held),
+            ScriptEvent::Act(fate) => self.fate = Some(*fate),
+            ScriptEvent::Abort(id) => env.abort = Some(id.clone()),
+            ScriptEvent::Retry(id) => self.operator.let_retry(Some(id)),
+            ScriptEvent::Restart(down) => self.starts = Some(self.now.saturating_add(down.get())),
         }
     }
 

@@ -6,7 +6,7 @@ use jiff::SignedDuration;
 use super::{policy, promql};
 use crate::probe::STATEFUL_SET;
 use crate::reasons;
-use crate::scenario::{Answers, At, Event, Happening, Mode, Next, PodState, Readiness, RolloutSeen, Setting};
+use crate::scenario::{Answers, At, Event, Mode, Next, PodState, Readiness, RolloutSeen, Setting, TimelineEvent};
 use crate::text::{Found, Line, ParseError, Statement, Words, whole};
 use crate::time;
 
@@ -25,15 +25,15 @@ pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     }
     let line = words.line;
     let time = words.duration()?;
-    let read = words.one_of::<fn(&mut Words<'_>) -> Result<Happening, ParseError>>(&[
-        ("replicas", |words| words.count().map(Happening::Replicas)),
-        ("recreated", |words| words.count().map(Happening::Recreated)),
+    let read = words.one_of::<fn(&mut Words<'_>) -> Result<TimelineEvent, ParseError>>(&[
+        ("replicas", |words| words.count().map(TimelineEvent::Replicas)),
+        ("recreated", |words| words.count().map(TimelineEvent::Recreated)),
         ("ready", ready),
         ("rollout", rollout),
         ("pods", pods),
         ("source", source),
-        ("skew", |words| signed(words).map(Happening::Skew)),
-        ("clock", |words| signed(words).map(Happening::Clock)),
+        ("skew", |words| signed(words).map(TimelineEvent::Skew)),
+        ("clock", |words| signed(words).map(TimelineEvent::Clock)),
         ("mode", mode),
         ("policy", edit),
         ("status", status),
@@ -44,24 +44,24 @@ pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     Ok(Event { line, time, happening })
 }
 
-fn ready(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn ready(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     if let Some(delay) = words.behind("after", Words::duration)? {
-        return Ok(Happening::Ready(Readiness::After(delay)));
+        return Ok(TimelineEvent::Ready(Readiness::After(delay)));
     }
     let readiness = words.read("a count, unknown, at-once or after", |word| match word {
         "unknown" => Some(Readiness::Unknown),
         "at-once" => Some(Readiness::After(SignedDuration::ZERO)),
         word => whole(word).map(|count| Readiness::Fixed(Replicas::new(count))),
     })?;
-    Ok(Happening::Ready(readiness))
+    Ok(TimelineEvent::Ready(readiness))
 }
 
-fn rollout(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn rollout(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     if words.take("over") {
-        return Ok(Happening::Rollout(None));
+        return Ok(TimelineEvent::Rollout(None));
     }
     if words.take("unobserved") {
-        return Ok(Happening::Rollout(Some(RolloutSeen::Unobserved)));
+        return Ok(TimelineEvent::Rollout(Some(RolloutSeen::Unobserved)));
     }
     let updated = words.read("a count, unobserved or over", whole).map(Replicas::new)?;
     words.keyword("of")?;
@@ -75,14 +75,14 @@ fn rollout(words: &mut Words<'_>) -> Result<Happening, ParseError> {
         ));
     }
     let until = words.behind("until", Words::duration)?;
-    Ok(Happening::Rollout(Some(RolloutSeen::Updating {
+    Ok(TimelineEvent::Rollout(Some(RolloutSeen::Updating {
         updated,
         replicas,
         until,
     })))
 }
 
-fn pods(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn pods(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     let state = words.one_of(&[
         ("pending", PodState::Pending),
         ("running", PodState::Running),
@@ -95,7 +95,7 @@ fn pods(words: &mut Words<'_>) -> Result<Happening, ParseError> {
     while words.peek().is_some() {
         ordinals.push(words.read(POD, ordinal)?);
     }
-    Ok(Happening::Pods { state, ordinals })
+    Ok(TimelineEvent::Pods { state, ordinals })
 }
 
 /// The number of a pod of the target.
@@ -103,12 +103,12 @@ fn ordinal(word: &str) -> Option<u32> {
     whole(word.strip_prefix(STATEFUL_SET)?.strip_prefix('-')?)
 }
 
-fn source(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn source(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     let failures = FailureClass::ALL.map(|class| (reasons::of_failure(class), Answers::Fails(class)));
     let well = [("answers", Answers::Well), ("warns", Answers::WithWarning)];
     let answers = words.one_of(&[&well[..], &failures[..]].concat())?;
     let metric = words.behind("for", |words| words.next("the name of a metric").map(str::to_owned))?;
-    Ok(Happening::Source { answers, metric })
+    Ok(TimelineEvent::Source { answers, metric })
 }
 
 fn signed(words: &mut Words<'_>) -> Result<SignedDuration, ParseError> {
@@ -118,33 +118,33 @@ fn signed(words: &mut Words<'_>) -> Result<SignedDuration, ParseError> {
     })
 }
 
-fn mode(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn mode(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     let modes = [
         ("Active", Mode::Active),
         ("DryRun", Mode::DryRun),
         ("Paused", Mode::Paused),
     ];
-    words.one_of(&modes).map(Happening::Mode)
+    words.one_of(&modes).map(TimelineEvent::Mode)
 }
 
-fn edit(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn edit(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     if words.peek() == Some("interval") {
         return Err(words.refuse("a setting other than interval"));
     }
     let setting: Setting = policy::setting(words)?;
-    Ok(Happening::Policy(setting))
+    Ok(TimelineEvent::Policy(setting))
 }
 
-fn status(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn status(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     let accepted = words.one_of(&[("accepted", true), ("refused", false)])?;
-    Ok(Happening::Status { accepted })
+    Ok(TimelineEvent::Status { accepted })
 }
 
-fn restart(words: &mut Words<'_>) -> Result<Happening, ParseError> {
+fn restart(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     let graceful = words.one_of(&[("graceful", true), ("crash", false)])?;
     words.keyword("for")?;
     let down = words.duration()?;
-    Ok(Happening::Restart { graceful, down })
+    Ok(TimelineEvent::Restart { graceful, down })
 }
 
 /// An `at`.
