@@ -9,10 +9,13 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// How long to rest between two attempts: short beside anything a control plane does, long enough not to be load.
+/// How long to rest between the first attempts: short beside anything a control plane does.
 const TICK: Duration = Duration::from_millis(25);
 
-/// The same where many wait at once for what takes minutes: their looking must not be the load.
+/// A wait that lasts rests for a tenth of its time so far, and up to so long: a dozen tests that ask 40 times a second are load.
+const LONGEST_TICK: Duration = Duration::from_millis(150);
+
+/// The rest where many wait at once for what takes minutes: their looking must not be the load.
 const SLOW_TICK: Duration = Duration::from_millis(500);
 
 /// What one attempt may return: `Some`, `Ok` and `true` end the wait; an `Err` is quoted when time runs out.
@@ -112,7 +115,8 @@ where
     F: FnMut() -> Fut,
     Fut: Future<Output = O>,
 {
-    let end = Instant::now() + deadline;
+    let began = Instant::now();
+    let end = began + deadline;
     let mut last = "nothing".to_owned();
     loop {
         match timeout_at(end, attempt()).await.map(Attempt::outcome) {
@@ -120,6 +124,7 @@ where
             Ok(Err(seen)) => last = seen,
             Err(_) => return Err(format!("{last}; the attempt after that never finished")),
         }
+        let tick = (began.elapsed() / 10).min(LONGEST_TICK).max(tick);
         if Instant::now() + tick >= end {
             return Err(last);
         }
