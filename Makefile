@@ -128,8 +128,9 @@ $(OLDEST):
 test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is supported (needs micromamba, mamba or conda)
 	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(PROGRAMS)/demo
 
-# What runs while the nodes wait.
+# What runs while the nodes wait, and what follows the nodes meanwhile.
 BESIDE ?= test-membership test-takeover test-rabbitmq
+AFTER_NODES ?=
 
 .PHONY: test-cluster
 test-cluster: node-packages previous ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
@@ -140,12 +141,12 @@ else
 	@# a leader that is paused for too long says nothing, and has to be paused anew.
 	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
-	timed() { local began=$$SECONDS; $(MAKE) --no-print-directory --keep-going $$1; local code=$$?; \
-		echo "make $$1: $$((SECONDS - began)) s, exit $$code"; return $$code; }; \
-	{ timed test-nodes || exit; } >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
-	for suite in $(BESIDE); do timed $$suite || failed=1; done; \
+	each() { local suite began code=0; for suite; do began=$$SECONDS; \
+		$(MAKE) --no-print-directory --keep-going $$suite || code=1; echo "make $$suite took $$((SECONDS - began)) s"; done; return $$code; }; \
+	each test-nodes $(AFTER_NODES) >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
+	each $(BESIDE) || failed=1; \
 	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \
-	timed test-crash-walk || failed=1; test -z "$$failed"
+	each test-crash-walk || failed=1; test -z "$$failed"
 endif
 
 # Namespaces, mounts and cgroups are made anew for the run, and are gone after it:
