@@ -340,6 +340,10 @@ spec:
                           maxLength: 4096
                           minLength: 1
                           type: string
+                        series:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                          description: Only in v1beta1.
                         source:
                           description: Only in v1beta1.
                           type: string
@@ -1694,6 +1698,17 @@ spec:
                           type: string
                           maxLength: 4096
                           minLength: 1
+                        series:
+                          description: |-
+                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request, and its probes. Without this field, the query must answer with one series.
+
+                            Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
+                          type: object
+                          maxProperties: 16
+                          minProperties: 1
+                          additionalProperties:
+                            type: string
+                            maxLength: 1024
                         source:
                           description: "Name of the source to ask, such as team-a. The administrator lists the sources, and says which namespaces may use each. Without this field, the operator asks the source named default: the Prometheus that it was installed with."
                           type: string
@@ -1705,6 +1720,9 @@ spec:
                               not a URL
                       required:
                       - query
+                      x-kubernetes-validations:
+                      - rule: "!has(self.series) || !has(self.perPod)"
+                        message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
                     resource:
                       description: |-
                         CPU or memory of the pods, from metrics-server. Their total is compared with what they request, or their average with an amount.

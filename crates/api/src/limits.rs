@@ -9,6 +9,8 @@ pub const MAX_METRIC_NAME: usize = 63;
 pub const MAX_QUERY: usize = 4096;
 /// Longest name of a Prometheus label.
 pub const MAX_LABEL_NAME: usize = 128;
+/// Longest value of one.
+pub const MAX_LABEL_VALUE: usize = 1024;
 /// Most rate policies in one direction.
 pub const MAX_POLICIES: usize = 16;
 /// Most entries of each part of the selector of a metric.

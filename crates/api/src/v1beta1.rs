@@ -15,6 +15,7 @@ use kube::core::DynamicObject;
 use kube::{CustomResource, ResourceExt};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{Metric, MetricType, PrometheusMetric};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,

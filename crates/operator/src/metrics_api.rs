@@ -158,6 +158,7 @@ fn is_namespace(object: &ObjectReference) -> bool {
 
 fn within(age: Duration) -> Sharing {
     Sharing {
+        not_before: None,
         answered: Some(age),
         under_way: age,
     }

@@ -11,8 +11,11 @@ use serde::de::{IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 mod per_pod;
+mod pick;
 
 pub use per_pod::{OfPods, OwnSeries, PodLabels};
+pub(crate) use pick::Indexed;
+pub use pick::Pick;
 
 /// A successful answer.
 #[derive(Debug, Clone, PartialEq)]
@@ -204,6 +207,7 @@ impl<'de> Visitor<'de> for LabelsVisitor {
         while let Some(label) = map.next_entry()? {
             labels.push(label);
         }
+        labels.shrink_to_fit();
         Ok(Labels(labels))
     }
 }

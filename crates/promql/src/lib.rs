@@ -20,7 +20,7 @@ mod health;
 mod prometheus;
 mod slots;
 
-pub use answer::{OfPods, OwnSeries, PodLabels};
+pub use answer::{OfPods, OwnSeries, Pick, PodLabels};
 pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use probe::{OwnLabels, OwnPods, PodNames, ProbeContext};

@@ -4,12 +4,16 @@
 //! ([`PlanError`]); only a text that could hurt whoever parses it is kept from being sent
 //! ([`PlanError::refuses_the_text`]).
 
+use std::collections::BTreeSet;
 use std::panic::{self, UnwindSafe};
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 use autoscaler_core::Seconds;
 use jiff::SignedDuration;
+
+use crate::answer::Pick;
 
 pub mod bounds;
 mod counter;
@@ -19,6 +23,7 @@ mod literals;
 mod living;
 mod mean;
 mod partners;
+mod relabelled;
 mod rewritten;
 mod selector;
 mod without;
@@ -133,6 +138,8 @@ pub struct QueryPlan {
     pub is_mean: bool,
     /// The counter that it answers with, which only grows.
     pub counter: Option<String>,
+    /// The labels that it sets itself.
+    pub relabelled: BTreeSet<String>,
 }
 
 impl QueryPlan {
@@ -165,6 +172,8 @@ struct Planned {
     plan: Result<QueryPlan, PlanError>,
     look_back: Option<SignedDuration>,
     proof_of_absence: bool,
+    pick: Option<Pick>,
+    shared_for: Duration,
 }
 
 impl PlannedQuery {
@@ -181,6 +190,8 @@ impl PlannedQuery {
             plan,
             look_back: look_back.map(Seconds::duration),
             proof_of_absence: false,
+            pick: None,
+            shared_for: Duration::ZERO,
         }))
     }
 
@@ -192,6 +203,25 @@ impl PlannedQuery {
             proof_of_absence: true,
             ..Arc::unwrap_or_clone(self.0)
         }))
+    }
+
+    /// Reads one series of the answer, which others may have asked for up to `shared_for` earlier (R30).
+    #[must_use]
+    pub fn with_pick(self, pick: Pick, shared_for: Duration) -> Self {
+        Self(Arc::new(Planned {
+            pick: Some(pick),
+            shared_for,
+            ..Arc::unwrap_or_clone(self.0)
+        }))
+    }
+
+    /// Which series of the answer is read, if it is not the only one.
+    pub fn pick(&self) -> Option<&Pick> {
+        self.0.pick.as_ref()
+    }
+
+    pub(crate) fn shared_for(&self) -> Duration {
+        self.0.shared_for
     }
 
     /// The text, as it is sent.
@@ -269,6 +299,7 @@ fn parse(query: &Lifted<'_>) -> Result<QueryPlan, PlanError> {
         look_back,
         is_mean: mean::is_mean(&expression),
         counter: counter::counter(&expression).map(str::to_owned),
+        relabelled: relabelled::labels(&expression, query),
     })
 }
 

@@ -16,11 +16,12 @@ use autoscaler_core::coverage::{self, Coverage, Expected, Fill};
 use autoscaler_core::{Failure, FailureClass, Replicas, ReplicasBefore};
 use jiff::SignedDuration;
 
-use crate::answer::{Answer, Value};
-use crate::plan::{LOOKBACK_DELTA, Leaf, offset_text};
+use crate::answer::{Answer, Pick, Value};
+use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 
 mod pods;
 
+pub(crate) use pods::matchers;
 pub use pods::{OwnLabels, OwnPods, PodNames};
 
 /// The label that tells the rows of a probe apart.
@@ -65,6 +66,8 @@ pub struct Probe<'a> {
     leaf: &'a Leaf,
     look_back: SignedDuration,
     own_pods: Option<&'a OwnPods>,
+    /// The labels that each row is grouped by, where many read the answer.
+    group: Option<&'a Pick>,
 }
 
 impl<'a> Probe<'a> {
@@ -75,14 +78,60 @@ impl<'a> Probe<'a> {
             leaf,
             look_back,
             own_pods,
+            group: None,
         }
+    }
+
+    /// The labels of its pick that tell the series behind a query apart. Not those that the query sets, which say nothing of these
+    /// series; nor the two that a probe has uses for, nor the name, which functions drop.
+    pub(crate) fn group(query: &PlannedQuery) -> Option<Pick> {
+        let (mut group, relabelled) = (query.pick()?.clone(), &query.plan().ok()?.relabelled);
+        group
+            .0
+            .retain(|name, _| !relabelled.contains(name) && ![ROW, SAMPLES, "__name__"].contains(&name.as_str()));
+        Some(group)
+    }
+
+    /// The same for all who pick by these labels, whatever their values: its texts name no series and no pod (R30).
+    #[must_use]
+    pub(crate) const fn for_many(self, group: &'a Pick) -> Self {
+        Self {
+            group: Some(group),
+            ..self
+        }
+    }
+
+    /// An aggregation over the series of each group.
+    fn of(&self, aggregation: &str, series: &str) -> String {
+        self.of_each(aggregation, &[], series)
+    }
+
+    /// The same with further labels kept.
+    fn of_each(&self, aggregation: &str, further: &[&str], series: &str) -> String {
+        let group = self
+            .group
+            .into_iter()
+            .flat_map(|group| group.0.keys().map(String::as_str));
+        let labels = Vec::from_iter(group.chain(further.iter().copied()).collect::<BTreeSet<_>>()).join(", ");
+        if labels.is_empty() {
+            format!("{aggregation}({series})")
+        } else {
+            format!("{aggregation} by ({labels}) ({series})")
+        }
+    }
+
+    /// The query that asks for the pods behind each group, where the first one cannot ask for those of one target.
+    pub(crate) fn pods_text(&self) -> Option<String> {
+        self.group.and(self.own_pods)?;
+        let of_pods = self.leaf.narrowed(&[r#"pod!="""#.to_owned()]);
+        Some(self.of_each("count", &["namespace", "pod"], &of_pods))
     }
 
     /// The query that asks for age, series and targets, as a union told apart by a label. It reads one sample of each
     /// series for each point in time.
     pub fn text(&self) -> String {
         let leaf = self.leaf;
-        let count = |ago| format!("count({})", leaf.instant(ago));
+        let count = |ago| self.of("count", &leaf.instant(ago));
         let mut rows = vec![
             row("age", &self.age("max")),
             row("now", &count(SignedDuration::ZERO)),
@@ -92,7 +141,7 @@ impl<'a> Probe<'a> {
         if self.has_its_own_look_back() {
             rows.push(row("old", &count(leaf.look_back)));
         }
-        if let Some(pods) = self.own_pods {
+        if let (Some(pods), None) = (self.own_pods, self.group) {
             let own = leaf.narrowed(&pods.matchers());
             rows.push(row("pods", &format!("count(count by (namespace, pod) ({own}))")));
         }
@@ -102,7 +151,7 @@ impl<'a> Probe<'a> {
     /// The age of the newest sample of a series, by an aggregation over the times of all.
     fn age(&self, of: &str) -> String {
         let stamps = self.leaf.told_by("timestamp", SignedDuration::ZERO);
-        format!("time() - ({}) - {of}({stamps})", seconds(self.leaf.offset))
+        format!("time() - ({}) - {}", seconds(self.leaf.offset), self.of(of, &stamps))
     }
 
     /// The query that asks for series that have ended, of a selector in which those count in full. It reads five minutes of them,
@@ -112,12 +161,12 @@ impl<'a> Probe<'a> {
         let within = |function, range| leaf.told_over_time(function, range, SignedDuration::ZERO);
         let mut rows = vec![
             row("oldest", &self.age("min")),
-            row("samples", &format!("max({})", within("count_over_time", LINGERS))),
+            row("samples", &self.of("max", &within("count_over_time", LINGERS))),
         ];
         if leaf.over_time && coverage::is_fill_looked_at(leaf.look_back) {
             rows.push(row(
                 "within",
-                &format!("count({})", within("last_over_time", leaf.look_back)),
+                &self.of("count", &within("last_over_time", leaf.look_back)),
             ));
         }
         Some(rows.join(" or "))
@@ -131,12 +180,12 @@ impl<'a> Probe<'a> {
         let samples = |ago| self.leaf.told_over_time("count_over_time", range, ago);
         let now = samples(SignedDuration::ZERO);
         // The number of series and the largest number of samples, by one look at the range.
-        let counted = |samples: String| format!("count_values(\"{SAMPLES}\", {samples})");
+        let counted = |samples: String| self.of("count_values", &format!("\"{SAMPLES}\", {samples}"));
         let mut rows = vec![row("in_range", &counted(now))];
         if coverage::is_fill_looked_at(range) {
             rows.push(row("fill_before", &counted(samples(range))));
             let behind = samples(LOOKBACK_DELTA + range);
-            rows.push(row("fill_behind", &format!("max({behind})")));
+            rows.push(row("fill_behind", &self.of("max", &behind)));
         }
         rows.extend(self.back(range).map(|back| row("back", &back)));
         Some(rows.join(" or "))
@@ -152,7 +201,7 @@ impl<'a> Probe<'a> {
         let down = coverage::down_as_it_began(range).map(|ago| format!("up{} == 0", offset_text(offset + ago)));
         let now = self.leaf.instant(SignedDuration::ZERO);
         let (down, had) = (down.join(" and "), self.at_any_of(&earlier));
-        Some(format!("count({now} and on (job, instance) ({down}) and ({had}))"))
+        Some(self.of("count", &format!("{now} and on (job, instance) ({down}) and ({had})")))
     }
 
     /// The series that were there at one of these times.
@@ -171,8 +220,13 @@ impl<'a> Probe<'a> {
     /// one of these times; nothing for none. All of it is shifted as the selector is. A pod that was removed is no scrape
     /// target any more, and so is not counted.
     fn down(&self, times: &BTreeSet<SignedDuration>) -> String {
-        let up = format!("up{}", offset_text(self.leaf.offset));
-        format!("count(({up} == 0) and on (job, instance) ({}))", self.at_any_of(times))
+        let (up, had) = (format!("up{}", offset_text(self.leaf.offset)), self.at_any_of(times));
+        if self.group.is_none() {
+            return format!("count(({up} == 0) and on (job, instance) ({had}))");
+        }
+        // `up` has not the labels of the group.
+        let targets = self.of_each("count", &["job", "instance"], &had);
+        self.of("count", &format!("{targets} and on (job, instance) ({up} == 0)"))
     }
 
     /// The numbers in the answers to [`Self::text`] and to [`Self::fill_text`], if that was asked.

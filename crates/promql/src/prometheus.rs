@@ -5,10 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
-use futures::future;
+use futures::FutureExt;
+use futures::future::{self, BoxFuture};
 use tokio::time::{Instant, timeout_at};
 
-use crate::answer::{self, Answer, OfPods, OwnSeries, Value};
+use crate::answer::{self, Answer, Indexed, OfPods, OwnSeries, Series, Value};
 use crate::back_off::BackOff;
 use crate::health::Health;
 use crate::observer::{Observer, Outcome, RequestKind, Silent};
@@ -18,6 +19,7 @@ use crate::share::{Asked, Sent, Share, Sharing};
 use crate::slots::Slots;
 use crate::source::{NAMESPACE, Raw, Source, SourceConfig, SourceError};
 
+mod many;
 mod probing;
 mod waking;
 
@@ -29,13 +31,14 @@ const PROOF_AGE: Duration = Duration::from_secs(10);
 /// Longer answers are not kept for others.
 const LARGEST_KEPT_SERIES: usize = 64;
 
-type Answered = Result<Arc<Answer>, Failure>;
+type Answered = Result<Arc<Indexed>, Failure>;
 
 /// A client of one source. Sources share nothing, so that one which hangs delays no other.
 #[derive(Debug)]
 pub struct Prometheus {
     requests: Arc<Requests>,
     answers: Arc<Share<Answered>>,
+    for_many: Arc<Share<Answered>>,
     /// The clients of namespaces, while somebody holds them.
     tenants: Mutex<HashMap<String, Weak<Self>>>,
 }
@@ -101,6 +104,7 @@ impl Prometheus {
                 observer,
             }),
             answers: Share::new(),
+            for_many: Share::new(),
             tenants: Mutex::default(),
         }
     }
@@ -111,7 +115,10 @@ impl Prometheus {
             Ok(evidence) => evidence,
             Err(refused) => return refused,
         };
-        match self.ask(RequestKind::Query, &query.shared_text(), deadline).await {
+        match self
+            .ask_as(RequestKind::Query, query, &query.shared_text(), deadline)
+            .await
+        {
             Ok(answer) => {
                 self.proven(answer.reading(evidence), answer.warned, query, deadline)
                     .await
@@ -148,7 +155,7 @@ impl Prometheus {
             return reading;
         }
         let source_proven = match query.plan() {
-            Ok(plan) => self.source_would_know(plan, deadline).await,
+            Ok(plan) => Box::pin(self.source_would_know(query, plan, deadline)).await,
             // Nobody can say whose series are absent.
             Err(_) => false,
         };
@@ -161,7 +168,7 @@ impl Prometheus {
 
     /// The source has answered for one look-back, has scraped targets both now and one look-back ago, and of those that
     /// had the series in question none is down. A workload whose own scrape fails looks just like one without load.
-    async fn source_would_know(&self, plan: &QueryPlan, deadline: Instant) -> bool {
+    async fn source_would_know(&self, query: &PlannedQuery, plan: &QueryPlan, deadline: Instant) -> bool {
         let look_back = plan.look_back;
         if !self.requests.health.has_answered_for(look_back, Instant::now()) {
             return false;
@@ -170,9 +177,15 @@ impl Prometheus {
         if self.finds_any(RequestKind::Proof, scrapes, deadline).await != Some(true) {
             return false;
         }
-        let down = plan.leaves.iter().map(|leaf| {
-            let down = Probe::new(leaf, look_back, None).absence_text();
-            self.finds_any(RequestKind::Probe, down, deadline)
+        let group = Probe::group(query);
+        let down = plan.leaves.iter().map(async |leaf| {
+            let probe = Probe::new(leaf, look_back, None);
+            let Some(group) = &group else {
+                return self.finds_any(RequestKind::Probe, probe.absence_text(), deadline).await;
+            };
+            let text = probe.for_many(group).absence_text().into();
+            let down = self.ask_for_many(RequestKind::Probe, query, &text, deadline).await;
+            Some(series_of(&down.ok()?.whole)?.iter().any(|series| group.admits(series)))
         });
         future::join_all(down).await.iter().all(|down| *down == Some(false))
     }
@@ -180,24 +193,55 @@ impl Prometheus {
     /// Whether a query answers with any series; nothing if that cannot be told.
     async fn finds_any(&self, kind: RequestKind, text: String, deadline: Instant) -> Option<bool> {
         let answer = self.ask(kind, &text.into(), deadline).await.ok()?;
-        match &answer.value {
-            Value::Vector(series) if !answer.warned => Some(!series.is_empty()),
-            Value::Vector(_) | Value::Scalar(_) | Value::Other => None,
+        Some(!series_of(&answer)?.is_empty())
+    }
+
+    /// The answer to a query, or to another form of it: of that, the series that the query picks.
+    async fn ask_as(
+        &self,
+        kind: RequestKind,
+        query: &PlannedQuery,
+        text: &Arc<str>,
+        deadline: Instant,
+    ) -> Result<Arc<Answer>, Failure> {
+        match query.pick() {
+            Some(pick) => Ok(Arc::new(
+                self.ask_for_many(kind, query, text, deadline).await?.of_query(pick)?,
+            )),
+            None => self.ask(kind, text, deadline).await,
         }
     }
 
     /// One question, shared with whoever asks the same, answered before the deadline or not at all.
-    async fn ask(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Answered {
-        let Asked { answer, joined } = self.answers.ask(text, sharing(kind), is_worth_keeping, |sent| {
+    async fn ask(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Result<Arc<Answer>, Failure> {
+        let asked = self
+            .answers
+            .ask(text, sharing(kind), is_worth_keeping, self.request(kind, text));
+        Ok(Arc::clone(&self.wait(kind, asked, deadline).await?.whole))
+    }
+
+    fn request(&self, kind: RequestKind, text: &Arc<str>) -> impl FnOnce(Sent) -> BoxFuture<'static, Answered> {
+        move |sent| {
             let (requests, text) = (Arc::clone(&self.requests), Arc::clone(text));
-            async move { requests.send(kind, &text, &sent).await }
-        });
+            async move { requests.send(kind, &text, &sent).await }.boxed()
+        }
+    }
+
+    async fn wait(&self, kind: RequestKind, Asked { answer, joined }: Asked<Answered>, deadline: Instant) -> Answered {
         if joined {
             self.requests.observer.shared(kind);
         }
         timeout_at(deadline, answer)
             .await
             .unwrap_or(Err(Failure::of(FailureClass::Timeout)))
+    }
+}
+
+/// The series of an answer that is whole.
+fn series_of(answer: &Answer) -> Option<&[Series]> {
+    match &answer.value {
+        Value::Vector(series) if !answer.warned => Some(series),
+        Value::Vector(_) | Value::Scalar(_) | Value::Other => None,
     }
 }
 
@@ -238,11 +282,12 @@ fn sharing(kind: RequestKind) -> Sharing {
     Sharing {
         answered,
         under_way: SHARED_AGE,
+        not_before: None,
     }
 }
 
 fn is_worth_keeping(answered: &Answered) -> bool {
-    answered.as_ref().is_ok_and(|answer| match &answer.value {
+    answered.as_ref().is_ok_and(|answer| match &answer.whole.value {
         Value::Scalar(_) | Value::Other => true,
         Value::Vector(series) => series.len() <= LARGEST_KEPT_SERIES,
     })
@@ -274,7 +319,7 @@ impl Requests {
     }
 
     fn read(&self, text: &str, raw: &Raw) -> Answered {
-        let answered = answer::parse(raw.status, &raw.body).map(Arc::new);
+        let answered = answer::parse(raw.status, &raw.body).map(Indexed::new).map(Arc::new);
         let back_off = |wanted| self.back_off.begin(text, raw.status, wanted, Instant::now());
         match raw.retry_after.and_then(back_off) {
             Some(failure) => answered.map_err(|_| failure),

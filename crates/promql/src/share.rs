@@ -19,6 +19,8 @@ use tokio::time::Instant;
 const MAX_ENTRIES: usize = 1024;
 /// The map is not swept before it holds so many.
 const SMALLEST_SWEEP: usize = 64;
+/// And is swept after so long, however little it holds: an answer may have megabytes.
+const LATEST_SWEEP: Duration = Duration::from_secs(5);
 
 /// Work that several callers wait for.
 type Flight<A> = Shared<BoxFuture<'static, A>>;
@@ -33,6 +35,7 @@ struct Kept<A: Clone> {
     /// The size at which the map is swept next: twice what the last sweep left, so that each question pays for a
     /// bounded share of it.
     sweep_at: usize,
+    swept: Instant,
 }
 
 #[derive(Debug)]
@@ -57,6 +60,8 @@ pub struct Sharing {
     pub answered: Option<Duration>,
     /// How long ago a question under way may have been sent.
     pub under_way: Duration,
+    /// Neither may have been sent before then.
+    pub not_before: Option<Instant>,
 }
 
 /// An answer to come, and whether it comes by another's request.
@@ -82,6 +87,7 @@ impl<A: Clone + Send + Sync + 'static> Share<A> {
         Arc::new(Self(Mutex::new(Kept {
             entries: HashMap::new(),
             sweep_at: SMALLEST_SWEEP,
+            swept: Instant::now(),
         })))
     }
 
@@ -114,6 +120,11 @@ impl<A: Clone + Send + Sync + 'static> Share<A> {
             );
         }
         Asked { answer, joined: false }
+    }
+
+    /// When a question was last sent, if that is still known.
+    pub fn sent(&self, question: &str) -> Option<Instant> {
+        self.lock().entries.get(question)?.sent.0.get().copied()
     }
 
     fn flight(
@@ -159,8 +170,9 @@ impl<A: Clone + Send + Sync + 'static> Kept<A> {
 
     /// Drops what nobody can use any longer.
     fn sweep(&mut self) {
-        if self.entries.len() >= self.sweep_at {
-            let now = Instant::now();
+        let now = Instant::now();
+        if self.entries.len() >= self.sweep_at || now >= self.swept + LATEST_SWEEP {
+            self.swept = now;
             self.entries.retain(|_, entry| entry.is_alive(now));
             self.sweep_at = (2 * self.entries.len()).max(SMALLEST_SWEEP);
         }
@@ -169,6 +181,9 @@ impl<A: Clone + Send + Sync + 'static> Kept<A> {
 
 impl<A: Clone + Send + Sync + 'static> Entry<A> {
     fn usable(&self, sharing: Sharing) -> Option<Flight<A>> {
+        if self.sent.0.get().is_some_and(|sent| Some(*sent) < sharing.not_before) {
+            return None;
+        }
         match &self.state {
             State::UnderWay(flight) if self.sent.is_within(sharing.under_way) => flight.upgrade(),
             State::Answered { answer, until: _ } if self.sent.is_within(sharing.answered?) => {

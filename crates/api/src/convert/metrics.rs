@@ -7,8 +7,8 @@ use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::{MetricPolicy, PolicyError, Quantity, Seconds, Target, TargetKind};
 
 use super::{hpa, not_negative, quantity, seconds, within};
-use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY};
-use crate::v1beta1::{self, Metric};
+use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY, MAX_SELECTOR_ENTRIES};
+use crate::v1beta1::{self, Metric, PrometheusMetric, SERIES_OR_PER_POD};
 use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, WhenMissing, WhenNan};
 
 /// The policy of each metric. `look_back` tells how far a query looks back.
@@ -87,6 +87,7 @@ fn target(path: &str, name: &str, metric: &Metric) -> Result<Option<Target>, Spe
         (None, None, _) => Ok(None),
         (Some(prometheus), None, _) => {
             check_query(&format!("{path}.prometheus"), prometheus)?;
+            check_series(&format!("{path}.prometheus.series"), metric)?;
             of_query(&format!("{path}.target"), name, metric, prometheus).map(Some)
         }
         (None, Some(source), None) => hpa::target(path, name, source).map(Some),
@@ -138,18 +139,37 @@ fn check_query(path: &str, prometheus: &PrometheusQuery) -> Result<(), SpecError
         .map_or(Ok(()), |labels| check_labels(&format!("{path}.perPod"), labels))
 }
 
+fn check_series(path: &str, metric: &Metric) -> Result<(), SpecError> {
+    let Some(PrometheusMetric {
+        query,
+        series: Some(series),
+        ..
+    }) = &metric.prometheus
+    else {
+        return Ok(());
+    };
+    if query.per_pod.is_some() {
+        return Err(SpecError::new(path, SERIES_OR_PER_POD));
+    }
+    within(path, series.len(), MAX_SELECTOR_ENTRIES, "labels")?;
+    series.keys().try_for_each(|name| check_label(path, name))
+}
+
 fn check_labels(path: &str, labels: &PerPod) -> Result<(), SpecError> {
-    for (field, name) in [
-        ("podLabel", labels.pod_label()),
-        ("namespaceLabel", labels.namespace_label()),
-    ] {
-        let mut characters = name.chars();
-        let first = characters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
-        let is_label = first && characters.all(|c| c.is_ascii_alphanumeric() || c == '_');
-        if !is_label || name.len() > MAX_LABEL_NAME {
-            let message = format!("{name:?} is not the name of a Prometheus label");
-            return Err(SpecError::new(format!("{path}.{field}"), message));
-        }
+    check_label(&format!("{path}.podLabel"), labels.pod_label())?;
+    check_label(&format!("{path}.namespaceLabel"), labels.namespace_label())
+}
+
+/// It is written into queries as it stands.
+fn check_label(path: &str, name: &str) -> Result<(), SpecError> {
+    let mut characters = name.chars();
+    let first = characters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
+    let is_label = first && characters.all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if !is_label || name.len() > MAX_LABEL_NAME {
+        return Err(SpecError::new(
+            path,
+            format!("{name:?} is not the name of a Prometheus label"),
+        ));
     }
     Ok(())
 }

@@ -9,12 +9,14 @@
     reason = "kubectl explain shows this text as it stands, without Markdown"
 )]
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::{ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, ObjectMetric, PodsMetric, ResourceMetric};
-use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME, MAX_SOURCE_NAME};
+use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_VALUE, MAX_METRIC_NAME, MAX_SELECTOR_ENTRIES, MAX_SOURCE_NAME};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing, WhenNan};
 
@@ -142,8 +144,12 @@ pub struct Metric {
     pub when_nan: Option<WhenNan>,
 }
 
-/// A PromQL query, and which source is asked.
+pub(crate) const SERIES_OR_PER_POD: &str =
+    "set series or perPod, not both: perPod picks the series of the target's pods by itself";
+
+/// A PromQL query, which source is asked, and which series of the answer is read.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[x_kube(validation = Rule::new("!has(self.series) || !has(self.perPod)").message(SERIES_OR_PER_POD))]
 pub struct PrometheusMetric {
     /// The fields that `v1alpha1` has too.
     #[serde(flatten)]
@@ -156,6 +162,23 @@ pub struct PrometheusMetric {
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
         .message("must be the name that the administrator has given a source, such as team-a, and not a URL"))]
     pub source: Option<String>,
+
+    /// Labels that pick one series of an answer that has many. All autoscalers with the same query then share one
+    /// request, and its probes. Without this field, the query must answer with one series.
+    ///
+    /// Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "labels")]
+    pub series: Option<BTreeMap<String, String>>,
+}
+
+fn labels(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "minProperties": 1,
+        "maxProperties": MAX_SELECTOR_ENTRIES,
+        "additionalProperties": {"type": "string", "maxLength": MAX_LABEL_VALUE},
+    })
 }
 
 impl Metric {
@@ -202,7 +225,11 @@ impl From<crate::Metric> for Metric {
         Self {
             name: Some(name),
             target: prometheus.is_some().then_some(target),
-            prometheus: prometheus.map(|query| PrometheusMetric { query, source: None }),
+            prometheus: prometheus.map(|query| PrometheusMetric {
+                query,
+                source: None,
+                series: None,
+            }),
             when_missing,
             when_nan,
             ..Self::default()

@@ -40,7 +40,16 @@ fn source(metric: &Metric) -> (String, Value) {
         Some(HpaSource::Pods(of)) => (of.metric.name.clone(), json!(["pods", of.metric])),
         Some(HpaSource::Object(of)) => (of.metric.name.clone(), json!([of.described_object, of.metric])),
         Some(HpaSource::External(of)) => (of.metric.name.clone(), json!(["external", of.metric])),
-        None => ("prometheus".to_owned(), json!(metric.query().map(|of| &of.query))),
+        None => {
+            let (query, picked) = (
+                metric.query().map(|of| &of.query),
+                metric.prometheus.as_ref().and_then(|of| of.series.as_ref()),
+            );
+            (
+                "prometheus".to_owned(),
+                picked.map_or(json!(query), |picked| json!([query, picked])),
+            )
+        }
     };
     (metric.name.clone().unwrap_or(name), source)
 }

@@ -5,12 +5,15 @@ use std::time::Duration;
 use autoscaler_api::v1beta1::{Metric, MetricAutoscalerSpec, PrometheusMetric};
 use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan, v1beta1};
 use autoscaler_core::{Policy, Seconds};
-use autoscaler_promql::{PlanError, PlannedQuery, PodLabels};
+use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels};
 use jiff::SignedDuration;
 
 use crate::args::MaxMode;
 use crate::metrics_api::ApiMetric;
 use crate::sources::DEFAULT;
+
+/// How old the answer may be that a series is picked from: ten thousand evaluations of one instant take some seconds (R30).
+const LONGEST_SHARED: Duration = Duration::from_secs(5);
 
 /// What may be done, after the operator's own `--max-mode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +72,10 @@ pub(crate) struct CompiledMetric {
 impl CompiledSpec {
     /// Compiles a spec.
     pub(crate) fn of(spec: &MetricAutoscalerSpec, min_interval: Duration) -> Result<Self, SpecError> {
-        let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(CompiledMetric::of).collect();
+        // Less than half an interval, so that no evaluation is given the answer of the one before.
+        let shared_for = LONGEST_SHARED.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
+        let compile = |metric| CompiledMetric::of(metric, shared_for);
+        let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(compile).collect();
         let look_back = |name: &str| {
             let metric = metrics.iter().find(|metric| metric.name == name);
             let query = metric.and_then(|metric| metric.query.as_ref());
@@ -130,10 +136,11 @@ impl CompiledMetric {
         self.per_pod.is_some() || self.api.as_ref().is_some_and(ApiMetric::is_of_pods)
     }
 
-    fn of((name, metric): &(String, Metric)) -> Self {
+    fn of((name, metric): &(String, Metric), shared_for: Duration) -> Self {
         let Some(PrometheusMetric {
             query: prometheus,
             source,
+            series,
         }) = &metric.prometheus
         else {
             let api = metric.hpa_sources().next().map(ApiMetric::from);
@@ -152,6 +159,10 @@ impl CompiledMetric {
             };
         };
         let planned = PlannedQuery::new(&prometheus.query, prometheus.look_back());
+        let planned = match series {
+            Some(labels) => planned.with_pick(Pick(labels.clone()), shared_for),
+            None => planned,
+        };
         let wants_proof = metric.when_missing == Some(WhenMissing::Zero) || metric.when_nan == Some(WhenNan::Zero);
         let query = if wants_proof {
             planned.with_proof_of_absence()

@@ -9,6 +9,7 @@ use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
 use autoscaler_core::history::Readiness;
 use autoscaler_core::{Reading, Replicas, TargetKind, explain};
+use autoscaler_promql::Pick;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
@@ -178,7 +179,11 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
         Part::AssumedZero | Part::Ignored => (Some(explain::metric_of(decision, step)), None),
         Part::BlocksShrink { since } => (Some(explain::reading_of(step)), Some(time(since))),
     };
-    let notes = [unprobeable(seen, step), divided_twice(seen, step)];
+    let notes = [
+        unprobeable(seen, step),
+        divided_twice(seen, step),
+        not_picked(seen, step),
+    ];
     let words: Vec<String> = words.into_iter().chain(notes.into_iter().flatten()).collect();
     let reason = (!words.is_empty()).then(|| clip(words.join("; "), MAX_METRIC_REASON));
     MetricStatus {
@@ -198,6 +203,16 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
             .zip(step.proposal)
             .map(|(target, proposal)| explain::amount(target, proposal.compared)),
     }
+}
+
+/// Which series was looked for, if there is not exactly one.
+fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
+    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
+    let Pick(labels) = metric.query.as_ref()?.pick()?;
+    matches!(step.reading, Reading::Missing { .. } | Reading::TooMany { .. }).then(|| {
+        let labels: Vec<_> = labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
+        format!("only series with {} count (prometheus.series)", labels.join(", "))
+    })
 }
 
 /// That a target can hardly ever ask for more than a few replicas, because an average is divided by them again.

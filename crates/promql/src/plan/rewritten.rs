@@ -54,7 +54,7 @@ fn take_out(part: &mut Expr, texts: &mut Vec<String>, replace: &mut dyn FnMut(&E
 }
 
 /// What an expression consists of, in the order of the text.
-fn parts(expression: &mut Expr) -> Vec<&mut Expr> {
+pub(super) fn parts(expression: &mut Expr) -> Vec<&mut Expr> {
     match expression {
         Expr::Aggregate(AggregateExpr { expr, param, .. }) => {
             param.iter_mut().chain([expr]).map(AsMut::as_mut).collect()

@@ -1,6 +1,9 @@
 //! Which series belong to the target's own pods, told by their names.
 
 use autoscaler_core::Replicas;
+use regex_lite::Regex;
+
+use crate::answer::{Indexed, Pick, Value};
 
 /// The target's own pods.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +29,32 @@ impl OwnPods {
             format!("pod=~{}", quoted(names)),
         ]
     }
+
+    /// How many of a group's series the same matchers would select.
+    pub(crate) fn among(&self, pods: &Indexed, group: &Pick) -> u64 {
+        let within = |namespace: &str| {
+            let mut group = group.clone();
+            let picked = group.0.entry("namespace".to_owned()).or_insert(namespace.to_owned());
+            match (picked == namespace).then(|| pods.picked(&group).value) {
+                Some(Value::Vector(series)) => series,
+                Some(Value::Scalar(_) | Value::Other) | None => Vec::new(),
+            }
+        };
+        let series = [within(&self.namespace), within("")].concat();
+        let mut pods = series.iter().filter_map(|series| series.labels.get("pod")).peekable();
+        let names = pods
+            .peek()
+            .and_then(|_| Regex::new(&format!("^(?:{})$", self.names.0)).ok());
+        names.map_or(0, |names| pods.filter(|pod| names.is_match(pod)).count() as u64)
+    }
+}
+
+/// Matchers that select the series with these labels.
+pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
+    labels
+        .iter()
+        .map(|(name, value)| format!("{name}={}", quoted(value)))
+        .collect()
 }
 
 /// What the series of the target's own pods are labelled with, in a query of every pod.

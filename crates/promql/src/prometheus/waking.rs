@@ -9,7 +9,7 @@ use super::Prometheus;
 use crate::answer::Value;
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
-use crate::probe::PodNames;
+use crate::probe::{PodNames, Probe, matchers};
 
 /// How long ago an exporter may have had a series that it leaves out while there is no work.
 const LATELY: SignedDuration = SignedDuration::from_hours(6);
@@ -31,8 +31,10 @@ impl Prometheus {
             // A schedule, such as one of `hour()`, needs no pod.
             Err(error) => return *error == PlanError::NoSeries,
         };
+        // The pods of other services are others too, and tell nothing of this one's work.
+        let picked = &Probe::group(query).as_ref().map(matchers).unwrap_or_default();
         let asked = leaves.iter().map(|leaf| async move {
-            let stays = self.has_others(leaf, own, names, deadline).await;
+            let stays = self.has_others(&leaf.within(picked), own, names, deadline).await;
             (!stays).then_some(&leaf.selector)
         });
         let gone: Vec<_> = future::join_all(asked).await.into_iter().flatten().collect();
@@ -43,7 +45,7 @@ impl Prometheus {
     pub async fn is_infinite(&self, query: &PlannedQuery, deadline: Instant) -> bool {
         // The line break ends a comment.
         let text = format!("({}\n) == bool Inf", query.shared_text()).into();
-        let answer = self.ask(RequestKind::Probe, &text, deadline).await;
+        let answer = self.ask_as(RequestKind::Probe, query, &text, deadline).await;
         answer.is_ok_and(|answer| answer.reading(Evidence::Unprobed).value() > Some(Quantity::ZERO))
     }
 

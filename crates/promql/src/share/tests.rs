@@ -9,10 +9,12 @@ const HALF: Duration = Duration::from_millis(500);
 const QUERY: Sharing = Sharing {
     answered: Some(HALF),
     under_way: HALF,
+    not_before: None,
 };
 const PROBE: Sharing = Sharing {
     answered: None,
     under_way: HALF,
+    not_before: None,
 };
 
 /// A source that counts what it is asked, and answers when it is told to.
