@@ -6,4 +6,5 @@ resources:
 - ../network
 - ../crd
 - ../rbac
+- ../priority
 - ../manager

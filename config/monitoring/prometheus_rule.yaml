@@ -28,6 +28,14 @@ spec:
       annotations:
         summary: One evaluation in a hundred begins more than 5 seconds late.
         runbook_url: docs/guide/operate.md#metricautoscalerlate
+    - alert: MetricAutoscalerOverloaded
+      # Autoscalers leave the queue for a moment to evaluate.
+      expr: max by (namespace) (max_over_time(metric_autoscaler_api_queue_wait_seconds[2m])) > 30
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: Requests wait up to {{ $value | humanizeDuration }} for the API server, so workloads are scaled late.
+        runbook_url: docs/guide/operate.md#metricautoscaleroverloaded
     - alert: MetricAutoscalerPanicked
       expr: sum(increase(metric_autoscaler_evaluations_total{outcome="panicked"}[15m])) > 0
       labels: {severity: warning}

@@ -23,7 +23,7 @@ pub(crate) use rendered::Rendered;
 use rendered::directory;
 
 /// What can be given to `kubectl apply -k`.
-const TARGETS: [&str; 9] = [
+const TARGETS: [&str; 10] = [
     "crd",
     "default",
     "guard",
@@ -31,6 +31,7 @@ const TARGETS: [&str; 9] = [
     "monitoring",
     "namespaced",
     "network",
+    "priority",
     "rbac",
     "strict",
 ];

@@ -34,6 +34,7 @@ async fn every_right_is_used_and_none_is_missing() {
     let mark = env.mark();
     let operator = env.operator().await;
     scale_every_kind(&env).await;
+    scale_every_kind_by_hand(&env).await;
     follow_pods(&env).await;
     profiles::answered(&env).await;
     write_over_a_stale_version(&env).await;
@@ -67,6 +68,14 @@ async fn scale_every_kind(env: &TestEnv) {
         let name = kind.to_lowercase();
         env.wait_wanted(kind, &name, 3).await;
         env.wait_condition(&name, "Ready", "True", "ValidMetricFound").await;
+    }
+}
+
+/// A size that is not ours is read from the target itself.
+async fn scale_every_kind_by_hand(env: &TestEnv) {
+    for kind in KINDS {
+        env.scale_by_hand(kind, &kind.to_lowercase(), 2).await;
+        env.wait_wanted(kind, &kind.to_lowercase(), 3).await;
     }
 }
 

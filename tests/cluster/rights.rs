@@ -22,7 +22,12 @@ async fn every_right_of_the_installed_roles_is_used_and_none_is_missing() {
             ns.autoscale(kind, &name).await;
         }
         for kind in KINDS {
-            ns.wait_ready(kind, &kind.to_lowercase(), 3).await;
+            let name = kind.to_lowercase();
+            ns.wait_ready(kind, &name, 3).await;
+            // A size that is not ours is read from the target itself.
+            let by_hand = ["scale", kind, &name, "--replicas=2", "--namespace", &ns.namespace];
+            ns.installation.kubectl(&by_hand).await;
+            ns.wait_ready(kind, &name, 3).await;
         }
         follow_pods(ns).await;
         write_over_a_stale_version(ns).await;

@@ -253,7 +253,7 @@ async fn uninstall(ns: &TestNamespace) {
 /// What the cluster has of ours.
 async fn left(ns: &TestNamespace) -> Vec<String> {
     let kinds = "clusterroles,clusterrolebindings,roles,rolebindings,deployments,networkpolicies,customresourcedefinitions,\
-                 validatingadmissionpolicies,validatingadmissionpolicybindings";
+                 flowschemas,validatingadmissionpolicies,validatingadmissionpolicybindings";
     let all = run(ns, &format!("kubectl get {kinds} --all-namespaces -o name")).await;
     let is_ours = |name: &&str| name.contains("metric-autoscaler") || name.contains("metricautoscaler.dev");
     all.lines().filter(is_ours).map(str::to_owned).collect()

@@ -1,6 +1,6 @@
 {{- $files := list "rbac/service_account" "rbac/lease" "rbac/leader_role" "rbac/leader_role_binding" }}
 {{- if not .Values.namespaced }}
-  {{- $files = concat $files (list "crd/user_roles" "rbac/metrics_role" "rbac/profile_role" "rbac/membership_role") }}
+  {{- $files = concat $files (list "crd/user_roles" "rbac/metrics_role" "rbac/profile_role" "rbac/membership_role" "priority/flow_schema") }}
 {{- end }}
 {{- range $files }}
 ---

@@ -1,18 +1,24 @@
 //! Writes the size of a target, unless its pods are members of a cluster: then [`crate::membership`] does.
 
+use std::cmp::Reverse;
+
 use autoscaler_core::history::Restoration;
 use autoscaler_core::{Change, ChangeCause, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+use crate::api_server::queue::Priority;
+use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
-use crate::autoscaler::spec::EffectiveMode;
+use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::observe::Blocked;
 use crate::metrics::ScaleWriteOutcome;
+use crate::queueing;
 use crate::status_store::store;
+use crate::workload::rivals::{Contender, Rivalry};
 use crate::workload::target::{ScaleOutcome, TargetError, TargetView};
 
 /// What was done.
@@ -46,6 +52,8 @@ pub(crate) enum Effect {
         /// The size after, as the API server has stored it.
         to: Replicas,
     },
+    /// No place was free before the next evaluation, which decides anew (R28).
+    Queued,
     /// The target is no longer what was decided on: observe again.
     Superseded,
     /// The size could not be written.
@@ -136,6 +144,36 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVi
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
+    let (priority, before) = (priority(autoscaler, &attempt), autoscaler.ticket.waited);
+    let Some(placed) = queueing::wait(context, autoscaler, priority).await else {
+        return Effect::Queued;
+    };
+    let waited = autoscaler.ticket.waited.saturating_sub(before);
+    if !waited.is_zero() && Box::pin(has_a_rival(context, &autoscaler.snapshot)).await {
+        return Effect::Superseded;
+    }
+    // Cooldowns and policies count from the write.
+    let at = attempt.at + waited;
+    Box::pin(send(&placed, autoscaler, target, ScaleAttempt { at, ..attempt })).await
+}
+
+/// One may have come while the change waited (R22).
+async fn has_a_rival(context: &Context, snapshot: &Snapshot) -> bool {
+    let spec = snapshot.spec().expect("what is decided was parsed");
+    let me = Contender::of(snapshot, &spec.scale_target_ref);
+    matches!(context.rivals.of(&snapshot.namespace, &me).await, Rivalry::Rival(_))
+}
+
+fn priority(autoscaler: &Autoscaler, &ScaleAttempt { from, to, .. }: &ScaleAttempt) -> Priority {
+    let is_short = |spec: &CompiledSpec| spec.policy.bounds.shortfall(from).is_some();
+    match (1_000 * u64::from(to.get())).checked_div(from.get().into()) {
+        _ if to < from => Priority::ScaleDown,
+        Some(factor) if !autoscaler.spec.as_ref().is_ok_and(is_short) => Priority::ScaleUp(Reverse(factor)),
+        Some(_) | None => Priority::Restore,
+    }
+}
+
+async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {
     let ScaleAttempt { from, to, at, .. } = attempt;
     if to == Replicas::ZERO {
         // Whoever finds no replica then knows that it is no pause (R25).
@@ -178,7 +216,7 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVi
     effect
 }
 
-/// Reads the target live, and writes only if it is still what was decided on (R20).
+/// Writes only if the target and the spec are still what was decided on (R20).
 async fn compare_and_write(
     context: &Context,
     autoscaler: &Autoscaler,
@@ -187,14 +225,12 @@ async fn compare_and_write(
 ) -> Result<ScaleOutcome, TargetError> {
     let spec = autoscaler.snapshot.spec().expect("what is decided was parsed");
     let (reference, namespace) = (&spec.scale_target_ref, &autoscaler.snapshot.namespace);
-    let live = context.targets.live(reference, namespace).await?;
-    let same = live.uid == seen.uid
-        && live.replicas == seen.replicas
-        && live.owner == seen.owner
-        && live.applied_by == seen.applied_by
-        && !live.terminating;
-    if !same || autoscaler.is_outdated() {
-        return Ok(ScaleOutcome::Superseded);
+    let target = context.targets.through(&context.guard, reference, namespace).await?;
+    // A rollout that has begun since the decision holds a scale down (R18).
+    let is_locked =
+        |present: &TargetView| Some(to) < seen.replicas && present.rollout.is_some() && seen.rollout.is_none();
+    match target.unchanged(seen).await? {
+        Some(present) if !autoscaler.is_outdated() && !is_locked(&present) => target.scale(&present, to).await,
+        Some(_) | None => Ok(ScaleOutcome::Superseded),
     }
-    context.targets.scale(reference, namespace, &live, to).await
 }

@@ -4,6 +4,8 @@ pub(crate) mod cache;
 pub(crate) mod client;
 pub(crate) mod events;
 pub(crate) mod guard;
+pub(crate) mod overload;
+pub(crate) mod queue;
 pub(crate) mod rbac;
 pub(crate) mod resources;
 #[cfg(test)]

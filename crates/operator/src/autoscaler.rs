@@ -8,7 +8,9 @@ pub(crate) mod outdated_crd;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
 pub(crate) mod status;
+pub(crate) mod ticket;
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +26,8 @@ use self::memory::{Memory, Resumption};
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
+use self::ticket::Ticket;
+use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{Clock, Correction};
 use crate::sources::Sources;
@@ -47,6 +51,10 @@ pub(crate) struct Autoscaler {
     pub membership: MembershipState,
     /// Whoever stores the status changes it.
     pub status: StoredStatus,
+    /// What has happened and when, until the API server has time for events.
+    pub events: VecDeque<(EventNote, Timestamp)>,
+    /// Waiting for the API server changes it.
+    pub ticket: Ticket,
     min_interval: Duration,
     newest: watch::Receiver<Arc<Snapshot>>,
     correction: Correction,
@@ -95,6 +103,8 @@ impl Autoscaler {
             pods: None,
             membership,
             status: StoredStatus::found(status, snapshot.resource_version.clone(), owed),
+            events: VecDeque::new(),
+            ticket: Ticket::default(),
             min_interval,
             newest,
             snapshot,
@@ -134,9 +144,20 @@ impl Autoscaler {
         }
     }
 
+    /// The same without taking it up.
+    pub(crate) async fn superseded(&self) {
+        let mut newest = self.newest.clone();
+        drop(newest.wait_for(|newest| !newest.asks_as(&self.snapshot)).await);
+    }
+
     /// Whether the spec was edited since it was last taken up, or the object deleted: what is decided now would be on the old one.
     pub(crate) fn is_outdated(&self) -> bool {
-        self.newest.has_changed().is_err() || self.newest.borrow().generation != self.snapshot.generation
+        self.is_deleted() || self.newest.borrow().generation != self.snapshot.generation
+    }
+
+    /// Whether the watch has told of its end.
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.newest.has_changed().is_err()
     }
 
     /// Takes the newest version up. Returns whether it asks for an evaluation.

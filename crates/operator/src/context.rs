@@ -69,6 +69,13 @@ pub(crate) struct Context {
     pub epoch: u64,
 }
 
+impl Context {
+    /// The same, with calls that pass another guard.
+    pub(crate) fn through(&self, guard: ApiGuard) -> Box<Self> {
+        Box::new(Self { guard, ..self.clone() })
+    }
+}
+
 impl std::fmt::Debug for Context {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter

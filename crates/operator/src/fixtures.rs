@@ -69,7 +69,12 @@ impl ScriptedServer {
             members,
             profiles: Profiles::only_built_in(),
             epoch,
-            events: Arc::new(Events::new(client.clone(), &guard, clock.clone(), "test".to_owned())),
+            events: Arc::new(Events::new(
+                client.clone(),
+                Metrics::new(&clock).0,
+                clock.clone(),
+                "test".to_owned(),
+            )),
             client,
             guard,
             clock,

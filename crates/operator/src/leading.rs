@@ -85,7 +85,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
     let rivals = Rivals::watch(&client, &guard, namespace.as_deref(), watches);
     let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), namespace, watches.clone());
     let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
-    let events = Events::new(client.clone(), &guard, clock.clone(), instance(&args));
+    let events = Events::new(client.clone(), metrics.clone(), clock.clone(), instance(&args));
     let profiles = if args.built_in_profiles_only {
         Profiles::only_built_in()
     } else {

@@ -19,6 +19,7 @@ mod membership;
 mod metrics;
 mod metrics_api;
 mod profiles;
+mod queueing;
 mod reconcile;
 mod report;
 mod run;

@@ -26,7 +26,7 @@ async fn start(args: Args) -> anyhow::Result<()> {
     // One provider for the whole process, chosen before anybody makes a TLS connection.
     let installed = rustls::crypto::ring::default_provider().install_default();
     installed.ok().context("failed to install the cryptography of rustls")?;
-    run(args).await?;
+    Box::pin(run(args)).await?;
     Ok(())
 }
 

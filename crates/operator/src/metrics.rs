@@ -55,6 +55,8 @@ pub(crate) struct Metrics {
     leader: Gauge,
     api_requests: Family<ByRequest, Counter>,
     api_request_duration: Histograms<ByVerb>,
+    api_queue_requests: Family<[(&'static str, &'static str); 1], Gauge>,
+    api_queue_wait: Gauge,
     objects: Arc<Objects>,
 }
 
@@ -79,6 +81,8 @@ impl Metrics {
             leader: Gauge::default(),
             api_requests: Family::default(),
             api_request_duration: Family::new_with_constructor(histogram),
+            api_queue_requests: Family::default(),
+            api_queue_wait: Gauge::default(),
             objects: Arc::default(),
         };
         let registry = metrics.registry(clock);
@@ -178,6 +182,15 @@ impl Metrics {
         self.api_request_duration
             .get_or_create(&ByVerb { verb })
             .observe(took.as_secs_f64());
+    }
+
+    /// How many requests of each priority wait for a place, and for how long the oldest has.
+    pub(crate) fn backlog(&self, waiting: impl IntoIterator<Item = (&'static str, usize)>, longest: Duration) {
+        for (priority, count) in waiting {
+            let gauge = self.api_queue_requests.get_or_create(&[("priority", priority)]);
+            gauge.set(count.try_into().unwrap_or(i64::MAX));
+        }
+        self.api_queue_wait.set(longest.as_secs().cast_signed());
     }
 
     fn registry(&self, clock: &Clock) -> Registry {
@@ -299,6 +312,17 @@ impl Metrics {
             "Time until the API server began to answer",
             Unit::Seconds,
             self.api_request_duration.clone(),
+        );
+        registry.register(
+            "api_queue_requests",
+            "Requests that wait for their turn at the API server, by priority",
+            self.api_queue_requests.clone(),
+        );
+        registry.register_with_unit(
+            "api_queue_wait",
+            "How long the oldest of the waiting requests has waited",
+            Unit::Seconds,
+            self.api_queue_wait.clone(),
         );
     }
 }

@@ -40,10 +40,14 @@ pub(crate) async fn take_turn(
     turn: Turn,
     stop: &CancellationToken,
 ) -> EvaluationOutcome {
+    let of_members = autoscaler
+        .has_members()
+        .then(|| context.through(context.guard.of_members()));
+    let context = of_members.as_deref().unwrap_or(context);
     match turn {
         Turn::Evaluate => reconcile(context, autoscaler, stop).await,
         Turn::Look => {
-            look_between(context, autoscaler).await;
+            Box::pin(look_between(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
         }
     }
@@ -58,14 +62,17 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         let Some(plan) = Box::pin(evaluate(context, autoscaler, attempt > 1, stop)).await else {
             return EvaluationOutcome::Abandoned;
         };
+        autoscaler
+            .ticket
+            .allow_until(context.clock.boot().plus(autoscaler.interval() / 5));
         let acted = act(context, autoscaler, plan).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
         let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
-        look_after(context, autoscaler).await;
-        return report(context, autoscaler, acted).await;
+        Box::pin(look_after(context, autoscaler)).await;
+        return Box::pin(report(context, autoscaler, acted)).await;
     }
     unreachable!("the last attempt is reported whatever came of it")
 }

@@ -1,6 +1,9 @@
 //! What was done becomes status, events, metrics and one line of log.
 
+mod grace;
 mod status;
+
+use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
@@ -11,32 +14,44 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use self::status::is_worth_writing;
 use crate::act::{Acted, Effect};
-use crate::api_server::events::EventNote;
+use crate::api_server::events::{BURST, EventNote};
+use crate::api_server::queue::Priority;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
+use crate::autoscaler::ticket::Ticket;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
-use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
+use crate::metrics::{
+    ConditionGauge, EvaluationOutcome, EventOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges,
+};
+use crate::queueing;
 use crate::status_store;
 use status::ConditionChange;
 
+/// How long events may still wait for a place when the term ends: the next leader would not send them.
+const LAST_EVENTS: Duration = Duration::from_secs(2);
+
 /// Reports.
 pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
+    if grace::withhold(autoscaler, &acted) {
+        gauge(context, autoscaler, &acted, &autoscaler.status.newest().conditions);
+        Box::pin(report_look(context, autoscaler)).await;
+        return outcome(&acted);
+    }
     let now = acted.at();
     let next = status::after(autoscaler, &acted, now);
     let changes = news(&mut autoscaler.status, &next);
     log(autoscaler, &acted, &changes);
     gauge(context, autoscaler, &acted, &next.conditions);
-    // First what is to be remembered.
-    let refusal = write(context, autoscaler, &next, now).await;
-    tell(context, autoscaler, &acted, &changes).await;
-    if let Some(Unsaid) = refusal {
-        say_refused(context, autoscaler, now).await;
-    }
-    outcome(&acted)
+    note_events(context, autoscaler, &acted, &changes);
+    let outcome = outcome(&acted);
+    // Thousands may wait at once, and none of them needs this any more.
+    drop((acted, changes));
+    deliver(context, autoscaler, next, now).await;
+    outcome
 }
 
 /// Reports a look at the members between two evaluations.
@@ -51,18 +66,77 @@ pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) 
         conditions,
         operation(&autoscaler.membership),
     );
-    let refusal = write(context, autoscaler, &next, now).await;
     let events = events(&mut autoscaler.membership, &changes);
-    tell_all(context, &autoscaler.snapshot, events, now).await;
-    if let Some(Unsaid) = refusal {
-        say_refused(context, autoscaler, now).await;
+    keep_events(context, autoscaler, events, now);
+    deliver(context, autoscaler, next, now).await;
+}
+
+/// At the end of a term: stores what was withheld or has waited, so that the next leader can go on at once.
+pub(crate) async fn flush(context: &Context, autoscaler: &mut Autoscaler) {
+    let now = autoscaler.now(&context.clock);
+    let (stored, next) = (&autoscaler.status, status::after_look(autoscaler, now));
+    // A memory that was found incomplete since then is whole only after another decision (R16).
+    let is_unsent = if stored.is_flushed() {
+        stored.withheld_since.is_some()
+    } else {
+        autoscaler.ticket.age().is_some() && next.history == stored.newest().history
+    };
+    if autoscaler.is_deleted() {
+        return;
     }
+    if is_unsent {
+        send(context, autoscaler, &next).await;
+    }
+    autoscaler.ticket = Ticket::default();
+    autoscaler.ticket.renew(context.clock.boot().plus(LAST_EVENTS));
+    send_events(context, autoscaler).await;
+}
+
+/// First what is to be remembered, then the events. What finds no place in time is kept for the next turn.
+async fn deliver(context: &Context, autoscaler: &mut Autoscaler, next: MetricAutoscalerStatus, now: Timestamp) {
+    let news = is_news(&autoscaler.status, &next, now);
+    if autoscaler.status.is_due(news, context.clock.boot()) {
+        let Some(placed) = queueing::wait(context, autoscaler, Priority::Status).await else {
+            return autoscaler.status.keep(&next);
+        };
+        if let Some(Unsaid) = Box::pin(write(&placed, autoscaler, &next)).await {
+            Box::pin(say_refused(&placed, autoscaler, now)).await;
+        }
+    } else if news {
+        autoscaler.status.keep(&next);
+    }
+    drop(next);
+    send_events(context, autoscaler).await;
+}
+
+async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
+    while !autoscaler.events.is_empty()
+        && let Some(placed) = queueing::wait(context, autoscaler, Priority::Event).await
+        && let Some((event, at)) = autoscaler.events.pop_front()
+    {
+        Box::pin(context.events.send(&placed.guard, &autoscaler.snapshot, event, at)).await;
+    }
+    autoscaler.events.shrink_to_fit();
+}
+
+/// While a bad reading is withheld, so is its trace in the memory.
+fn is_news(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+    let accepted = &stored.accepted;
+    if stored.withheld_since.is_none() {
+        return is_worth_writing(accepted, next, now);
+    }
+    let without_it = MetricAutoscalerStatus {
+        history: accepted.history.clone(),
+        idle_since: accepted.idle_since.clone(),
+        ..next.clone()
+    };
+    is_worth_writing(accepted, &without_it, now)
 }
 
 /// What is to be told in log and events: each change once, whether or not the status can be written.
 fn news(stored: &mut StoredStatus, next: &MetricAutoscalerStatus) -> Vec<ConditionChange> {
-    let changes = ConditionChange::between(&stored.reported, &next.conditions);
-    stored.reported.clone_from(&next.conditions);
+    let changes = ConditionChange::between(stored.reported(), &next.conditions);
+    stored.report(&next.conditions);
     changes
 }
 
@@ -71,6 +145,7 @@ fn outcome(acted: &Acted) -> EvaluationOutcome {
         (Effect::Held, Acted::Blocked { .. }) => EvaluationOutcome::Inert,
         (Effect::Held, Acted::Decided { .. }) => EvaluationOutcome::Unchanged,
         (Effect::Scaled { .. }, _) => EvaluationOutcome::Changed,
+        (Effect::Queued, _) => EvaluationOutcome::Queued,
         (Effect::Superseded | Effect::Failed(_), _) => EvaluationOutcome::Failed,
     }
 }
@@ -100,7 +175,7 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
             tracing::info!(%namespace, %name, %from, %to, why = %why(acted, *to), "scaled");
         }
         (Effect::Failed(error), _) => tracing::warn!(%namespace, %name, %error, "failed to scale"),
-        (Effect::Held, None) | (Effect::Superseded, _) => {}
+        (Effect::Held, None) | (Effect::Queued | Effect::Superseded, _) => {}
     }
     log_changes(&autoscaler.snapshot, &autoscaler.membership, changes);
 }
@@ -172,7 +247,7 @@ fn condition(of: &Condition) -> ConditionGauge {
 }
 
 /// Events for a change of size, and for conditions that people wait for.
-async fn tell(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
+fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let mut events = events(&mut autoscaler.membership, changes);
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
@@ -180,7 +255,7 @@ async fn tell(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, cha
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
     }
-    tell_all(context, &autoscaler.snapshot, events, acted.at()).await;
+    keep_events(context, autoscaler, events, acted.at());
 }
 
 /// Conditions that people wait for, and what happened to members, each once.
@@ -192,29 +267,20 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
     of_members.into_iter().chain(of_conditions).collect()
 }
 
-async fn tell_all(context: &Context, snapshot: &Snapshot, events: Vec<EventNote>, now: Timestamp) {
-    for event in events {
-        context.events.send(&context.metrics, snapshot, event, now).await;
+/// No more of them than may be sent at once: the oldest go.
+fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events: Vec<EventNote>, now: Timestamp) {
+    autoscaler.events.extend(events.into_iter().map(|event| (event, now)));
+    while autoscaler.events.len() > BURST as usize {
+        autoscaler.events.pop_front();
+        context.metrics.event(EventOutcome::Dropped);
     }
 }
 
 /// A status was refused for what the definition lacks, and nobody has been told yet.
 struct Unsaid;
 
-/// Writes the status if it says something new, or if an earlier attempt came to nothing.
-async fn write(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    next: &MetricAutoscalerStatus,
-    now: Timestamp,
-) -> Option<Unsaid> {
-    let news = is_worth_writing(&autoscaler.status.accepted, next, now);
-    if !autoscaler.status.is_due(news, context.clock.boot()) {
-        if news {
-            autoscaler.status.keep(next);
-        }
-        return None;
-    }
+/// Writes the status, or what a definition that is too old takes of it.
+async fn write(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> Option<Unsaid> {
     let Some(refused) = autoscaler.status.outdated_crd.take() else {
         send(context, autoscaler, next).await;
         return autoscaler.status.outdated_crd.is_some().then_some(Unsaid);
@@ -252,7 +318,7 @@ async fn say_refused(context: &Context, autoscaler: &mut Autoscaler, now: Timest
     send(context, autoscaler, &accepted).await;
     // What matters is still to be stored.
     autoscaler.status.owe();
-    tell(context, autoscaler, &acted, &changes).await;
+    note_events(context, autoscaler, &acted, &changes);
 }
 
 #[cfg(test)]

@@ -11,9 +11,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin::{self, Admin};
-use crate::api_server::client;
 use crate::api_server::client::ClientError;
 use crate::api_server::guard::{ApiGuard, Fence};
+use crate::api_server::{client, overload};
 use crate::args::Args;
 use crate::clock::Clock;
 use crate::health::Checks;
@@ -71,9 +71,12 @@ pub async fn run(args: Args) -> Result<(), RunError> {
     let config = client::config(args.kubeconfig.as_deref()).await?;
     let fence = Fence::closed(clock.clone());
     let args = Arc::new(args);
+    let guard = ApiGuard::new(args.api_timeout, fence.clone());
+    let connect = || client::connect(&config, &clock, &metrics, guard.queue());
+    let (client, own) = (connect()?, connect()?);
     let process = Process {
-        client: client::connect(&config, &clock, &metrics)?,
-        guard: ApiGuard::new(args.api_timeout, fence.clone()),
+        client,
+        guard,
         clock,
         sources: Arc::new(Sources::open(Arc::clone(&args), metrics.clone())?),
         members: Arc::new(Members::new()?),
@@ -82,7 +85,6 @@ pub async fn run(args: Args) -> Result<(), RunError> {
         ready,
         args,
     };
-    let own = client::connect(&config, &process.clock, &process.metrics)?;
     let elector = elector(own, fence, timing, &process);
     let admin = Admin {
         registry,
@@ -106,6 +108,7 @@ pub async fn run(args: Args) -> Result<(), RunError> {
     tokio::select! {
         () = held => Ok(()),
         never = Arc::clone(&process.sources).follow() => match never {},
+        never = overload::watch(process.guard.queue().clone(), metrics.clone()) => match never {},
         Err(error) = served => Err(RunError::Served(error)),
     }
 }

@@ -32,7 +32,7 @@ struct WorkerHandle {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Supervisor {
-    context: Context,
+    context: Arc<Context>,
     handover: Handover,
     progress: Arc<Progress>,
     stop: CancellationToken,
@@ -47,7 +47,7 @@ impl Supervisor {
     pub(crate) fn new(context: Context, handover: Handover, progress: Arc<Progress>, stop: CancellationToken) -> Self {
         let (workers, tasks, listed) = (HashMap::new(), JoinSet::new(), HashSet::new());
         Self {
-            context,
+            context: Arc::new(context),
             handover,
             progress,
             stop,
@@ -94,7 +94,7 @@ impl Supervisor {
         match event {
             Event::Init => self.listed.clear(),
             Event::InitApply(object) => {
-                if let Some(key) = self.apply(&object) {
+                if let Some(key) = self.apply(object) {
                     self.listed.insert(key);
                 }
             }
@@ -112,29 +112,28 @@ impl Supervisor {
                 self.context.rivals.complete();
                 self.progress.note_synced();
             }
-            Event::Apply(object) => drop(self.apply(&object)),
+            Event::Apply(object) => drop(self.apply(object)),
             Event::Delete(object) => {
-                if let Some(snapshot) = Snapshot::of(&object) {
+                if let Some(snapshot) = Snapshot::without_status(object) {
                     self.end(&snapshot.key());
                 }
             }
         }
     }
 
-    fn apply(&mut self, object: &DynamicObject) -> Option<Key> {
-        let snapshot = Arc::new(Snapshot::of(object)?);
-        let key = snapshot.key();
-        self.contend(&snapshot);
-        match self.workers.get(&key) {
-            Some(worker) if worker.uid == snapshot.uid => drop(worker.newest.send_replace(snapshot)),
-            // Deleted and created again under the same name while we were not looking.
-            Some(_) => {
-                self.end(&key);
-                self.contend(&snapshot);
-                self.start(key.clone(), snapshot);
-            }
-            None => self.start(key.clone(), snapshot),
+    fn apply(&mut self, object: DynamicObject) -> Option<Key> {
+        let key = (object.metadata.namespace.clone()?, object.metadata.name.clone()?);
+        let worker = self.workers.get(&key);
+        if worker.map(|worker| &worker.uid) != object.metadata.uid.as_ref() {
+            // It may have been deleted and created again under the same name while we were not looking.
+            self.end(&key);
+            let snapshot = Arc::new(Snapshot::of(&object)?);
+            self.contend(&snapshot);
+            self.start(key.clone(), snapshot);
         }
+        let snapshot = Arc::new(Snapshot::without_status(object)?);
+        self.contend(&snapshot);
+        self.workers.get(&key)?.newest.send_replace(snapshot);
         Some(key)
     }
 
@@ -161,8 +160,12 @@ impl Supervisor {
         let (newest, receiver) = watch::channel(snapshot);
         let autoscaler = Autoscaler::resume(receiver, self.context.settings.min_interval, continuity, epoch, clock);
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
-        self.tasks
-            .spawn(worker::run(self.context.clone(), autoscaler, pace, stop.clone()));
+        self.tasks.spawn(worker::run(
+            self.context.clone(),
+            Box::new(autoscaler),
+            pace,
+            stop.clone(),
+        ));
         self.workers.insert(key, WorkerHandle { uid, newest, stop });
     }
 

@@ -22,7 +22,7 @@ use crate::evaluate::observe::Blocked;
 use crate::liveness::Pace;
 use crate::metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
-use crate::report::{name, report};
+use crate::report::{flush, name, report};
 
 /// Longest pause after panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
@@ -31,11 +31,19 @@ const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
 const ABSENCE: Duration = Duration::from_mins(5);
 
 /// See the module. Returns whether every write has had its answer.
-pub(crate) async fn run(context: Context, autoscaler: Autoscaler, pace: Arc<Pace>, stop: CancellationToken) -> bool {
-    let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
+pub(crate) async fn run(
+    context: Arc<Context>,
+    mut autoscaler: Box<Autoscaler>,
+    pace: Arc<Pace>,
+    stop: CancellationToken,
+) -> bool {
     let evaluation: Evaluation = |context, autoscaler, turn, stop| Box::pin(take_turn(context, autoscaler, turn, stop));
-    let flushed = Box::pin(Worker::new(&context, autoscaler, &stop, evaluation).take_turns(&pace)).await;
-    context.metrics.forget(&name, &uid);
+    let flushed = Worker::new(&context, &mut autoscaler, &stop, evaluation)
+        .take_turns(&pace)
+        .await;
+    context
+        .metrics
+        .forget(&name(&autoscaler.snapshot), &autoscaler.snapshot.uid);
     flushed
 }
 
@@ -45,7 +53,7 @@ type Evaluation =
 
 struct Worker<'a> {
     context: &'a Context,
-    autoscaler: Autoscaler,
+    autoscaler: &'a mut Autoscaler,
     stop: &'a CancellationToken,
     evaluation: Evaluation,
     /// Turns in a row that panicked.
@@ -53,7 +61,13 @@ struct Worker<'a> {
 }
 
 impl<'a> Worker<'a> {
-    fn new(context: &'a Context, autoscaler: Autoscaler, stop: &'a CancellationToken, evaluation: Evaluation) -> Self {
+    fn new(
+        context: &'a Context,
+        autoscaler: &'a mut Autoscaler,
+        stop: &'a CancellationToken,
+        evaluation: Evaluation,
+    ) -> Self {
+        autoscaler.ticket.stop = stop.clone();
         Self {
             context,
             autoscaler,
@@ -71,7 +85,7 @@ impl<'a> Worker<'a> {
             let next = self.next_look().map_or(due, |look| look.min(due));
             tokio::select! {
                 biased;
-                () = self.stop.cancelled() => return self.is_answered(),
+                () = self.stop.cancelled() => return Box::pin(self.finish()).await,
                 edited = self.autoscaler.edited() => match edited {
                     Some(()) => {
                         due = clock.boot().max(earliest);
@@ -87,8 +101,14 @@ impl<'a> Worker<'a> {
                 continue;
             }
             earliest = began.plus(self.context.settings.min_interval);
+            // What is sent rests on readings of one interval ago at most (R28).
+            let until = self
+                .next_beat(Duration::ZERO)
+                .min(began.plus(self.autoscaler.interval()));
+            self.autoscaler.ticket.renew(until);
             let outcome = self.take(Turn::Evaluate).await;
-            metrics.evaluated(outcome, began.since(due), clock.boot().since(began));
+            let took = clock.boot().since(began).saturating_sub(self.autoscaler.ticket.waited);
+            metrics.evaluated(outcome, began.since(due), took);
             due = self.next_evaluation();
             pace.due(due, self.autoscaler.interval());
         }
@@ -96,7 +116,7 @@ impl<'a> Worker<'a> {
 
     /// One turn, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
     async fn take(&mut self, turn: Turn) -> EvaluationOutcome {
-        let taken = AssertUnwindSafe((self.evaluation)(self.context, &mut self.autoscaler, turn, self.stop));
+        let taken = AssertUnwindSafe((self.evaluation)(self.context, self.autoscaler, turn, self.stop));
         if let Ok(outcome) = taken.catch_unwind().await {
             self.panics = 0;
             return outcome;
@@ -114,35 +134,53 @@ impl<'a> Worker<'a> {
         let now = self.autoscaler.now(&self.context.clock);
         let blocked = Acted::blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
         // What panicked may be the report itself.
-        let report = AssertUnwindSafe(report(self.context, &mut self.autoscaler, blocked)).catch_unwind();
+        let report = AssertUnwindSafe(report(self.context, self.autoscaler, blocked)).catch_unwind();
         drop(report.await);
     }
 
-    /// Nothing of this term is on its way: neither a status nor a size.
-    fn is_answered(&mut self) -> bool {
+    /// Returns whether nothing of this term is on its way: neither a status nor a size.
+    async fn finish(&mut self) -> bool {
+        flush(self.context, self.autoscaler).await;
         let now = self.autoscaler.now(&self.context.clock);
-        let Autoscaler { memory, status, .. } = &self.autoscaler;
+        let Autoscaler { memory, status, .. } = &*self.autoscaler;
         memory.unconfirmed.as_ref().is_none_or(|attempt| attempt.is_over(now)) && status.is_flushed()
     }
 
     fn next_look(&self) -> Option<BootTime> {
-        let Autoscaler { membership, status, .. } = &self.autoscaler;
+        let Autoscaler { membership, status, .. } = &*self.autoscaler;
         membership.due().filter(|_| self.panics == 0 && !status.is_gone)
     }
 
-    /// On the beat that all who ask the same question share, or later after panics.
+    /// On the next beat, or later after panics.
     fn next_evaluation(&self) -> BootTime {
-        let (clock, autoscaler, interval) = (&self.context.clock, &self.autoscaler, self.autoscaler.interval());
-        let pause = if self.panics > 0 {
+        let (now, interval, ticket) = (
+            self.context.clock.boot(),
+            self.autoscaler.interval(),
+            &self.autoscaler.ticket,
+        );
+        if self.panics > 0 {
             let pause = interval.saturating_mul(1 << self.panics.min(10));
-            pause.min(LONGEST_QUARANTINE).max(interval)
-        } else if autoscaler.status.is_gone {
-            ABSENCE
+            now.plus(pause.min(LONGEST_QUARANTINE).max(interval))
+        } else if self.autoscaler.status.is_gone {
+            now.plus(ABSENCE)
         } else {
-            let wall = u64::try_from(clock.now().as_millisecond()).unwrap_or(0);
-            until_beat(wall, interval, question(&autoscaler.snapshot, &autoscaler.spec))
-        };
-        clock.boot().plus(pause)
+            ticket
+                .since
+                .and(ticket.until)
+                .unwrap_or_else(|| self.next_beat(ticket.waited))
+        }
+    }
+
+    /// Of those who ask the same question. To have waited for the API server makes nobody miss one.
+    fn next_beat(&self, waited: Duration) -> BootTime {
+        let (clock, autoscaler) = (&self.context.clock, &self.autoscaler);
+        let wall = u64::try_from((clock.now() - waited).as_millisecond()).unwrap_or(0);
+        let pause = until_beat(
+            wall,
+            autoscaler.interval(),
+            question(&autoscaler.snapshot, &autoscaler.spec),
+        );
+        clock.boot().plus(pause.saturating_sub(waited))
     }
 }
 
@@ -202,12 +240,14 @@ mod tests {
         let stop = CancellationToken::new();
         let mut tasks = JoinSet::new();
         for (name, evaluation) in [("failing", panics), ("sound", holds)] {
-            let (autoscaler, newest) = server.create(name, &context.clock);
+            let (mut autoscaler, newest) = server.create(name, &context.clock);
             let pace = progress.begin(autoscaler.snapshot.key());
             let (context, stop) = (context.clone(), stop.clone());
             tasks.spawn(async move {
                 let _newest = newest;
-                Box::pin(Worker::new(&context, autoscaler, &stop, evaluation).take_turns(&pace)).await
+                Worker::new(&context, &mut autoscaler, &stop, evaluation)
+                    .take_turns(&pace)
+                    .await
             });
         }
         tokio::time::sleep(Duration::from_mins(10)).await;

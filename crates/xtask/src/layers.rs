@@ -15,10 +15,11 @@ const LAYERS: &str = "
     supervisor: worker autoscaler context workload liveness leader api_server
     worker: reconcile report act evaluate autoscaler context liveness api_server metrics clock
     reconcile: report act evaluate membership autoscaler context metrics
-    report: act evaluate status_store autoscaler context workload api_server metrics
-    act: evaluate status_store autoscaler context workload metrics
+    report: act evaluate queueing status_store autoscaler context workload api_server metrics
+    act: evaluate queueing status_store autoscaler context workload api_server metrics
     evaluate: autoscaler context sources metrics_api workload api_server args
     membership: status_store autoscaler context profiles workload api_server metrics clock
+    queueing: autoscaler context api_server
     status_store: autoscaler context api_server
     autoscaler: profiles sources metrics_api workload api_server args clock
     context: profiles member_client sources metrics_api workload api_server metrics args clock

@@ -60,6 +60,19 @@ tests:
       exp_annotations:
         summary: One evaluation in a hundred begins more than 5 seconds late.
         runbook_url: docs/guide/operate.md#metricautoscalerlate
+- name: requests wait for a minute, and later for long
+  interval: 1m
+  input_series:
+  - {series: 'metric_autoscaler_api_queue_wait_seconds{namespace="ops"}', values: '0 60 0x8 90 0 90x10'}
+  alert_rule_test:
+  - {alertname: MetricAutoscalerOverloaded, eval_time: 7m}
+  - alertname: MetricAutoscalerOverloaded
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: ops}
+      exp_annotations:
+        summary: Requests wait up to 1m 30s for the API server, so workloads are scaled late.
+        runbook_url: docs/guide/operate.md#metricautoscaleroverloaded
 - name: one panic
   interval: 1m
   input_series:

@@ -57,7 +57,9 @@ async fn r20_a_count_set_by_hand_between_reading_and_writing_stays() {
             .await
             > 0.0
     );
-    assert_eq!(env.scale_writes_since(mark).await, []);
+    // Where the watch has not told of it yet, the API server refuses the write.
+    let writes = env.scale_writes_since(mark).await;
+    assert!(writes.iter().all(|write| write.code == 422), "{writes:#?}");
 }
 
 #[tokio::test]

@@ -21,6 +21,7 @@ use kube::{Client, Config};
 use tower::{BoxError, ServiceBuilder};
 
 use self::observe::ObserveLayer;
+use super::queue::Queue;
 use crate::clock::Clock;
 use crate::metrics::Metrics;
 
@@ -74,14 +75,14 @@ async fn from_file(path: &Path) -> Result<Config, KubeconfigError> {
 }
 
 /// A client with connections of its own.
-pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics) -> Result<Client, ClientError> {
+pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: &Queue) -> Result<Client, ClientError> {
     let build = |error| ClientError::Build(Box::new(error));
     let connector = config.rustls_https_connector_with_connector(tcp()).map_err(build)?;
     let client = hyper_util::client::legacy::Builder::new(TokioExecutor::new())
         .pool_timer(TokioTimer::new())
         .build::<_, Body>(connector);
     let service = ServiceBuilder::new()
-        .layer(ObserveLayer::new(clock.clone(), metrics.clone()))
+        .layer(ObserveLayer::new(clock.clone(), metrics.clone(), queue.clone()))
         .map_err(BoxError::from)
         .timeout(HEAD_OF_ANSWER)
         .layer(config.base_uri_layer())

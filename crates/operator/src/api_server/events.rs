@@ -25,13 +25,10 @@ use crate::clock::{BootTime, Clock};
 use crate::metrics::{EventOutcome, Metrics};
 
 /// Events an object may have at once.
-const BURST: u32 = 25;
+pub(crate) const BURST: u32 = 25;
 
 /// Then one more in this time.
 const REFILL: Duration = Duration::from_mins(5);
-
-/// Events that are sent at once: a burst of them takes no place from what changes sizes.
-const IN_FLIGHT: usize = 4;
 
 /// Longest note that the API server takes, in bytes.
 const MAX_NOTE: usize = 1024;
@@ -91,7 +88,7 @@ impl EventNote {
 /// Sends events, and forgets what cannot be sent: an event is news, not memory.
 pub(crate) struct Events {
     client: Client,
-    guard: ApiGuard,
+    metrics: Metrics,
     clock: Clock,
     instance: String,
     /// The number in the newest name.
@@ -134,10 +131,10 @@ impl Budget {
 
 impl Events {
     /// `instance` is the name of this replica.
-    pub(crate) fn new(client: Client, guard: &ApiGuard, clock: Clock, instance: String) -> Self {
+    pub(crate) fn new(client: Client, metrics: Metrics, clock: Clock, instance: String) -> Self {
         Self {
             client,
-            guard: guard.with_own_places(IN_FLIGHT),
+            metrics,
             clock,
             instance,
             newest: Mutex::default(),
@@ -146,20 +143,20 @@ impl Events {
     }
 
     /// Sends one event about an autoscaler, related to its target.
-    pub(crate) async fn send(&self, metrics: &Metrics, about: &Snapshot, event_note: EventNote, now: Timestamp) {
+    pub(crate) async fn send(&self, guard: &ApiGuard, about: &Snapshot, event_note: EventNote, now: Timestamp) {
         if !self.spend(&about.uid, event_note.reason == reason::OPERATION_BEGUN) {
-            metrics.event(EventOutcome::Dropped);
+            self.metrics.event(EventOutcome::Dropped);
             return;
         }
         let related = about.spec().map(|spec| &spec.scale_target_ref);
         let event = self.event(about, related, event_note, now);
-        self.create(metrics, &about.namespace, &event).await;
+        self.create(guard, &about.namespace, &event).await;
     }
 
     /// Sends one event about the target of an autoscaler that will not be there to be asked.
     pub(crate) async fn send_on_target(
         &self,
-        metrics: &Metrics,
+        guard: &ApiGuard,
         about: &Snapshot,
         target: &ScaleTargetRef,
         event_note: EventNote,
@@ -169,20 +166,16 @@ impl Events {
         if let Some(target) = &mut event.related {
             std::mem::swap(&mut event.involved_object, target);
         }
-        self.create(metrics, &about.namespace, &event).await;
+        self.create(guard, &about.namespace, &event).await;
     }
 
-    async fn create(&self, metrics: &Metrics, namespace: &str, event: &Event) {
+    async fn create(&self, guard: &ApiGuard, namespace: &str, event: &Event) {
         let api: Api<Event> = Api::namespaced(self.client.clone(), namespace);
         let parameters = PostParams::default();
-        match self
-            .guard
-            .write("create an event", api.create(&parameters, event))
-            .await
-        {
-            Ok(_) => metrics.event(EventOutcome::Sent),
+        match guard.write("create an event", api.create(&parameters, event)).await {
+            Ok(_) => self.metrics.event(EventOutcome::Sent),
             Err(error) => {
-                metrics.event(EventOutcome::Failed);
+                self.metrics.event(EventOutcome::Failed);
                 tracing::warn!(category = error.category(), "failed to create an event");
             }
         }

@@ -1,4 +1,4 @@
-//! The guard that calls to the API server pass: a deadline, a place in line, and for writes a valid lease. All but the watches,
+//! The guard that calls to the API server pass: a place in the queue, then a deadline, and for writes a valid lease. All but the watches,
 //! and those about the lease, which has deadlines of its own.
 //!
 //! kube has no read deadline of its own and retries for minutes, so without this a black-holed request would hang an
@@ -10,11 +10,13 @@ use std::time::Duration;
 
 use kube::core::Status;
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
 
+use super::queue::{PLACES, Place, Priority, Queue};
 use crate::clock::{BootTime, Clock};
 
-/// Requests in flight at once. HTTP/1.1 needs a connection each, and 1,000 at once take longer than 16 at a time.
-const IN_FLIGHT: usize = 16;
+/// How long a call waits in the queue if its caller has no place yet. Evaluations that wait longer count as overdue.
+const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
 /// Why a call did not succeed.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +35,13 @@ pub(crate) enum CallError {
         /// What was not tried.
         what: &'static str,
     },
-    /// Not sent: it waited in line for too long.
+    /// Not sent: no place became free.
+    #[error("failed to {what}: too many requests are waiting for the API server")]
+    Overloaded {
+        /// What was not tried.
+        what: &'static str,
+    },
+    /// Not sent: it waited for too long.
     #[error("failed to {what}: what it rests on had become too old")]
     TooLate {
         /// What was not tried.
@@ -58,7 +66,7 @@ impl CallError {
                 kube::Error::Api(status) => Some(status.code),
                 _ => None,
             },
-            Self::Timeout { .. } | Self::NotLeader { .. } | Self::TooLate { .. } => None,
+            Self::Timeout { .. } | Self::NotLeader { .. } | Self::Overloaded { .. } | Self::TooLate { .. } => None,
         }
     }
 
@@ -67,6 +75,7 @@ impl CallError {
         match self {
             Self::Timeout { .. } => "timeout",
             Self::NotLeader { .. } => "not_leader",
+            Self::Overloaded { .. } => "overloaded",
             Self::TooLate { .. } => "too_late",
             Self::Api { .. } => match self.code() {
                 Some(401) => "unauthorized",
@@ -87,7 +96,7 @@ impl CallError {
     pub(crate) fn is_unknown_kind(&self) -> bool {
         match self {
             Self::Api { source, .. } => matches!(&**source, kube::Error::Discovery(_)) || self.is_not_found(),
-            Self::Timeout { .. } | Self::NotLeader { .. } | Self::TooLate { .. } => false,
+            Self::Timeout { .. } | Self::NotLeader { .. } | Self::Overloaded { .. } | Self::TooLate { .. } => false,
         }
     }
 
@@ -95,7 +104,7 @@ impl CallError {
     pub(crate) fn is_unknown(&self) -> bool {
         match self {
             Self::Timeout { .. } | Self::Api { .. } => self.code().is_none_or(|code| code >= 500),
-            Self::NotLeader { .. } | Self::TooLate { .. } => false,
+            Self::NotLeader { .. } | Self::Overloaded { .. } | Self::TooLate { .. } => false,
         }
     }
 
@@ -124,7 +133,7 @@ impl CallError {
                 }
                 _ => false,
             },
-            Self::Timeout { .. } | Self::NotLeader { .. } | Self::TooLate { .. } => false,
+            Self::Timeout { .. } | Self::NotLeader { .. } | Self::Overloaded { .. } | Self::TooLate { .. } => false,
         }
     }
 
@@ -194,7 +203,20 @@ impl Fence {
 pub(crate) struct ApiGuard {
     limit: Duration,
     fence: Fence,
-    places: Arc<Semaphore>,
+    queue: Queue,
+    of_members: Arc<Semaphore>,
+    places: Places,
+}
+
+/// Where the calls of a guard get their place.
+#[derive(Debug, Clone)]
+enum Places {
+    /// In the queue, each by itself.
+    Queued,
+    /// They have one there, and take it one after the other.
+    Held { _place: Arc<Place> },
+    /// Beside the queue. To wait for one of these counts towards the deadline.
+    Own(Arc<Semaphore>),
 }
 
 impl ApiGuard {
@@ -203,17 +225,39 @@ impl ApiGuard {
         Self {
             limit,
             fence,
-            places: Arc::new(Semaphore::new(IN_FLIGHT)),
+            queue: Queue::default(),
+            of_members: Arc::new(Semaphore::new(PLACES)),
+            places: Places::Queued,
         }
     }
 
-    /// The same guard with a line of its own: what waits there takes no place from anybody else.
+    pub(crate) fn queue(&self) -> &Queue {
+        &self.queue
+    }
+
+    /// The same guard once it has a place in the queue. One that needs none has it at once.
+    pub(crate) async fn with_place(&self, priority: Priority, since: Instant) -> Self {
+        let Places::Queued = self.places else {
+            return self.clone();
+        };
+        let place = Arc::new(self.queue.enter(priority, since).await);
+        self.with(Places::Held { _place: place })
+    }
+
+    /// The same guard for clusters: a member that has left must not wait behind a thousand changes of size (M2).
+    #[must_use]
+    pub(crate) fn of_members(&self) -> Self {
+        self.with(Places::Own(self.of_members.clone()))
+    }
+
+    /// The same guard with places of its own: what waits there takes no place from anybody else.
     #[must_use]
     pub(crate) fn with_own_places(&self, places: usize) -> Self {
-        Self {
-            places: Arc::new(Semaphore::new(places)),
-            ..self.clone()
-        }
+        self.with(Places::Own(Arc::new(Semaphore::new(places))))
+    }
+
+    fn with(&self, places: Places) -> Self {
+        Self { places, ..self.clone() }
     }
 
     /// Whether a write may be started now: for what goes past the API server, to the members of a cluster (M15).
@@ -264,8 +308,13 @@ impl ApiGuard {
         call: impl Future<Output = Result<T, kube::Error>>,
         allowed: impl FnOnce() -> Result<(), CallError>,
     ) -> Result<T, CallError> {
-        let limited = tokio::time::timeout(self.limit, async {
-            let _place = self.places.acquire().await.expect("the semaphore is never closed");
+        let guard = timeout(LONGEST_WAIT, self.with_place(Priority::Read, Instant::now())).await;
+        let guard = guard.map_err(|_| CallError::Overloaded { what })?;
+        let limited = timeout(self.limit, async {
+            let _own = match &guard.places {
+                Places::Own(places) => places.acquire().await.ok(),
+                Places::Queued | Places::Held { .. } => None,
+            };
             allowed()?;
             call.await.map_err(|source| CallError::Api {
                 what,
@@ -281,6 +330,9 @@ impl ApiGuard {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+    use futures::future::join_all;
+
     use super::*;
 
     async fn never() -> Result<(), kube::Error> {
@@ -299,14 +351,14 @@ mod tests {
             .map(|seconds| clock.boot().plus(Duration::from_secs(seconds)))
             .into();
         let busy = Duration::from_secs(3);
-        let all_places = (0..IN_FLIGHT).map(|_| {
+        let all_places = (0..PLACES).map(|_| {
             guard.read("wait", async {
                 tokio::time::sleep(busy).await;
                 Ok(())
             })
         });
         let sent = |last| guard.write_until("write", last, std::future::ready(Ok(())));
-        let (_, too_late, in_time) = tokio::join!(futures::future::join_all(all_places), sent(soon), sent(later));
+        let (_, too_late, in_time) = tokio::join!(join_all(all_places), sent(soon), sent(later));
         assert!(matches!(too_late, Err(CallError::TooLate { .. })), "{too_late:?}");
         assert!(in_time.is_ok(), "{in_time:?}");
         // The process stood still just before.
@@ -316,13 +368,39 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn r28_the_deadline_begins_and_the_fence_is_asked_when_the_place_is_won() {
+        let clock = Clock::simulated(0);
+        let fence = Fence::closed(clock.clone());
+        fence.open_until(clock.boot().plus(Duration::from_secs(10)));
+        let guard = ApiGuard::new(Duration::from_secs(5), fence);
+        let slow = async || tokio::time::sleep(Duration::from_secs(4)).map(Ok).await;
+        // Sent after 0, 4 and 8 s; the last would be after 12 s.
+        let writes = join_all((0..=3 * PLACES).map(|_| guard.write("write", slow()))).await;
+        let refused: Vec<_> = writes.into_iter().filter_map(Result::err).collect();
+        assert!(matches!(refused[..], [CallError::NotLeader { .. }]), "{refused:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r28_members_do_not_wait_in_the_queue_and_nobody_waits_there_for_ever() {
+        let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(Clock::simulated(0)));
+        let _all = join_all((0..PLACES).map(|_| guard.with_place(Priority::Restore, Instant::now()))).await;
+        let at_once = || std::future::ready(Ok(()));
+        assert!(matches!(
+            guard.of_members().read("read", at_once()).now_or_never(),
+            Some(Ok(()))
+        ));
+        let unsent = guard.read("read", at_once()).await.unwrap_err();
+        assert_eq!((unsent.category(), unsent.is_unknown()), ("overloaded", false));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn what_waits_in_a_line_of_its_own_takes_no_place_from_others() {
         const LIMIT: Duration = Duration::from_secs(5);
         let guard = ApiGuard::new(LIMIT, Fence::closed(Clock::simulated(0)));
         let apart = guard.with_own_places(1);
         let began = tokio::time::Instant::now();
-        let hanging = (0..2 * IN_FLIGHT).map(|_| apart.read("wait", never()));
-        let (_, read) = tokio::join!(futures::future::join_all(hanging), async {
+        let hanging = (0..2 * PLACES).map(|_| apart.read("wait", never()));
+        let (_, read) = tokio::join!(join_all(hanging), async {
             let read = guard.read("read", std::future::ready(Ok(()))).await;
             (read.is_ok(), began.elapsed())
         });

@@ -89,6 +89,12 @@ impl Snapshot {
         })
     }
 
+    /// The same for a worker that runs, which knows the status better than the watch does.
+    pub(crate) fn without_status(mut object: DynamicObject) -> Option<Self> {
+        object.data.as_object_mut()?.swap_remove("status");
+        Self::of(&object)
+    }
+
     /// What is wanted, if it could be read.
     pub(crate) fn spec(&self) -> Option<&MetricAutoscalerSpec> {
         self.parsed.spec.as_ref().ok()

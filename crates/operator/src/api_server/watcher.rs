@@ -20,6 +20,8 @@ const FIRST: Duration = Duration::from_millis(800);
 const LONGEST: Duration = Duration::from_secs(30);
 /// Without a failure for so long, a watch works: it says nothing while nothing changes.
 const QUIET: Duration = Duration::from_mins(2);
+/// Objects of a list that are held at once. Untyped, each takes some tens of kB.
+const PAGE: u32 = 100;
 /// So many refused starts in a row, whatever the answer, are reason enough for a new list.
 const STARTS: u32 = 5;
 
@@ -38,7 +40,7 @@ pub(crate) struct ResilientWatcher {
 
 impl ResilientWatcher {
     pub(crate) fn new(api: Api<DynamicObject>, config: Config) -> Self {
-        let now = Instant::now();
+        let (now, config) = (Instant::now(), config.page_size(PAGE));
         Self {
             stream: watcher(api.clone(), config.clone()).boxed(),
             api,

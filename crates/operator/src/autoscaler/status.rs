@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::Status;
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::outdated_crd::OutdatedCrd;
@@ -22,12 +23,14 @@ pub(crate) struct StoredStatus {
     pub accepted: MetricAutoscalerStatus,
     /// The version of the object that it was accepted at.
     pub resource_version: String,
-    /// The conditions as log and events last had them.
-    pub reported: Vec<Condition>,
+    /// Since when a bad reading is not told, and what the memory has of it not stored (R29).
+    pub withheld_since: Option<Timestamp>,
     /// The API server does not know the autoscaler any more: nothing is done until the watch says what became of it.
     pub is_gone: bool,
     /// A status that the definition installed has no room for.
     pub outdated_crd: Option<OutdatedCrd>,
+    /// The conditions as log and events last had them, if they are not those accepted.
+    reported: Option<Vec<Condition>>,
     /// A later one that has not been accepted: what it says of changes is said nowhere else.
     unaccepted: Option<Box<MetricAutoscalerStatus>>,
     /// What is remembered by in statuses whose fate nobody told us, since the last one that was accepted.
@@ -78,7 +81,8 @@ impl StoredStatus {
     /// What a watch delivered. Something is owed if more is known of it than it says.
     pub(crate) fn found(status: MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
         Self {
-            reported: status.conditions.clone(),
+            withheld_since: None,
+            reported: None,
             accepted: status,
             is_gone: false,
             outdated_crd: None,
@@ -94,6 +98,16 @@ impl StoredStatus {
     /// The last status that was told, accepted or not: the next one goes on from it.
     pub(crate) fn newest(&self) -> &MetricAutoscalerStatus {
         self.unaccepted.as_deref().unwrap_or(&self.accepted)
+    }
+
+    /// The conditions as log and events last had them.
+    pub(crate) fn reported(&self) -> &[Condition] {
+        self.reported.as_deref().unwrap_or(&self.accepted.conditions)
+    }
+
+    /// Log and events have these now.
+    pub(crate) fn report(&mut self, conditions: &[Condition]) {
+        self.reported = (!are_alike(conditions, &self.accepted.conditions)).then(|| conditions.to_vec());
     }
 
     /// Everything that was to be written has been accepted.
@@ -126,14 +140,18 @@ impl StoredStatus {
 
     /// The API server holds one that is not ours.
     pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
-        self.accepted = found.cloned().unwrap_or_default();
+        let before = std::mem::replace(&mut self.accepted, found.cloned().unwrap_or_default());
+        self.reported.get_or_insert(before.conditions);
         StatusWrite::Overwritten
     }
 
     /// The API server holds it.
     pub(crate) fn accept(&mut self, status: MetricAutoscalerStatus, resource_version: String) {
+        let reported = self.reported.take();
+        let reported = reported.unwrap_or_else(|| std::mem::take(&mut self.accepted.conditions));
         *self = Self {
-            reported: std::mem::take(&mut self.reported),
+            reported: (!are_alike(&reported, &status.conditions)).then_some(reported),
+            withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
             ..Self::found(status, resource_version, false)
         };
@@ -176,6 +194,14 @@ impl StoredStatus {
             }
         }
     }
+}
+
+/// Whether they differ in their messages and times at most.
+fn are_alike(these: &[Condition], others: &[Condition]) -> bool {
+    fn gist(of: &Condition) -> [&str; 3] {
+        [&of.type_, &of.status, &of.reason]
+    }
+    these.iter().map(gist).eq(others.iter().map(gist))
 }
 
 /// Status, reason and message of one condition.

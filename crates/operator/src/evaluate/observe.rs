@@ -305,9 +305,9 @@ fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<R
 async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) -> Result<TargetView, TargetError> {
     let (context, namespace) = (input.context, &input.snapshot.namespace);
     if input.is_anew {
-        return context.targets.live(reference, namespace).await;
+        return context.targets.live(&context.guard, reference, namespace).await;
     }
-    let watched = context.targets.watched(reference, namespace).await?;
+    let watched = context.targets.watched(&context.guard, reference, namespace).await?;
     let same = memory.target_uid.as_deref().is_none_or(|uid| uid == watched.uid);
     if same
         && memory
@@ -317,7 +317,7 @@ async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) 
     {
         return Ok(watched);
     }
-    context.targets.live(reference, namespace).await
+    context.targets.live(&context.guard, reference, namespace).await
 }
 
 impl From<TargetError> for Obstacle {

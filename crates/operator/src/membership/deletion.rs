@@ -66,7 +66,7 @@ async fn abandon(context: &Context, parts: &mut MembershipParts<'_>) {
     if let Some(reference) = parts.membership.reference.clone() {
         let events = &context.events;
         events
-            .send_on_target(&context.metrics, parts.snapshot, &reference, event_note, now)
+            .send_on_target(&context.guard, parts.snapshot, &reference, event_note, now)
             .await;
     }
     parts.membership.rest();

@@ -16,6 +16,8 @@ pub(crate) enum EvaluationOutcome {
     Inert,
     /// A change was wanted and could not be made.
     Failed,
+    /// A change was wanted, and still waited for the API server when the next evaluation was due.
+    Queued,
     /// It ended early, because the term or the process did.
     Abandoned,
     /// It panicked.
@@ -23,11 +25,12 @@ pub(crate) enum EvaluationOutcome {
 }
 
 impl EvaluationOutcome {
-    pub(super) const ALL: [Self; 6] = [
+    pub(super) const ALL: [Self; 7] = [
         Self::Changed,
         Self::Unchanged,
         Self::Inert,
         Self::Failed,
+        Self::Queued,
         Self::Abandoned,
         Self::Panicked,
     ];
@@ -38,6 +41,7 @@ impl EvaluationOutcome {
             Self::Unchanged => "unchanged",
             Self::Inert => "inert",
             Self::Failed => "failed",
+            Self::Queued => "queued",
             Self::Abandoned => "abandoned",
             Self::Panicked => "panicked",
         }

@@ -38,7 +38,7 @@ pub const SERIES_WITH_MEMBERSHIP: usize = 12;
 pub const SERIES_OF_A_METRIC: usize = 3;
 
 /// What the values of each label are.
-pub const METRIC_LABELS: [(&str, &str); 20] = [
+pub const METRIC_LABELS: [(&str, &str); 21] = [
     ("namespace", "namespace of the autoscaler"),
     ("name", "name of the autoscaler"),
     ("metric", "name of the metric in `spec.metrics`"),
@@ -71,6 +71,10 @@ pub const METRIC_LABELS: [(&str, &str); 20] = [
         "resource of the request, as in RBAC. `discovery` if the request is not for a resource",
     ),
     ("code", "HTTP status of the answer, or `none` if there was no answer"),
+    (
+        "priority",
+        "`restore` (from 0, or to `minReplicas`), `read`, `scale_up`, `scale_down`, `status` or `event`, the most urgent first",
+    ),
     ("version", "version of the operator"),
     ("commit", "commit that the operator was built from"),
 ];
@@ -113,6 +117,7 @@ pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
 
 /// Metrics without a series are not shown: one of each.
 fn exercise(metrics: &Metrics) {
+    metrics.backlog([("status", 0)], Duration::ZERO);
     let took = Duration::from_millis(20);
     let source = metrics.of_source("default");
     source.finished(RequestKind::Query, Outcome::Answered, took);

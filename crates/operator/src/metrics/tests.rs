@@ -81,6 +81,8 @@ fn every_family_has_its_name_and_unit() {
         "metric_autoscaler_events_total counter",
         "metric_autoscaler_api_requests_total counter",
         "metric_autoscaler_api_request_duration_seconds histogram",
+        "metric_autoscaler_api_queue_requests gauge",
+        "metric_autoscaler_api_queue_wait_seconds gauge",
         "metric_autoscaler_operations_total counter",
         "metric_autoscaler_operation_stalls_total counter",
         "metric_autoscaler_operation_proof_to_patch_seconds histogram",

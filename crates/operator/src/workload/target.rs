@@ -1,4 +1,4 @@
-//! The workloads: any kind with a scale subresource, watched once per kind, read live before a write.
+//! The workloads: any kind with a scale subresource, watched once per kind, read live where the watch may be behind.
 //!
 //! At rest a target costs no request: its kind is watched, and of each object only a few numbers are kept.
 
@@ -224,10 +224,15 @@ impl Targets {
     }
 
     /// The object as the watch last saw it; asked for, while the watch keeps failing and would not know.
-    pub(crate) async fn watched(&self, reference: &ScaleTargetRef, namespace: &str) -> Result<TargetView, TargetError> {
+    pub(crate) async fn watched(
+        &self,
+        guard: &ApiGuard,
+        reference: &ScaleTargetRef,
+        namespace: &str,
+    ) -> Result<TargetView, TargetError> {
         let kind = self.kind(reference).await?;
         if kind.views.trouble().is_some_and(|trouble| trouble.is_lasting()) {
-            return self.read(&kind, reference, namespace).await;
+            return Box::pin(self.live(guard, reference, namespace)).await;
         }
         let Some(view) = kind.views.get(namespace, &reference.name) else {
             return Err(not_found(reference, kind.views.names(namespace)));
@@ -236,50 +241,34 @@ impl Targets {
             return Ok(view);
         }
         // A custom resource: only its scale tells the count. Asked once per version of the object.
-        self.read(&kind, reference, namespace).await
+        Box::pin(self.live(guard, reference, namespace)).await
     }
 
     /// The object as it is now, in one consistent answer (R20).
-    pub(crate) async fn live(&self, reference: &ScaleTargetRef, namespace: &str) -> Result<TargetView, TargetError> {
-        let kind = self.kind(reference).await?;
-        self.read(&kind, reference, namespace).await
-    }
-
-    async fn read(&self, kind: &Kind, reference: &ScaleTargetRef, namespace: &str) -> Result<TargetView, TargetError> {
-        let view = scale::read_live(&self.api(kind, namespace, &reference.name)).await?;
-        let view = view.ok_or_else(|| not_found(reference, Vec::new()))?;
-        kind.keep(namespace, &reference.name, &view);
-        Ok(view)
-    }
-
-    fn api<'a>(&'a self, kind: &'a Kind, namespace: &str, name: &'a str) -> TargetApi<'a> {
-        let (api, guard) = (dynamic(&self.client, &kind.resource, Some(namespace)), &self.guard);
-        TargetApi { api, guard, kind, name }
-    }
-
-    /// Writes the count, if the object is still the one decided on.
-    pub(crate) async fn scale(
+    pub(crate) async fn live(
         &self,
+        guard: &ApiGuard,
         reference: &ScaleTargetRef,
         namespace: &str,
-        decided_on: &TargetView,
-        to: Replicas,
-    ) -> Result<ScaleOutcome, TargetError> {
+    ) -> Result<TargetView, TargetError> {
+        self.through(guard, reference, namespace).await?.read().await
+    }
+
+    /// One target, whose calls pass this guard.
+    pub(crate) async fn through<'a>(
+        &self,
+        guard: &'a ApiGuard,
+        reference: &'a ScaleTargetRef,
+        namespace: &'a str,
+    ) -> Result<TargetApi<'a>, TargetError> {
         let kind = self.kind(reference).await?;
-        let outcome = scale::write_scale(&self.api(&kind, namespace, &reference.name), decided_on, to).await?;
-        if let ScaleOutcome::Written {
-            replicas,
-            resource_version,
-        } = &outcome
-        {
-            let view = TargetView {
-                replicas: Some(*replicas),
-                resource_version: resource_version.clone(),
-                ..decided_on.clone()
-            };
-            kind.keep(namespace, &reference.name, &view);
-        }
-        Ok(outcome)
+        Ok(TargetApi {
+            api: dynamic(&self.client, &kind.resource, Some(namespace)),
+            guard,
+            kind,
+            namespace,
+            name: &reference.name,
+        })
     }
 }
 

@@ -1,17 +1,18 @@
-//! Counts every request, and reads the API server's clock from its answers (R17). Changes nothing.
+//! Counts every request, and reads from its answer the API server's clock (R17) and its wish for a pause (R28). Changes nothing.
 
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use http::header::DATE;
+use http::header::{DATE, RETRY_AFTER};
 use http::{HeaderMap, Request, Response};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822;
 use tower::{Layer, Service};
 
 use super::request::RequestName;
+use crate::api_server::queue::Queue;
 use crate::clock::Clock;
 use crate::metrics::Metrics;
 
@@ -23,11 +24,12 @@ const PROMPT: Duration = Duration::from_secs(1);
 pub(super) struct ObserveLayer {
     clock: Clock,
     metrics: Metrics,
+    queue: Queue,
 }
 
 impl ObserveLayer {
-    pub(super) fn new(clock: Clock, metrics: Metrics) -> Self {
-        Self { clock, metrics }
+    pub(super) fn new(clock: Clock, metrics: Metrics, queue: Queue) -> Self {
+        Self { clock, metrics, queue }
     }
 }
 
@@ -103,6 +105,14 @@ impl Unanswered {
         if let Some(date) = server_date(headers).filter(|_| took < PROMPT) {
             self.with.clock.note_server_date(date);
         }
+        // A read may be refused by one adapter of metrics, or by a cache that is not filled yet; events have limits of their own.
+        let is_about_all = ["patch", "update"].contains(&self.name.verb);
+        let seconds = headers
+            .get(RETRY_AFTER)
+            .and_then(|text| text.to_str().ok()?.parse().ok());
+        if let Some(seconds) = seconds.filter(|_| code == 429 && is_about_all) {
+            self.with.queue.pause(Duration::from_secs(seconds));
+        }
     }
 }
 
@@ -129,6 +139,7 @@ mod tests {
     use tower::{ServiceExt, service_fn};
 
     use super::*;
+    use crate::api_server::queue::Priority;
 
     fn request() -> Request<()> {
         Request::get("/apis/apps/v1/deployments").body(()).unwrap()
@@ -154,7 +165,7 @@ mod tests {
         // The simulated clock starts at 1970-01-01T00:00:00Z.
         for (delay, skew) in [(Duration::from_millis(900), -59_100), (Duration::from_millis(1_100), 0)] {
             let clock = Clock::simulated(0);
-            let layer = ObserveLayer::new(clock.clone(), Metrics::new(&clock).0);
+            let layer = ObserveLayer::new(clock.clone(), Metrics::new(&clock).0, Queue::default());
             layer
                 .layer(service_fn(|_| answer(delay)))
                 .oneshot(request())
@@ -165,10 +176,34 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn r28_a_write_that_is_throttled_pauses_the_queue() {
+        for (method, retry_after, paused) in [
+            ("PATCH", "7", 7),
+            ("PATCH", "soon", 0),
+            ("POST", "7", 0),
+            ("GET", "7", 0),
+        ] {
+            let (clock, queue, began) = (Clock::simulated(0), Queue::default(), tokio::time::Instant::now());
+            let layer = ObserveLayer::new(clock.clone(), Metrics::new(&clock).0, queue.clone());
+            let throttled = service_fn(move |_| async move {
+                Response::builder()
+                    .status(429)
+                    .header(RETRY_AFTER, retry_after)
+                    .body(())
+            });
+            let mut request = request();
+            *request.method_mut() = method.parse().unwrap();
+            layer.layer(throttled).oneshot(request).await.unwrap();
+            queue.enter(Priority::Restore, began).await;
+            assert_eq!(began.elapsed().as_secs(), paused, "{method}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn answers_failures_and_abandoned_requests_are_counted() {
         let clock = Clock::simulated(0);
         let (metrics, registry) = Metrics::new(&clock);
-        let layer = ObserveLayer::new(clock, metrics);
+        let layer = ObserveLayer::new(clock, metrics, Queue::default());
         layer
             .layer(service_fn(|_| answer(Duration::ZERO)))
             .oneshot(request())

@@ -25,7 +25,11 @@ async fn e83_a_scale_that_cannot_be_read_is_told_as_such() {
     let reference = json!({"apiVersion": "example.com/v1", "kind": "Broker", "name": "web"});
     let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
 
-    let obstacle: Obstacle = targets.live(&reference, "default").await.unwrap_err().into();
+    let obstacle: Obstacle = targets
+        .live(&ScriptedServer::clock_and_guard().1, &reference, "default")
+        .await
+        .unwrap_err()
+        .into();
     assert_eq!(
         (obstacle.reason, obstacle.message.as_str()),
         (

@@ -229,7 +229,7 @@ fn able_to_scale(stored: &StoredStatus, membership: &MembershipState, decided: &
             let message = "the target kept changing while it was decided on; decided again at the next evaluation";
             return (Status::False, reason::FAILED_UPDATE_SCALE, message.to_owned());
         }
-        Effect::Held => {}
+        Effect::Held | Effect::Queued => {}
     }
     let window = decision.limits().find_map(|limit| match limit.cause {
         LimitCause::Window { direction, .. } => Some((direction, limit)),

@@ -13,6 +13,7 @@ use crate::clock::Clock;
 use crate::workload::target::{Shape, TargetView};
 
 mod fixtures;
+mod late_scrape;
 mod metrics;
 mod words;
 
@@ -84,7 +85,7 @@ fn the_only_metric_is_named_with_its_time_if_it_cannot_be_read() {
 fn an_outage_is_one_event_and_a_metric_that_blocks_shrinking_is_one_while_the_rest_goes_on() {
     let unavailable = || Reading::Failed(Failure::of(FailureClass::Unavailable));
     let news = |autoscaler: &Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
-        let changes = ConditionChange::between(&autoscaler.status.reported, &after.conditions);
+        let changes = ConditionChange::between(autoscaler.status.reported(), &after.conditions);
         let news = changes.into_iter().filter(|change| change.is_news);
         news.map(|change| change.reason).collect()
     };
@@ -97,7 +98,8 @@ fn an_outage_is_one_event_and_a_metric_that_blocks_shrinking_is_one_while_the_re
     let mut two = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
     let readings = |queue| [("load", fresh("300")), ("queue", queue)];
     let acted = held(decided_on(&mut two, readings(fresh("300")), at(1)));
-    two.status.reported = after(&two, &acted, at(1)).conditions;
+    let told = after(&two, &acted, at(1)).conditions;
+    two.status.report(&told);
     let acted = held(decided_on(&mut two, readings(unavailable()), at(16)));
     let partly = after(&two, &acted, at(16));
     assert_eq!(reason_of(&partly, "Ready"), pair("True", "ValidMetricFound"));

@@ -1,5 +1,7 @@
 //! The scale subresource: read with the object it belongs to, and written as a compare-and-swap (R20).
 
+use std::sync::Arc;
+
 use autoscaler_core::Replicas;
 use k8s_openapi::api::autoscaling::v1::Scale;
 use kube::Api;
@@ -29,18 +31,66 @@ pub(crate) enum ScaleOutcome {
 }
 
 /// One target on the API server.
-pub(super) struct TargetApi<'a> {
-    pub api: Api<DynamicObject>,
-    pub guard: &'a ApiGuard,
-    pub kind: &'a Kind,
-    pub name: &'a str,
+pub(crate) struct TargetApi<'a> {
+    pub(super) api: Api<DynamicObject>,
+    pub(super) guard: &'a ApiGuard,
+    pub(super) kind: Arc<Kind>,
+    pub(super) namespace: &'a str,
+    pub(super) name: &'a str,
+}
+
+impl TargetApi<'_> {
+    /// The object as it is now.
+    pub(super) async fn read(&self) -> Result<TargetView, TargetError> {
+        let view = read_live(self).await?.ok_or_else(|| TargetError::NotFound {
+            kind: self.kind.resource.kind.clone(),
+            name: self.name.to_owned(),
+            similar: None,
+        })?;
+        self.kind.keep(self.namespace, self.name, &view);
+        Ok(view)
+    }
+
+    /// The object, if it is still what was decided on. That takes no request, unless the watch is in trouble or says otherwise.
+    pub(crate) async fn unchanged(&self, seen: &TargetView) -> Result<Option<TargetView>, TargetError> {
+        let is_same = |view: &TargetView| {
+            (&view.uid, view.replicas) == (&seen.uid, seen.replicas)
+                && (&view.owner, &view.applied_by) == (&seen.owner, &seen.applied_by)
+                && !view.terminating
+        };
+        let views = &self.kind.views;
+        match views.get(self.namespace, self.name).filter(is_same) {
+            Some(watched) if views.trouble().is_none() => Ok(Some(watched)),
+            Some(_) | None => Ok(Some(self.read().await?).filter(is_same)),
+        }
+    }
+
+    /// Writes the count, if the object is still the one decided on.
+    pub(crate) async fn scale(&self, decided_on: &TargetView, to: Replicas) -> Result<ScaleOutcome, TargetError> {
+        let outcome = write_scale(self, decided_on, to).await?;
+        if let ScaleOutcome::Written {
+            replicas,
+            resource_version,
+        } = &outcome
+        {
+            let view = TargetView {
+                replicas: Some(*replicas),
+                resource_version: resource_version.clone(),
+                ..decided_on.clone()
+            };
+            self.kind.keep(self.namespace, self.name, &view);
+        }
+        Ok(outcome)
+    }
 }
 
 /// The object as it is now. Built-in kinds answer everything at once; a custom resource is asked for its scale too, until
 /// both answers are of the same version.
-pub(super) async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetError> {
+async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetError> {
     const TRIES: usize = 3;
-    let TargetApi { api, guard, kind, name } = target;
+    let TargetApi {
+        api, guard, kind, name, ..
+    } = target;
     let mut has_scale = true;
     for _ in 0..TRIES {
         let object = match guard.read("read the target", api.get_opt(name)).await {
@@ -87,12 +137,14 @@ pub(super) async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetVie
 ///
 /// Built-in kinds: JSON patch with tests, no resourceVersion, which every pod that turns Ready bumps. Custom resources:
 /// the UID is not enforced in a patch of the scale, so the resourceVersion guards it.
-pub(super) async fn write_scale(
+async fn write_scale(
     target: &TargetApi<'_>,
     decided_on: &TargetView,
     to: Replicas,
 ) -> Result<ScaleOutcome, TargetError> {
-    let TargetApi { api, guard, kind, name } = target;
+    let TargetApi {
+        api, guard, kind, name, ..
+    } = target;
     let patch = match kind.shape {
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => {
             compare_and_swap(&decided_on.uid, decided_on.replicas.unwrap_or(Replicas::ZERO), to)

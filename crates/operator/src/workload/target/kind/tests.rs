@@ -43,7 +43,7 @@ fn reads(server: &ScriptedServer) -> usize {
 async fn seen(targets: &Targets) -> Result<TargetView, TargetError> {
     let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
     let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
-    targets.watched(&reference, "default").await
+    targets.watched(&targets.guard, &reference, "default").await
 }
 
 async fn replicas(targets: &Targets) -> Option<Replicas> {

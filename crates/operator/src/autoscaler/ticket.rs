@@ -1,0 +1,41 @@
+//! The one entry of an autoscaler in the queue to the API server (R28). Pure.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use crate::clock::BootTime;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Ticket {
+    /// Since when it has wanted a place and not got one.
+    pub since: Option<Instant>,
+    /// The same of the evaluation before: a newer decision takes the age of the one that it replaces.
+    pub inherited: Option<Instant>,
+    /// When the present turn stops waiting, for the next evaluation is due.
+    pub until: Option<BootTime>,
+    /// How long the present turn has waited.
+    pub waited: Duration,
+    /// Ends all waiting.
+    pub stop: CancellationToken,
+}
+
+impl Ticket {
+    /// For an evaluation that may wait until then.
+    pub(crate) fn renew(&mut self, until: BootTime) {
+        self.inherited = self.since.take();
+        (self.until, self.waited) = (Some(until), Duration::ZERO);
+    }
+
+    /// An evaluation that took long may still wait a little, or it would never get a place while others wait.
+    pub(crate) fn allow_until(&mut self, earliest: BootTime) {
+        self.until = self.until.map(|until| until.max(earliest));
+    }
+
+    /// Since when it waits, if it does.
+    pub(crate) fn age(&self) -> Option<Instant> {
+        self.since.or(self.inherited)
+    }
+}

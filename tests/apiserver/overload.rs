@@ -1,0 +1,103 @@
+//! More changes at once than the API server takes (R28).
+
+use autoscaler_testkit::wait::eventually;
+use futures::future::join_all;
+
+use crate::gated::{Door, PATIENT};
+use crate::test_env::{DEADLINE, TestEnv};
+
+/// Requests that the operator has in flight at once.
+const PLACES: usize = 16;
+
+#[tokio::test]
+async fn r28_those_who_wait_evaluate_on_and_send_their_newest_decision_in_one_request() {
+    let door = Door::closed("queue").await;
+    let names: Vec<_> = (0..PLACES + 4).map(|number| format!("web{number}")).collect();
+    let env = &door.env;
+    env.set_load(200.0).await;
+    join_all(names.iter().map(|name| env.create_workload("StatefulSet", name, 1))).await;
+    join_all(names.iter().map(|name| env.autoscale(name, "StatefulSet", name, ""))).await;
+    let mark = env.mark();
+    let operator = env.operator_with("operator", &PATIENT).await;
+    // As many as there are places stand at the door, and are told once.
+    let log = || std::fs::read_to_string(operator.process.log_path()).unwrap();
+    let overloads = || log().matches("requests wait for the API server").count();
+    eventually("the overload is told", DEADLINE, || async {
+        let waiting = operator
+            .metric("metric_autoscaler_api_queue_requests", "scale_up")
+            .await;
+        overloads() > 0 && waiting > 0.0
+    })
+    .await;
+    env.set_load(300.0).await;
+    eventually("the others have decided anew", DEADLINE, || async {
+        let (_, text) = operator.get("/metrics").await.unwrap();
+        let wants_three = |line: &&str| line.starts_with("metric_autoscaler_desired_replicas") && line.ends_with(" 3");
+        text.lines().filter(wants_three).count() == 4
+    })
+    .await;
+    door.open();
+    join_all(names.iter().map(|name| env.wait_wanted("StatefulSet", name, 3))).await;
+
+    let mut requests = env.requests_since(mark).await;
+    requests.retain(|request| request.resource == "statefulsets" && !request.name.is_empty());
+    let written = |size| {
+        requests
+            .iter()
+            .filter(|it| (it.replicas, it.code) == (Some(size), 200))
+            .count()
+    };
+    assert_eq!((written(2), written(3)), (PLACES, names.len()));
+    let patches = requests.iter().filter(|request| request.verb == "patch");
+    assert_eq!(patches.count(), PLACES + names.len(), "{requests:#?}");
+    assert!(overloads() == 1 && !log().contains("failed to scale"), "{}", log());
+}
+
+#[tokio::test]
+async fn r20_a_change_of_size_is_one_request() {
+    let env = TestEnv::new("one-request").await;
+    env.set_load(300.0).await;
+    env.workload("StatefulSet", "web", 1).await;
+    let _operator = env.operator_with("operator", &PATIENT).await;
+    let mark = env.mark();
+    // One evaluation: a later one reads the target if the watch is behind.
+    let spec = env
+        .default_spec("")
+        .replace("intervalSeconds: 1\n", "intervalSeconds: 3600\n");
+    env.apply_autoscaler("web", "StatefulSet", "web", &spec).await;
+    env.wait_condition("web", "AbleToScale", "True", "SucceededRescale")
+        .await;
+    let requests = env.requests_since(mark).await;
+    let of_the_target = requests
+        .iter()
+        .filter(|it| it.resource == "statefulsets" && !it.name.is_empty());
+    assert_eq!(of_the_target.map(|it| it.verb.as_str()).collect::<Vec<_>>(), ["patch"]);
+}
+
+/// The API server names the level of each request in its answer.
+#[tokio::test]
+async fn r28_the_lease_does_not_wait_behind_the_operators_other_requests() {
+    let env = TestEnv::new("flow").await;
+    let schema = include_str!("../../config/priority/flow_schema.yaml")
+        .replacen(
+            "name: metric-autoscaler\n",
+            &format!("name: {}\n", env.cluster_name()),
+            1,
+        )
+        .replace("namespace: metric-autoscaler", &format!("namespace: {}", env.namespace));
+    env.plane.apply(&schema).await.unwrap();
+    let level = "get prioritylevelconfiguration leader-election -ojsonpath={.metadata.uid}";
+    let level = env.typed(level, "").await.unwrap();
+    let token = env
+        .plane
+        .service_account_token(&env.namespace, "metric-autoscaler", DEADLINE * 10);
+    let client = env.plane.client_for_token(&token.await.unwrap());
+    let is_on_the_level = async |group: &str, object: &str| {
+        let path = format!("/apis/{group}/v1/namespaces/{}/{object}", env.namespace);
+        let request = axum::http::Request::get(path).body(Vec::new().into()).unwrap();
+        client.send(request).await.unwrap().headers()["x-kubernetes-pf-prioritylevel-uid"] == level
+    };
+    let lease = || is_on_the_level("coordination.k8s.io", "leases/metric-autoscaler");
+    eventually("the lease has the level of leader election", DEADLINE, lease).await;
+    assert!(!is_on_the_level("apps", "deployments/web").await);
+}
