@@ -1700,7 +1700,7 @@ spec:
                           minLength: 1
                         series:
                           description: |-
-                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request, and its probes. Without this field, the query must answer with one series.
+                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request, and the checks of how old and complete its series are. Without this field, the query must answer with one series.
 
                             Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
                           type: object

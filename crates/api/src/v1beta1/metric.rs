@@ -164,7 +164,8 @@ pub struct PrometheusMetric {
     pub source: Option<String>,
 
     /// Labels that pick one series of an answer that has many. All autoscalers with the same query then share one
-    /// request, and its probes. Without this field, the query must answer with one series.
+    /// request, and the checks of how old and complete its series are. Without this field, the query must answer with
+    /// one series.
     ///
     /// Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
     #[serde(default, skip_serializing_if = "Option::is_none")]

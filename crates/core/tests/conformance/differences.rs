@@ -107,10 +107,10 @@ pub(super) const TOPICS: &[Topic] = &[
                 2,
                 4,
             ),
-            row("K38", "100 per pod, 4 pods, two at 50 and two pending", 1, 2),
+            row("K38", "target 100 per pod, 4 pods, two at 50 and two pending", 1, 2),
             row(
                 "R10",
-                "100 per pod, 4 pods, two at 20 and two that have just started at 1",
+                "target 100 per pod, 4 pods, two at 20 and two that have just started at 1",
                 1,
                 3,
             ),
@@ -121,7 +121,7 @@ pub(super) const TOPICS: &[Topic] = &[
         differences: &[
             row(
                 "K35",
-                "100 per pod, 2 pods at 100, and a sample of a pod unknown to the target at 700",
+                "target 100 per pod, 2 pods at 100, and a sample of a pod unknown to the target at 700",
                 6,
                 2,
             ),
