@@ -1,38 +1,25 @@
 //! What was done becomes status, events, metrics and one line of log.
 
+pub(crate) mod delivery;
 mod grace;
 mod status;
 
-use std::time::Duration;
-
 use autoscaler_api::MetricAutoscalerStatus;
-use autoscaler_api::conditions::reason;
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Decision, Replicas, explain};
-use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use self::status::is_worth_writing;
+use self::delivery::{deliver, keep_events};
 use crate::act::{Acted, Effect};
-use crate::api_server::events::{BURST, EventNote};
-use crate::api_server::queue::Priority;
+use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
-use crate::autoscaler::ticket::Ticket;
 use crate::context::Context;
-use crate::evaluate::observe::Blocked;
-use crate::metrics::{
-    ConditionGauge, EvaluationOutcome, EventOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges,
-};
-use crate::queueing;
-use crate::status_store;
+use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use status::ConditionChange;
-
-/// How long events may still wait for a place when the term ends: the next leader would not send them.
-const LAST_EVENTS: Duration = Duration::from_secs(2);
 
 /// Reports.
 pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
@@ -69,68 +56,6 @@ pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) 
     let events = events(&mut autoscaler.membership, &changes);
     keep_events(context, autoscaler, events, now);
     deliver(context, autoscaler, next, now).await;
-}
-
-/// At the end of a term: stores what was withheld or has waited, so that the next leader can go on at once.
-pub(crate) async fn flush(context: &Context, autoscaler: &mut Autoscaler) {
-    let now = autoscaler.now(&context.clock);
-    let (stored, next) = (&autoscaler.status, status::after_look(autoscaler, now));
-    // A memory that was found incomplete since then is whole only after another decision (R16).
-    let is_unsent = if stored.is_flushed() {
-        stored.withheld_since.is_some()
-    } else {
-        autoscaler.ticket.age().is_some() && next.history == stored.newest().history
-    };
-    if autoscaler.is_deleted() {
-        return;
-    }
-    if is_unsent {
-        send(context, autoscaler, &next).await;
-    }
-    autoscaler.ticket = Ticket::default();
-    autoscaler.ticket.renew(context.clock.boot().plus(LAST_EVENTS));
-    send_events(context, autoscaler).await;
-}
-
-/// First what is to be remembered, then the events. What finds no place in time is kept for the next turn.
-async fn deliver(context: &Context, autoscaler: &mut Autoscaler, next: MetricAutoscalerStatus, now: Timestamp) {
-    let news = is_news(&autoscaler.status, &next, now);
-    if autoscaler.status.is_due(news, context.clock.boot()) {
-        let Some(placed) = queueing::wait(context, autoscaler, Priority::Status).await else {
-            return autoscaler.status.keep(&next);
-        };
-        if let Some(Unsaid) = Box::pin(write(&placed, autoscaler, &next)).await {
-            Box::pin(say_refused(&placed, autoscaler, now)).await;
-        }
-    } else if news {
-        autoscaler.status.keep(&next);
-    }
-    drop(next);
-    send_events(context, autoscaler).await;
-}
-
-async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
-    while !autoscaler.events.is_empty()
-        && let Some(placed) = queueing::wait(context, autoscaler, Priority::Event).await
-        && let Some((event, at)) = autoscaler.events.pop_front()
-    {
-        Box::pin(context.events.send(&placed.guard, &autoscaler.snapshot, event, at)).await;
-    }
-    autoscaler.events.shrink_to_fit();
-}
-
-/// While a bad reading is withheld, so is its trace in the memory.
-fn is_news(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
-    let accepted = &stored.accepted;
-    if stored.withheld_since.is_none() {
-        return is_worth_writing(accepted, next, now);
-    }
-    let without_it = MetricAutoscalerStatus {
-        history: accepted.history.clone(),
-        idle_since: accepted.idle_since.clone(),
-        ..next.clone()
-    };
-    is_worth_writing(accepted, &without_it, now)
 }
 
 /// What is to be told in log and events: each change once, whether or not the status can be written.
@@ -267,65 +192,11 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
     of_members.into_iter().chain(of_conditions).collect()
 }
 
-/// No more of them than may be sent at once: the oldest go.
-fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events: Vec<EventNote>, now: Timestamp) {
-    autoscaler.events.extend(events.into_iter().map(|event| (event, now)));
-    while autoscaler.events.len() > BURST as usize {
-        autoscaler.events.pop_front();
-        context.metrics.event(EventOutcome::Dropped);
-    }
-}
-
-/// A status was refused for what the definition lacks, and nobody has been told yet.
-struct Unsaid;
-
-/// Writes the status, or what a definition that is too old takes of it.
-async fn write(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> Option<Unsaid> {
-    let Some(refused) = autoscaler.status.outdated_crd.take() else {
-        send(context, autoscaler, next).await;
-        return autoscaler.status.outdated_crd.is_some().then_some(Unsaid);
-    };
-    // The definition may have been updated meanwhile.
-    if send(context, autoscaler, &refused.again(next)).await {
-        return None;
-    }
-    autoscaler.status.outdated_crd = Some(refused);
-    let said = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
-    (!said).then_some(Unsaid)
-}
-
-/// Returns whether it was accepted.
-pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
-    let written = status_store::send(context, &autoscaler.snapshot, &mut autoscaler.status, next).await;
-    autoscaler.note_write(written)
-}
-
-/// Says that the status was refused, with what was accepted before.
-async fn say_refused(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) {
-    let message = autoscaler
-        .status
-        .outdated_crd
-        .as_ref()
-        .map(ToString::to_string)
-        .unwrap_or_default();
-    let acted = Acted::blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
-    let accepted = MetricAutoscalerStatus {
-        conditions: status::after(autoscaler, &acted, now).conditions,
-        ..autoscaler.status.accepted.clone()
-    };
-    let changes = news(&mut autoscaler.status, &accepted);
-    log(autoscaler, &acted, &changes);
-    send(context, autoscaler, &accepted).await;
-    // What matters is still to be stored.
-    autoscaler.status.owe();
-    note_events(context, autoscaler, &acted, &changes);
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use autoscaler_api::conditions::{ConditionType, Status, Verdict, set_condition};
+    use autoscaler_api::conditions::{ConditionType, Status, Verdict, reason, set_condition};
     use prometheus_client::encoding::text::encode;
 
     use super::*;

@@ -22,7 +22,8 @@ use crate::evaluate::observe::Blocked;
 use crate::liveness::Pace;
 use crate::metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
-use crate::report::{flush, name, report};
+use crate::report::delivery::flush;
+use crate::report::{name, report};
 
 /// Longest pause after panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);

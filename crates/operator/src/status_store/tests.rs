@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::api_server::scripted::ScriptedServer;
-use crate::report::send;
+use crate::report::delivery::send;
 
 fn object(uid: &str) -> DynamicObject {
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, VERSION, KIND));

@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::context::Context;
-use crate::report::{flush, report};
+use crate::report::delivery::flush;
+use crate::report::report;
 
 const MISSING: Reading = Reading::Missing { source_proven: false };
 
