@@ -40,7 +40,7 @@ struct Pair {
     behavior: &'static str,
 }
 
-const PAIRS: [Pair; 7] = [
+static PAIRS: [Pair; 7] = [
     Pair {
         name: "free",
         value: false,
@@ -74,7 +74,7 @@ const PAIRS: [Pair; 7] = [
     Pair {
         name: "tolerant",
         value: false,
-        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "tolerance": "0.3", "policies": [{"type": "Percent", "value": 100, "periodSeconds": 1}]},
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "tolerance": "0.30", "policies": [{"type": "Percent", "value": 100, "periodSeconds": 1}]},
             "scaleUp": {"tolerance": "0.05", "policies": [{"type": "Pods", "value": 100, "periodSeconds": 1}]}}"#,
     },
     Pair {
@@ -138,6 +138,16 @@ impl Pair {
                 "metrics": [{"name": "load", "prometheus": {"query": self.query(env)}, "target": {amount: 100}}],
             },
         })
+    }
+
+    /// In percent.
+    fn tolerance(&self, direction: &str) -> i64 {
+        let behavior = self.behavior();
+        let hundredths = behavior[direction]["tolerance"]
+            .as_str()
+            .unwrap_or("0.10")
+            .strip_prefix("0.");
+        hundredths.unwrap().parse().unwrap()
     }
 
     fn behavior(&self) -> Value {
@@ -237,7 +247,7 @@ impl LivePairs {
 
 /// Where a pair has come to at the end of a phase.
 pub(crate) struct End {
-    pair: &'static str,
+    pair: &'static Pair,
     phase: usize,
     load: i64,
     hpa: i32,
@@ -247,14 +257,16 @@ pub(crate) struct End {
 impl End {
     /// The HPA reckons by `status.replicas` (R7). Where that lags on a busy machine, it may go past a size that is close enough
     /// to the load, and then both rest.
-    pub(crate) const fn is_apart(&self) -> bool {
+    pub(crate) fn is_apart(&self) -> bool {
         self.hpa != self.ours && !(self.rests_at(self.hpa) && self.rests_at(self.ours))
     }
 
-    /// Whether the load is within a tenth of what so many replicas are for.
-    const fn rests_at(&self, replicas: i32) -> bool {
-        let capacity = 100 * replicas as i64;
-        (self.load - capacity).abs() * 10 <= capacity
+    /// Whether the load asks for so many replicas, or is within the pair's tolerances of what they are for.
+    fn rests_at(&self, replicas: i32) -> bool {
+        let (pair, replicas) = (self.pair, i64::from(replicas));
+        let (least, most) = (100 - pair.tolerance("scaleDown"), 100 + pair.tolerance("scaleUp"));
+        let is_asked_for = replicas == ((self.load + 99) / 100).clamp(1, MAX);
+        !pair.value && (is_asked_for || (least * replicas..=most * replicas).contains(&self.load))
     }
 }
 
@@ -267,6 +279,7 @@ impl fmt::Display for End {
             hpa,
             ours,
         } = self;
+        let pair = pair.name;
         write!(
             formatter,
             "phase {phase}, {pair:>8} at {load:>4}: HPA {hpa:>2}, ours {ours:>2}"
@@ -289,10 +302,13 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
         for (pair, load) in PAIRS.iter().zip(loads) {
             let load = f64::from(i32::try_from(load).expect("a small load"));
             live.env.exporter.set(&pair.series(), load);
+            // Looks at the old load would pass for rest.
+            let scraped = format!("{} == {load}", pair.query(&live.env));
+            live.env.prometheus.wait_for(&scraped, |_| true).await;
         }
         let sizes = live.settled().await;
         ends.extend(PAIRS.iter().zip(loads).map(|(pair, load)| End {
-            pair: pair.name,
+            pair,
             phase,
             load,
             hpa: sizes[&pair.deployment("hpa")],

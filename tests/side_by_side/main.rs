@@ -69,12 +69,13 @@ async fn twins_come_to_the_same_sizes() {
     for end in &ends {
         println!("{end}");
     }
-    let apart = ends.iter().filter(|end| end.is_apart()).count();
-    println!(
-        "{} sizes at the end of steady phases compared, {apart} apart",
-        ends.len()
-    );
-    assert_eq!(apart, 0);
+    println!("{} sizes at the end of steady phases compared", ends.len());
+    let apart: Vec<_> = ends
+        .iter()
+        .filter(|end| end.is_apart())
+        .map(ToString::to_string)
+        .collect();
+    assert!(apart.is_empty(), "apart: {apart:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
