@@ -46,23 +46,32 @@ pub struct Series {
     pub sample: Option<f64>,
 }
 
-/// Labels of one series, as a list: a large answer holds a hundred thousand of them, and a map each would be ten
+/// Labels of one series, in one text: a large answer holds a hundred thousand of them, and a map each would be ten
 /// times the body.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Labels(Vec<(String, String)>);
+pub struct Labels {
+    /// Names and values in turn.
+    text: Box<str>,
+    /// Where each name and its value end.
+    ends: Box<[[usize; 2]]>,
+}
 
 impl Labels {
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.ends.iter().scan(0, |start, &[name, value]| {
+            let start = std::mem::replace(start, value);
+            Some((&self.text[start..name], &self.text[name..value]))
+        })
+    }
+
     /// The values of all of them.
     pub(crate) fn values(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(|(_, value)| value.as_str())
+        self.pairs().map(|(_, value)| value)
     }
 
     /// The value of a label, if it is there.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.0
-            .iter()
-            .find(|(label, _)| label == name)
-            .map(|(_, value)| value.as_str())
+        self.pairs().find(|(label, _)| *label == name).map(|(_, value)| value)
     }
 }
 
@@ -203,12 +212,17 @@ impl<'de> Visitor<'de> for LabelsVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Labels, A::Error> {
-        let mut labels = Vec::new();
-        while let Some(label) = map.next_entry()? {
-            labels.push(label);
+        let (mut text, mut ends) = (String::new(), Vec::new());
+        while let Some((name, value)) = map.next_entry::<String, String>()? {
+            ends.push([name, value].map(|part| {
+                text.push_str(&part);
+                text.len()
+            }));
         }
-        labels.shrink_to_fit();
-        Ok(Labels(labels))
+        Ok(Labels {
+            text: text.as_str().into(),
+            ends: ends.as_slice().into(),
+        })
     }
 }
 

@@ -17,7 +17,7 @@ use crate::plan::{PlanError, PlannedQuery, QueryPlan, offset_text};
 use crate::probe::Probe;
 use crate::share::{Asked, Sent, Share, Sharing};
 use crate::slots::Slots;
-use crate::source::{NAMESPACE, Raw, Source, SourceConfig, SourceError};
+use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
 mod many;
 mod probing;
@@ -134,7 +134,10 @@ impl Prometheus {
             Ok(evidence) => evidence,
             Err(refused) => return refused.into(),
         };
-        match self.ask(RequestKind::Query, &query.shared_text(), deadline).await {
+        match self
+            .ask_sized(RequestKind::Query, &query.shared_text(), Size::Large, deadline)
+            .await
+        {
             Ok(answer) => {
                 let OfPods { reading, amounts } = answer.of_pods(own, evidence);
                 let only_others = matches!(&answer.value, Value::Vector(series) if !series.is_empty());
@@ -214,16 +217,31 @@ impl Prometheus {
 
     /// One question, shared with whoever asks the same, answered before the deadline or not at all.
     async fn ask(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Result<Arc<Answer>, Failure> {
+        self.ask_sized(kind, text, Size::Small, deadline).await
+    }
+
+    async fn ask_sized(
+        &self,
+        kind: RequestKind,
+        text: &Arc<str>,
+        size: Size,
+        deadline: Instant,
+    ) -> Result<Arc<Answer>, Failure> {
         let asked = self
             .answers
-            .ask(text, sharing(kind), is_worth_keeping, self.request(kind, text));
+            .ask(text, sharing(kind), is_worth_keeping, self.request(kind, text, size));
         Ok(Arc::clone(&self.wait(kind, asked, deadline).await?.whole))
     }
 
-    fn request(&self, kind: RequestKind, text: &Arc<str>) -> impl FnOnce(Sent) -> BoxFuture<'static, Answered> {
+    fn request(
+        &self,
+        kind: RequestKind,
+        text: &Arc<str>,
+        size: Size,
+    ) -> impl FnOnce(Sent) -> BoxFuture<'static, Answered> {
         move |sent| {
             let (requests, text) = (Arc::clone(&self.requests), Arc::clone(text));
-            async move { requests.send(kind, &text, &sent).await }.boxed()
+            async move { requests.send(kind, &text, size, &sent).await }.boxed()
         }
     }
 
@@ -295,7 +313,7 @@ fn is_worth_keeping(answered: &Answered) -> bool {
 
 impl Requests {
     /// One request, in its turn. Dropping it at any point ends it and gives back its slot.
-    async fn send(self: Arc<Self>, kind: RequestKind, text: &str, sent: &Sent) -> Answered {
+    async fn send(self: Arc<Self>, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Answered {
         // A query that hangs for one tenant may be quick for the others.
         let question = format!("{} {text}", self.namespace);
         let _slot = self.slots.acquire(&question).await;
@@ -310,7 +328,7 @@ impl Requests {
             sent: now,
             ended: false,
         };
-        let answered = match self.source.send(text, &self.namespace).await {
+        let answered = match self.source.send(text, &self.namespace, size).await {
             Ok(raw) => self.read(text, &raw),
             Err(failure) => Err(failure),
         };

@@ -13,7 +13,7 @@ use autoscaler_core::{Failure, FailureClass};
 use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
 use reqwest::Response;
-use reqwest::header::{DATE, HeaderMap, HeaderName, RETRY_AFTER};
+use reqwest::header::{ACCEPT_ENCODING, DATE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use rustls::CertificateError;
 
 mod config;
@@ -155,6 +155,15 @@ pub enum SourceError {
     Client(#[source] reqwest::Error),
 }
 
+/// How large an answer is expected to be.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Size {
+    /// A few series: to compress them would cost the source more than the query.
+    Small,
+    /// One for each pod, or for each autoscaler.
+    Large,
+}
+
 /// An answer as it came.
 #[derive(Debug)]
 pub(crate) struct Raw {
@@ -189,9 +198,12 @@ impl Source {
     }
 
     /// Sends one instant query for a namespace. It has no deadline of its own: whoever waits for it drops it.
-    pub(crate) async fn send(&self, text: &str, namespace: &str) -> Result<Raw, Failure> {
+    pub(crate) async fn send(&self, text: &str, namespace: &str, size: Size) -> Result<Raw, Failure> {
         let connection = self.connections.current(&self.settings);
-        let request = self.request(&connection, text, namespace);
+        let mut request = self.request(&connection, text, namespace);
+        if size == Size::Small {
+            request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
+        }
         let sent = if self.settings.url_of(text).as_str().len() <= LONGEST_URL {
             request.get_raw().await
         } else {

@@ -24,6 +24,7 @@ pub(super) fn of(expression: &Expr, query: &Lifted<'_>) -> Result<Vec<Leaf>, Pla
         at_a_fixed_time: false,
     };
     leaves.walk(expression, Frame::default(), &Matches::default())?;
+    leaves.found.shrink_to_fit();
     match leaves.found.len() {
         0 if leaves.at_a_fixed_time => Err(PlanError::FixedTime),
         0 => Err(PlanError::NoSeries),

@@ -13,6 +13,7 @@ use crate::answer::Indexed;
 use crate::observer::RequestKind;
 use crate::plan::PlannedQuery;
 use crate::share::Sharing;
+use crate::source::Size;
 
 impl Prometheus {
     /// The whole answer to a query with a pick, or to a probe of it.
@@ -31,7 +32,9 @@ impl Prometheus {
             under_way: query.shared_for(),
             not_before: (kind == RequestKind::Probe).then(read).flatten(),
         };
-        let asked = self.for_many.ask(text, sharing, |_| true, self.request(kind, text));
+        let asked = self
+            .for_many
+            .ask(text, sharing, |_| true, self.request(kind, text, Size::Large));
         self.wait(kind, asked, deadline).await
     }
 }

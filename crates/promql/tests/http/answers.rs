@@ -2,9 +2,10 @@
 
 use std::io::Write;
 use std::sync::Arc;
+use std::time::Duration;
 
 use autoscaler_core::{Failure, FailureClass, Reading};
-use autoscaler_promql::{Outcome, Prometheus, RequestKind, SourceConfig};
+use autoscaler_promql::{Outcome, Pick, Prometheus, RequestKind, SourceConfig};
 use axum::body::{Body, Bytes};
 use axum::response::Response;
 use flate2::Compression;
@@ -57,8 +58,7 @@ fn gzipped(text: &str, blanks: usize) -> Bytes {
 }
 
 async fn compressed(body: Bytes) -> Fake {
-    Fake::start(move |seen| {
-        assert!(seen.headers["accept-encoding"].to_str().unwrap().contains("gzip"));
+    Fake::start(move |_| {
         let body = body.clone();
         async move {
             Response::builder()
@@ -75,6 +75,18 @@ async fn compressed(body: Bytes) -> Fake {
 async fn a_compressed_answer_is_read() {
     let server = compressed(gzipped(&number("42"), 1 << 20)).await;
     assert_eq!(read(&server, "m").await, fresh(42));
+}
+
+#[tokio::test]
+async fn only_an_answer_with_many_series_is_asked_for_compressed() {
+    let server = Fake::answering(200, number("42")).await;
+    let prometheus = client(SourceConfig::new(server.url()));
+    for query in [query("m"), query("m").with_pick(Pick::default(), Duration::ZERO)] {
+        prometheus.read(&query, patient()).await;
+    }
+    let seen = server.seen();
+    let encodings: Vec<_> = seen.iter().map(|seen| &seen.headers["accept-encoding"]).collect();
+    assert_eq!(encodings, ["identity", "gzip"]);
 }
 
 #[tokio::test]
