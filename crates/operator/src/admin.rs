@@ -2,14 +2,18 @@
 
 mod connections;
 
+use std::convert::Infallible;
+use std::fmt;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use futures::{StreamExt, stream};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -54,10 +58,26 @@ fn router(admin: Admin) -> Router {
 }
 
 fn metrics(registry: &Registry) -> Response {
-    let mut text = String::new();
-    match encode(&mut text, registry) {
-        Ok(()) => ([(CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
-        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    let mut text = Chunks::default();
+    if let Err(error) = encode(&mut text, registry) {
+        return (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response();
+    }
+    let body = Body::from_stream(stream::iter(text.0).map(Ok::<_, Infallible>));
+    ([(CONTENT_TYPE, OPEN_METRICS)], body).into_response()
+}
+
+/// A text in pieces. That of ten thousand autoscalers has 14 MB, and one string would take twice as much while it grows.
+#[derive(Default)]
+struct Chunks(Vec<String>);
+
+impl fmt::Write for Chunks {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        const BYTES: usize = 16 << 10;
+        match self.0.last_mut().filter(|chunk| chunk.len() + text.len() <= BYTES) {
+            Some(chunk) => chunk.push_str(text),
+            None => self.0.push(String::with_capacity(BYTES) + text),
+        }
+        Ok(())
     }
 }
 
@@ -71,7 +91,7 @@ fn verdict(checks: &Checks) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use axum::body::{Body, to_bytes};
+    use axum::body::to_bytes;
     use axum::http::Request;
     use tower::ServiceExt;
 

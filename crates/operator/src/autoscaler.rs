@@ -77,7 +77,7 @@ impl Autoscaler {
         correction.follow(clock.skew(), allowed);
         let now = correction.apply(clock.now());
         let status = snapshot.status().cloned().unwrap_or_default();
-        let lost = snapshot.parsed.status_error.is_some();
+        let lost = snapshot.is_status_lost;
         let mut memory = Memory::resume(
             &status,
             lost,
@@ -276,7 +276,7 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 }
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
-    match &snapshot.parsed.spec {
+    match &snapshot.parsed {
         Ok(spec) => CompiledSpec::of(spec, min_interval),
         Err(error) => Err(error.clone()),
     }

@@ -15,6 +15,7 @@ use crate::metrics::Metrics;
 use crate::metrics_api::MetricsApi;
 use crate::profiles::Profiles;
 use crate::sources::Sources;
+use crate::throttle::Throttle;
 use crate::workload::pods::Pods;
 use crate::workload::rivals::Rivals;
 use crate::workload::target::Targets;
@@ -49,6 +50,8 @@ pub(crate) struct Context {
     pub settings: Arc<Settings>,
     /// Where queries go.
     pub sources: Arc<Sources>,
+    /// See [`Throttle`].
+    pub throttle: Arc<Throttle>,
     /// CPU and memory, and the metrics of adapters.
     pub metrics_api: Arc<MetricsApi>,
     /// The workloads.

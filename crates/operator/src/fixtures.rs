@@ -46,6 +46,7 @@ impl ScriptedServer {
         let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), None, watches.clone());
         let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
         Context {
+            throttle: Arc::default(),
             settings: Arc::new(Settings {
                 min_interval: Duration::from_secs(5),
                 query_timeout: Duration::from_secs(5),

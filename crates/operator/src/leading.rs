@@ -94,6 +94,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
     Context {
         settings: Arc::new(settings(&args)),
         sources,
+        throttle: Arc::default(),
         metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
         targets: Arc::new(targets),
         pods: Arc::new(pods),

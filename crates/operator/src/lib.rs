@@ -27,6 +27,7 @@ mod sources;
 mod status_store;
 mod supervisor;
 pub mod telemetry;
+mod throttle;
 mod worker;
 mod workload;
 

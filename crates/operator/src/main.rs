@@ -7,6 +7,10 @@ use metric_autoscaler::args::Args;
 use metric_autoscaler::run;
 use metric_autoscaler::telemetry;
 
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+
 #[tokio::main]
 async fn main() -> ExitCode {
     let args = Args::read(std::env::args_os(), |name| std::env::var_os(name)).unwrap_or_else(|error| error.exit());

@@ -2,7 +2,6 @@
 //! with the age that it had (R28).
 
 use std::future;
-use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -29,8 +28,7 @@ pub(crate) async fn wait(context: &Context, autoscaler: &mut Autoscaler, priorit
     };
     let ticket = &mut autoscaler.ticket;
     (ticket.since, ticket.inherited) = (guard.is_none().then_some(since), None);
-    // The memory has times in milliseconds.
-    ticket.waited += Duration::from_millis(began.elapsed().as_millis().try_into().unwrap_or(0));
+    ticket.add_wait(began.elapsed());
     guard.map(|guard| context.through(guard))
 }
 

@@ -20,6 +20,7 @@ use crate::evaluate::read::read_metrics;
 use crate::membership;
 use crate::metrics::EvaluationOutcome;
 use crate::report::{report, report_look};
+use crate::throttle::Permit;
 
 /// How often one evaluation may start over because the target changed under it.
 const ATTEMPTS: usize = 3;
@@ -58,8 +59,10 @@ pub(crate) async fn take_turn(
 async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &CancellationToken) -> EvaluationOutcome {
     autoscaler.memory.confirmed = None;
     for attempt in 1..=ATTEMPTS {
+        let permit = permit(context, autoscaler).await;
         autoscaler.catch_up();
-        let Some(plan) = Box::pin(evaluate(context, autoscaler, attempt > 1, stop)).await else {
+        let evaluation = Box::pin(evaluate(context, autoscaler, attempt > 1, stop));
+        let Some(plan) = permit.hold(evaluation).await else {
             return EvaluationOutcome::Abandoned;
         };
         autoscaler
@@ -72,9 +75,23 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
         Box::pin(look_after(context, autoscaler)).await;
-        return Box::pin(report(context, autoscaler, acted)).await;
+        return report(context, autoscaler, acted).await;
     }
     unreachable!("the last attempt is reported whatever came of it")
+}
+
+/// Waits until the evaluation may begin. A cluster does not: its members are looked after meanwhile (M2).
+async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
+    if autoscaler.has_members() {
+        return Permit::default();
+    }
+    let began = context.clock.boot();
+    let source = autoscaler.spec.as_ref().ok().and_then(|spec| spec.sources().next());
+    let permit = context.throttle.permit(source.unwrap_or_default()).await;
+    let wait = context.clock.boot().since(began);
+    autoscaler.ticket.add_wait(wait);
+    autoscaler.ticket.throttled += wait;
+    permit
 }
 
 /// Observe, read, decide; and if the size is to change, probe and decide again. None if the term ends first.
@@ -90,7 +107,7 @@ async fn evaluate(
         context,
         snapshot: &autoscaler.snapshot,
         spec: &autoscaler.spec,
-        outdated_crd: autoscaler.status.outdated_crd.as_ref(),
+        outdated_crd: autoscaler.status.outdated_crd.as_deref(),
         has_members: autoscaler.has_members(),
         is_anew,
         now,
@@ -186,7 +203,7 @@ fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
         Acted::Decided { decided, .. } if decided.seen.mode != EffectiveMode::Active => {
             undecided.stopped_by(Stop::NotActive)
         }
-        Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_ref()),
+        Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_deref()),
         Acted::Blocked { blocked, .. } => undecided.blocked(blocked.reason),
     }
 }

@@ -7,9 +7,10 @@ mod status;
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Decision, Replicas, explain};
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use self::delivery::{deliver, keep_events};
+use self::delivery::{deliver, keep_events, keep_status};
 use crate::act::{Acted, Effect};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
@@ -21,28 +22,38 @@ use crate::context::Context;
 use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use status::ConditionChange;
 
-/// Reports.
+/// Reports. Thousands may wait for the API server at once, so what was done is dropped before.
 pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
+    let (outcome, now) = (outcome(&acted), acted.at());
     if grace::withhold(autoscaler, &acted) {
         gauge(context, autoscaler, &acted, &autoscaler.status.newest().conditions);
-        Box::pin(report_look(context, autoscaler)).await;
-        return outcome(&acted);
+        note_look(context, autoscaler);
+    } else {
+        note_evaluation(context, autoscaler, &acted);
     }
-    let now = acted.at();
-    let next = status::after(autoscaler, &acted, now);
-    let changes = news(&mut autoscaler.status, &next);
-    log(autoscaler, &acted, &changes);
-    gauge(context, autoscaler, &acted, &next.conditions);
-    note_events(context, autoscaler, &acted, &changes);
-    let outcome = outcome(&acted);
-    // Thousands may wait at once, and none of them needs this any more.
-    drop((acted, changes));
-    deliver(context, autoscaler, next, now).await;
+    drop(acted);
+    deliver(context, autoscaler, now).await;
     outcome
 }
 
 /// Reports a look at the members between two evaluations.
 pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) {
+    let now = note_look(context, autoscaler);
+    deliver(context, autoscaler, now).await;
+}
+
+/// Log and metrics; and status and events, which are still to be delivered.
+fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
+    let next = status::after(autoscaler, acted, acted.at());
+    let changes = news(&mut autoscaler.status, &next);
+    log(autoscaler, acted, &changes);
+    gauge(context, autoscaler, acted, &next.conditions);
+    note_events(context, autoscaler, acted, &changes);
+    keep_status(&mut autoscaler.status, next, acted.at());
+}
+
+/// The same of a look. Returns its time.
+fn note_look(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
     let now = autoscaler.now(&context.clock);
     let next = status::after_look(autoscaler, now);
     let changes = news(&mut autoscaler.status, &next);
@@ -55,7 +66,8 @@ pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) 
     );
     let events = events(&mut autoscaler.membership, &changes);
     keep_events(context, autoscaler, events, now);
-    deliver(context, autoscaler, next, now).await;
+    keep_status(&mut autoscaler.status, next, now);
+    now
 }
 
 /// What is to be told in log and events: each change once, whether or not the status can be written.

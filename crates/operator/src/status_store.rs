@@ -87,12 +87,11 @@ async fn conclude(
         Err(error) => error,
     };
     if error.is_not_found() && is_gone(&context.client, &context.guard, snapshot).await {
-        // Nothing is owed to what does not exist.
-        stored.is_gone = true;
+        stored.give_up();
         return StatusWrite::NotAccepted;
     }
     tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, category, "failed to write status");
-    stored.outdated_crd = OutdatedCrd::of(next, &error);
+    stored.outdated_crd = OutdatedCrd::of(next, &error).map(Box::new);
     let setback = match error.code() {
         _ if stored.outdated_crd.is_some() => Setback::Refused,
         _ if error.is_unknown() => Setback::Unanswered,

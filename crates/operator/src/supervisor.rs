@@ -131,6 +131,7 @@ impl Supervisor {
             self.contend(&snapshot);
             self.start(key.clone(), snapshot);
         }
+        // Also for a worker that has just begun: it has taken the status up, and need not hold it twice.
         let snapshot = Arc::new(Snapshot::without_status(object)?);
         self.contend(&snapshot);
         self.workers.get(&key)?.newest.send_replace(snapshot);

@@ -31,6 +31,9 @@ const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
 /// Pause of one whose object was not found: it ends with its watch, unless something else gave that answer.
 const ABSENCE: Duration = Duration::from_mins(5);
 
+/// Milliseconds between two beats: to wake the process is a good part of what an evaluation costs, so it wakes for many.
+const GRID: u64 = 100;
+
 /// See the module. Returns whether every write has had its answer.
 pub(crate) async fn run(
     context: Arc<Context>,
@@ -109,7 +112,7 @@ impl<'a> Worker<'a> {
             self.autoscaler.ticket.renew(until);
             let outcome = self.take(Turn::Evaluate).await;
             let took = clock.boot().since(began).saturating_sub(self.autoscaler.ticket.waited);
-            metrics.evaluated(outcome, began.since(due), took);
+            metrics.evaluated(outcome, began.since(due) + self.autoscaler.ticket.throttled, took);
             due = self.next_evaluation();
             pace.due(due, self.autoscaler.interval());
         }
@@ -202,7 +205,7 @@ fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 
 /// object is at once, and the second must not follow on its heels.
 fn until_beat(now_milliseconds: u64, interval: Duration, question: u64) -> Duration {
     let interval = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
-    let phase = question % interval;
+    let phase = question % interval / GRID * GRID;
     let earliest = now_milliseconds + interval / 2;
     let past = (earliest % interval + interval - phase) % interval;
     let beat = if past == 0 {
@@ -271,7 +274,7 @@ mod tests {
         let first = beat(1_000_003);
         assert_eq!(beat(1_000_900), first);
         assert_eq!(beat(first), first + 15_000);
-        assert_eq!(first % 15_000, 4_711);
+        assert_eq!(first % 15_000, 4_700);
     }
 
     #[test]

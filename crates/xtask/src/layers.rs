@@ -14,7 +14,7 @@ const LAYERS: &str = "
     leading: supervisor context profiles sources metrics_api workload liveness leader api_server health metrics args clock
     supervisor: worker autoscaler context workload liveness leader api_server
     worker: reconcile report act evaluate autoscaler context liveness api_server metrics clock
-    reconcile: report act evaluate membership autoscaler context metrics
+    reconcile: report act evaluate membership autoscaler context throttle metrics
     report: act evaluate queueing status_store autoscaler context workload api_server metrics
     act: evaluate queueing status_store autoscaler context workload api_server metrics
     evaluate: autoscaler context sources metrics_api workload api_server args
@@ -22,7 +22,8 @@ const LAYERS: &str = "
     queueing: autoscaler context api_server
     status_store: autoscaler context api_server
     autoscaler: profiles sources metrics_api workload api_server args clock
-    context: profiles member_client sources metrics_api workload api_server metrics args clock
+    context: throttle profiles member_client sources metrics_api workload api_server metrics args clock
+    throttle:
     profiles: api_server clock
     member_client:
     sources: metrics args

@@ -3,12 +3,12 @@
 //! Knows nothing of requests or deadlines. Whoever stops waiting drops the future, and has left the queue.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 /// Requests in flight at once, each on a connection of its own. A thousand at once take longer than 16 at a time.
 pub(crate) const PLACES: usize = 16;
@@ -18,6 +18,13 @@ const PLACES_FOR_EVENTS: usize = 4;
 
 /// One place of so many goes to whoever has waited longest, so that nobody waits for ever.
 const BY_AGE: u64 = 10;
+
+/// So many changes of size within so long are a surge. A status costs the API server several times as much as one of them, so statuses
+/// and events wait for its end.
+const SURGE: (usize, Duration) = (100, Duration::from_secs(2));
+
+/// One that lasts longer is the normal state, and nobody waits for its end.
+const LONGEST_SURGE: Duration = Duration::from_mins(1);
 
 /// The longest `Retry-After` of API Priority and Fairness (`k8s.io/apiserver/pkg/util/flowcontrol/dropped_requests_tracker.go`).
 const LONGEST_PAUSE: Duration = Duration::from_secs(32);
@@ -39,6 +46,14 @@ pub(crate) enum Priority {
 impl Priority {
     /// Of each, in their order.
     pub(crate) const NAMES: [&str; 6] = ["restore", "read", "scale_up", "scale_down", "status", "event"];
+
+    const fn changes_a_size(self) -> bool {
+        matches!(self, Self::Restore | Self::ScaleUp(_) | Self::ScaleDown)
+    }
+
+    const fn yields(self) -> bool {
+        matches!(self, Self::Status | Self::Event)
+    }
 
     const fn index(self) -> usize {
         match self {
@@ -79,6 +94,33 @@ struct State {
     entered: u64,
     given: u64,
     paused_until: Option<Instant>,
+    surge: Surge,
+}
+
+#[derive(Debug, Default)]
+struct Surge {
+    /// When the last changes of size were given their places, the newest first.
+    changes: VecDeque<Instant>,
+    /// When there last began to be so many.
+    began: Option<Instant>,
+}
+
+impl Surge {
+    fn note_change(&mut self) {
+        if !self.are_many() {
+            self.began = Some(Instant::now());
+        }
+        self.changes.push_front(Instant::now());
+        self.changes.truncate(SURGE.0);
+    }
+
+    fn are_many(&self) -> bool {
+        self.changes.get(SURGE.0 - 1).is_some_and(|at| at.elapsed() < SURGE.1)
+    }
+
+    fn lasts(&self) -> bool {
+        self.are_many() && self.began.is_some_and(|at| at.elapsed() < LONGEST_SURGE)
+    }
 }
 
 /// The right to have one request in flight; until it is given, the entry that waits for it.
@@ -92,13 +134,16 @@ pub(crate) struct Place {
 impl Queue {
     /// Waits for a place. `since` is earlier than now for whoever comes back with a newer decision.
     pub(crate) async fn enter(&self, priority: Priority, since: Instant) -> Place {
-        let (give, given) = oneshot::channel();
+        let (give, mut given) = oneshot::channel();
         let place = Place {
             age: self.lock().enter(priority, since, give),
             queue: self.clone(),
             priority,
         };
-        given.await.expect("an entry is given a place or removed by its owner");
+        // The end of a surge is no event: whoever yields has to look.
+        while timeout(SURGE.1, &mut given).await.is_err() {
+            self.lock().give_places();
+        }
         while let Some(until) = self.paused_until() {
             tokio::time::sleep_until(until).await;
         }
@@ -156,6 +201,9 @@ impl State {
         {
             (self.taken, self.given) = (self.taken + 1, self.given + 1);
             self.taken_by_events += usize::from(priority == Priority::Event);
+            if priority.changes_a_size() {
+                self.surge.note_change();
+            }
             // Whoever has just stopped waiting gives it back.
             let _ = give.send(());
         }
@@ -167,7 +215,9 @@ impl State {
         let oldest = self.by_age.first_key_value().filter(|_| is_by_age);
         let oldest = oldest.map(|(age, priority)| (*priority, *age));
         let may_go = |(priority, _): &(Priority, Age)| {
-            self.taken < PLACES && (*priority != Priority::Event || self.taken_by_events < PLACES_FOR_EVENTS)
+            self.taken < PLACES
+                && (*priority != Priority::Event || self.taken_by_events < PLACES_FOR_EVENTS)
+                && !(priority.yields() && self.surge.lasts())
         };
         oldest
             .into_iter()

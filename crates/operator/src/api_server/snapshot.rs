@@ -1,8 +1,7 @@
 //! One version of an autoscaler, as the API server has it: parsed, and nothing done about it.
 
-use autoscaler_api::parse::Parsed;
 use autoscaler_api::v1beta1::{self, MetricAutoscalerSpec};
-use autoscaler_api::{MetricAutoscalerStatus, VERSION, annotations};
+use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
@@ -34,8 +33,13 @@ pub(crate) struct Snapshot {
     pub requests: Requests,
     /// The version of the API in which it is written to.
     pub version: &'static str,
-    /// Spec and status, as far as they can be read.
-    pub parsed: Parsed<MetricAutoscalerSpec>,
+    /// What is wanted, or what is wrong with it.
+    pub parsed: Result<MetricAutoscalerSpec, SpecError>,
+    /// What is to be scaled, even where the rest of the spec cannot be read.
+    pub reference: Option<ScaleTargetRef>,
+    /// Something of the status cannot be read.
+    pub is_status_lost: bool,
+    status: Option<Box<MetricAutoscalerStatus>>,
 }
 
 /// What people ask for by annotation (M6, M10, M14a).
@@ -72,7 +76,10 @@ impl Snapshot {
 
     /// Parses an object leniently. None for an object without identity, which no API server sends.
     pub(crate) fn of(object: &DynamicObject) -> Option<Self> {
-        let metadata = &object.metadata;
+        let (metadata, mut parsed) = (&object.metadata, v1beta1::parse(object));
+        if let Ok(spec) = &mut parsed.spec {
+            spec.metrics.shrink_to_fit();
+        }
         Some(Self {
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
@@ -85,7 +92,10 @@ impl Snapshot {
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
             requests: Requests::of(object),
             version: version(object),
-            parsed: v1beta1::parse(object),
+            parsed: parsed.spec,
+            reference: parsed.reference,
+            is_status_lost: parsed.status_error.is_some(),
+            status: parsed.status.map(Box::new),
         })
     }
 
@@ -97,7 +107,7 @@ impl Snapshot {
 
     /// What is wanted, if it could be read.
     pub(crate) fn spec(&self) -> Option<&MetricAutoscalerSpec> {
-        self.parsed.spec.as_ref().ok()
+        self.parsed.as_ref().ok()
     }
 
     /// Whether people ask for the same in both versions.
@@ -110,7 +120,7 @@ impl Snapshot {
 
     /// What the status says.
     pub(crate) fn status(&self) -> Option<&MetricAutoscalerStatus> {
-        self.parsed.status.as_ref()
+        self.status.as_deref()
     }
 }
 

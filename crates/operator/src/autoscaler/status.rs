@@ -28,7 +28,7 @@ pub(crate) struct StoredStatus {
     /// The API server does not know the autoscaler any more: nothing is done until the watch says what became of it.
     pub is_gone: bool,
     /// A status that the definition installed has no room for.
-    pub outdated_crd: Option<OutdatedCrd>,
+    pub outdated_crd: Option<Box<OutdatedCrd>>,
     /// The conditions as log and events last had them, if they are not those accepted.
     reported: Option<Vec<Condition>>,
     /// A later one that has not been accepted: what it says of changes is said nowhere else.
@@ -115,10 +115,14 @@ impl StoredStatus {
         !self.owed
     }
 
-    /// Whether to write now: there is news, or the last attempt came to nothing. A status whose answer was lost may
-    /// have been stored, so what equals the last one that was accepted may still be news to the API server.
-    pub(crate) fn is_due(&self, news: bool, now: BootTime) -> bool {
-        (news || self.owed) && now >= self.not_before
+    /// Whether to write now: something is owed, and no pause lasts.
+    pub(crate) fn is_due(&self, now: BootTime) -> bool {
+        self.owed && now >= self.not_before
+    }
+
+    /// The autoscaler is gone, and nothing is owed to what does not exist.
+    pub(crate) fn give_up(&mut self) {
+        (self.is_gone, self.owed, self.unaccepted) = (true, false, None);
     }
 
     /// Whether what is found on the API server remembers by what we wrote, or may have written. One without any history was
@@ -158,9 +162,9 @@ impl StoredStatus {
     }
 
     /// This status is to be written, and has not been accepted: the next one goes on from it.
-    pub(crate) fn keep(&mut self, status: &MetricAutoscalerStatus) {
+    pub(crate) fn keep(&mut self, status: MetricAutoscalerStatus) {
         self.owed = true;
-        self.unaccepted = Some(Box::new(status.clone()));
+        self.unaccepted = Some(Box::new(status));
     }
 
     /// There is more to be written than what was accepted.
@@ -177,7 +181,7 @@ impl StoredStatus {
         interval: Duration,
         now: BootTime,
     ) {
-        self.keep(status);
+        self.keep(status.clone());
         match setback {
             Setback::Missed => {}
             Setback::Unanswered => {
@@ -231,11 +235,11 @@ mod tests {
     fn r21_what_was_not_accepted_is_owed_even_when_there_is_no_news() {
         for setback in [Setback::Missed, Setback::Unanswered] {
             let mut stored = stored();
-            assert!(!stored.is_due(false, at(1)));
+            assert!(!stored.is_due(at(1)));
             stored.set_back(setback, &MetricAutoscalerStatus::default(), INTERVAL, at(1));
-            assert!(stored.is_due(false, at(1)) && !stored.is_flushed(), "{setback:?}");
+            assert!(stored.is_due(at(1)) && !stored.is_flushed(), "{setback:?}");
             stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
-            assert!(!stored.is_due(false, at(2)) && stored.is_flushed(), "{setback:?}");
+            assert!(!stored.is_due(at(2)) && stored.is_flushed(), "{setback:?}");
         }
     }
 
@@ -245,14 +249,16 @@ mod tests {
         let mut attempts = Vec::new();
         for evaluation in 0..100 {
             let now = evaluation * INTERVAL.as_secs();
-            if stored.is_due(true, at(now)) {
+            stored.owe();
+            if stored.is_due(at(now)) {
                 attempts.push(now);
                 stored.set_back(Setback::Refused, &MetricAutoscalerStatus::default(), INTERVAL, at(now));
             }
         }
         assert_eq!(attempts, [0, 15, 45, 105, 225, 465, 765, 1_065, 1_365]);
         stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
-        assert!(stored.is_due(true, at(1_366)));
+        stored.owe();
+        assert!(stored.is_due(at(1_366)));
     }
 
     fn with(history: &str, record: Option<&str>) -> MetricAutoscalerStatus {
@@ -274,7 +280,7 @@ mod tests {
             let mut stored = stored();
             stored.set_back(setback, &with("told", None), INTERVAL, at(1));
             assert_eq!(stored.newest(), &with("told", None), "{setback:?}");
-            stored.keep(&with("told in a pause", None));
+            stored.keep(with("told in a pause", None));
             assert_eq!(stored.newest(), &with("told in a pause", None), "{setback:?}");
             stored.accept(with("accepted later", None), "2".to_owned());
             assert_eq!(stored.newest(), &with("accepted later", None), "{setback:?}");

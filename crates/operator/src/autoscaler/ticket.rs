@@ -18,6 +18,8 @@ pub(crate) struct Ticket {
     pub until: Option<BootTime>,
     /// How long the present turn has waited.
     pub waited: Duration,
+    /// How much of that it has waited to begin (R31).
+    pub throttled: Duration,
     /// Ends all waiting.
     pub stop: CancellationToken,
 }
@@ -26,12 +28,17 @@ impl Ticket {
     /// For an evaluation that may wait until then.
     pub(crate) fn renew(&mut self, until: BootTime) {
         self.inherited = self.since.take();
-        (self.until, self.waited) = (Some(until), Duration::ZERO);
+        (self.until, self.waited, self.throttled) = (Some(until), Duration::ZERO, Duration::ZERO);
     }
 
     /// An evaluation that took long may still wait a little, or it would never get a place while others wait.
     pub(crate) fn allow_until(&mut self, earliest: BootTime) {
         self.until = self.until.map(|until| until.max(earliest));
+    }
+
+    /// The present turn has waited so much longer. The memory has times in milliseconds.
+    pub(crate) fn add_wait(&mut self, wait: Duration) {
+        self.waited += Duration::from_millis(wait.as_millis().try_into().unwrap_or(0));
     }
 
     /// Since when it waits, if it does.

@@ -22,7 +22,7 @@ pub(crate) struct Decided {
     /// The decision.
     pub decision: Decision,
     /// The same at any pace, while members of the target are on the way to a size that was decided before (M20).
-    pub free: Option<Decision>,
+    pub free: Option<Box<Decision>>,
     /// What was observed.
     pub seen: Seen,
 }
@@ -32,7 +32,7 @@ impl Decided {
     pub(crate) fn of(seen: Seen, history: &History, has_goal: bool) -> Self {
         let by = |policy: &Policy| decide_with(policy, &seen.observation, &seen.details, history, seen.now);
         let policy = &seen.spec.policy;
-        let (decision, free) = (by(policy), has_goal.then(|| by(&policy.at_any_pace())));
+        let (decision, free) = (by(policy), has_goal.then(|| Box::new(by(&policy.at_any_pace()))));
         Self { decision, free, seen }
     }
 

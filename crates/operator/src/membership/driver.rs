@@ -56,7 +56,7 @@ pub(crate) fn resume(
 
 fn wish_for(snapshot: &Snapshot, membership: &mut MembershipState, intent: Intent) {
     membership.intent = Some(intent);
-    if let Some(reference) = &snapshot.parsed.reference {
+    if let Some(reference) = &snapshot.reference {
         membership.reference = Some(reference.clone());
     }
 }

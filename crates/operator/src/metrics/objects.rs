@@ -94,7 +94,8 @@ struct Shown {
 }
 
 impl Objects {
-    pub(super) fn show(&self, object: ObjectName, uid: &str, gauges: Gauges, operation: Option<OperationGauge>) {
+    pub(super) fn show(&self, object: ObjectName, uid: &str, mut gauges: Gauges, operation: Option<OperationGauge>) {
+        gauges.readings.shrink_to_fit();
         let uid = uid.to_owned();
         self.lock().insert(object, Shown { uid, gauges, operation });
     }

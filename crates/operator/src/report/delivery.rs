@@ -5,6 +5,7 @@ use std::time::Duration;
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
 use jiff::Timestamp;
+use tokio::time::Instant;
 
 use super::status::{self, ConditionChange, is_worth_writing};
 use super::{log, news, note_events};
@@ -28,41 +29,44 @@ pub(crate) async fn flush(context: &Context, autoscaler: &mut Autoscaler) {
     if autoscaler.is_deleted() {
         return;
     }
-    let now = autoscaler.now(&context.clock);
-    let (stored, next) = (&autoscaler.status, status::after_look(autoscaler, now));
-    // A memory that was found incomplete since then is whole only after another decision (R16).
-    let is_unsent = if stored.is_flushed() {
-        stored.withheld_since.is_some()
-    } else {
-        autoscaler.ticket.age().is_some() && next.history == stored.newest().history
-    };
-    if is_unsent {
-        send(context, autoscaler, &next).await;
+    if is_unsent(context, autoscaler) {
+        // As urgent as a read: the next leader waits for it.
+        let placed = context.through(context.guard.with_place(Priority::Read, Instant::now()).await);
+        Box::pin(send_last(&placed, autoscaler)).await;
     }
     autoscaler.ticket = Ticket::default();
     autoscaler.ticket.renew(context.clock.boot().plus(LAST_EVENTS));
     send_events(context, autoscaler).await;
 }
 
-/// First what is to be remembered, then the events. What finds no place in time is kept for the next turn.
-pub(super) async fn deliver(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    next: MetricAutoscalerStatus,
-    now: Timestamp,
-) {
-    let news = is_news(&autoscaler.status, &next, now);
-    if autoscaler.status.is_due(news, context.clock.boot()) {
+fn is_unsent(context: &Context, autoscaler: &mut Autoscaler) -> bool {
+    if autoscaler.status.is_flushed() {
+        return autoscaler.status.withheld_since.is_some();
+    }
+    // A memory that was found incomplete since then is whole only after another decision (R16).
+    let now = autoscaler.now(&context.clock);
+    autoscaler.ticket.age().is_some()
+        && status::after_look(autoscaler, now).history == autoscaler.status.newest().history
+}
+
+async fn send_last(context: &Context, autoscaler: &mut Autoscaler) {
+    let now = autoscaler.now(&context.clock);
+    let last = status::after_look(autoscaler, now);
+    if is_unsent(context, autoscaler) {
+        send(context, autoscaler, &last).await;
+    }
+}
+
+/// First what is to be remembered, then the events. What finds no place in time waits for the next turn.
+pub(super) async fn deliver(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) {
+    if autoscaler.status.is_due(context.clock.boot()) {
         let Some(placed) = queueing::wait(context, autoscaler, Priority::Status).await else {
-            return autoscaler.status.keep(&next);
+            return;
         };
-        if let Some(Unsaid) = Box::pin(write(&placed, autoscaler, &next)).await {
+        if let Some(Unsaid) = Box::pin(write(&placed, autoscaler)).await {
             Box::pin(say_refused(&placed, autoscaler, now)).await;
         }
-    } else if news {
-        autoscaler.status.keep(&next);
     }
-    drop(next);
     send_events(context, autoscaler).await;
 }
 
@@ -74,6 +78,14 @@ async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
         Box::pin(context.events.send(&placed.guard, &autoscaler.snapshot, event, at)).await;
     }
     autoscaler.events.shrink_to_fit();
+}
+
+/// Keeps it for delivery if there is news, or if the last attempt came to nothing. A status whose answer was lost may have been
+/// stored, so what equals the last one that was accepted may still be news to the API server.
+pub(super) fn keep_status(stored: &mut StoredStatus, next: MetricAutoscalerStatus, now: Timestamp) {
+    if !stored.is_flushed() || is_news(stored, &next, now) {
+        stored.keep(next);
+    }
 }
 
 /// While a bad reading is withheld, so is its trace in the memory.
@@ -92,6 +104,7 @@ fn is_news(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp)
 
 /// No more of them than may be sent at once: the oldest go.
 pub(super) fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events: Vec<EventNote>, now: Timestamp) {
+    autoscaler.events.reserve_exact(events.len());
     autoscaler.events.extend(events.into_iter().map(|event| (event, now)));
     while autoscaler.events.len() > BURST as usize {
         autoscaler.events.pop_front();
@@ -102,8 +115,9 @@ pub(super) fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events
 /// A status was refused for what the definition lacks, and nobody has been told yet.
 struct Unsaid;
 
-/// Writes the status, or what a definition that is too old takes of it.
-async fn write(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> Option<Unsaid> {
+/// Writes the newest status, or what a definition that is too old takes of it.
+async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<Unsaid> {
+    let next = &autoscaler.status.newest().clone();
     let Some(refused) = autoscaler.status.outdated_crd.take() else {
         send(context, autoscaler, next).await;
         return autoscaler.status.outdated_crd.is_some().then_some(Unsaid);

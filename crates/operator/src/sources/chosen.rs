@@ -1,6 +1,5 @@
 //! The sources of one autoscaler, chosen once for an evaluation: a number and its probe come from the same one.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use autoscaler_core::{Failure, FailureClass};
@@ -17,10 +16,12 @@ const USUAL_ADDRESSES: &str = "usual addresses are http://prometheus-operated.mo
 
 const OUTDATED: &str = "the operator cannot use its file of sources and keeps the last good one: its log says why";
 
+type Client = Result<Arc<Prometheus>, Failure>;
+
 /// See the module.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Chosen {
-    clients: BTreeMap<String, Result<Arc<Prometheus>, Failure>>,
+    clients: Box<[(String, Client)]>,
     /// As `status.sources` has them: they differ if the numbers may come from elsewhere.
     pub identities: Vec<String>,
     /// For the end of the summary.
@@ -45,9 +46,11 @@ impl Chosen {
     }
 
     /// The client of one of them.
-    pub(crate) fn client(&self, name: &str) -> Result<Arc<Prometheus>, Failure> {
-        let client = self.clients.get(name).cloned();
-        client.unwrap_or(Err(Failure::of(FailureClass::SourceNotConfigured)))
+    pub(crate) fn client(&self, name: &str) -> Client {
+        match self.clients.iter().find(|(source, _)| source == name) {
+            Some((_, client)) => client.clone(),
+            None => Err(Failure::of(FailureClass::SourceNotConfigured)),
+        }
     }
 }
 
@@ -55,7 +58,7 @@ impl Sources {
     /// The sources of these names, as a namespace has them now.
     pub(crate) fn choose<'a>(&self, names: impl Iterator<Item = &'a str>, namespace: &str) -> Chosen {
         let list = self.list();
-        let mut chosen = Chosen::default();
+        let (mut chosen, mut clients) = (Chosen::default(), Vec::new());
         for name in names {
             let (source, client) = (list.source(name, namespace), list.client(name, namespace));
             let config = source.and_then(|source| source.entry.config.as_ref());
@@ -68,10 +71,11 @@ impl Sources {
                 || name.to_owned(),
                 |config| format!("{name} ({:08x})", checksum(config)),
             ));
-            chosen.clients.insert(name.to_owned(), client);
+            clients.push((name.to_owned(), client));
         }
+        chosen.clients = clients.into();
         if chosen.identities.iter().all(|identity| identity == DEFAULT) {
-            chosen.identities.clear();
+            chosen.identities = Vec::new();
         }
         chosen
     }

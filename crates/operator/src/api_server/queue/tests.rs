@@ -79,3 +79,27 @@ async fn r28_retry_after_stops_everybody_but_not_for_ever() {
         assert_eq!(began.elapsed().as_secs(), waited);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn r28_a_status_waits_for_the_end_of_a_surge_but_a_minute_at_most() {
+    for (changes_a_second, seconds, waited) in [(40, 10, 0..=0), (100, 10, 9..=11), (100, 600, 59..=60)] {
+        let queue = Queue::default();
+        let changes = async {
+            for _ in 0..seconds {
+                (0..changes_a_second).for_each(|_| drop(free_place(&queue, ScaleDown).unwrap()));
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        };
+        let status = async {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            let began = Instant::now();
+            queue.enter(Status, began).await;
+            began.elapsed().as_secs()
+        };
+        let ((), took) = tokio::join!(changes, status);
+        assert!(
+            waited.contains(&took),
+            "{changes_a_second} a second for {seconds} s: {took} s"
+        );
+    }
+}

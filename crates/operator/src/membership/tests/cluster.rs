@@ -108,9 +108,7 @@ impl TestCluster {
         self.decide_at(self.replicas(), desired);
         let membership = &mut self.autoscaler.membership;
         membership.is_new |= is_decision;
-        membership
-            .reference
-            .clone_from(&self.autoscaler.snapshot.parsed.reference);
+        membership.reference.clone_from(&self.autoscaler.snapshot.reference);
         let retry = self.autoscaler.snapshot.requests.retry.clone();
         let generation = self.autoscaler.snapshot.generation;
         membership.past.let_retry(generation, retry.as_deref());

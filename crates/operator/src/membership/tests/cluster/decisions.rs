@@ -73,6 +73,6 @@ impl TestCluster {
         let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec).decided(&decision, free.as_ref());
         let membership = &mut autoscaler.membership;
         (membership.intent, membership.is_new) = (Some(intent), true);
-        membership.reference.clone_from(&autoscaler.snapshot.parsed.reference);
+        membership.reference.clone_from(&autoscaler.snapshot.reference);
     }
 }
