@@ -174,9 +174,20 @@ node-packages: ## Install from Debian or Ubuntu what a real node needs and the m
 
 ##@ Looking for trouble, and for time
 
+# Such as `series:10000 hpa:200`: only those are made, and no page is written.
+RUNS ?=
+RESULTS := $(BUILT)/bench
+
+# In a network of its own, because KEDA listens on every address.
 .PHONY: bench
-bench: toolchain ## Time one decision of the core (the aim: 20 us)
-	$(CARGO) bench --locked --package autoscaler-core --bench decide
+bench: binaries static ## Thousands of autoscalers beside the HPA and KEDA, into docs/benchmarks.md (Linux; 40 minutes, and the builds)
+	@$(call packages,curl ip,curl iproute2)
+	@$(PROGRAMS)/bench programs
+	unshare --map-root-user --net sh -c 'ip link set lo up && exec $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)'
+ifeq ($(RUNS),)
+	$(CARGO) bench --locked --package autoscaler-core --bench decide | tee $(RESULTS)/decide.txt
+	$(PROGRAMS)/bench page $(RESULTS)
+endif
 
 .PHONY: model-check
 model-check: toolchain ## Every interleaving of a small cluster with several mishaps, and many random stories of a larger one (some minutes)

@@ -3,7 +3,7 @@
 //! In this order: the directory `KUBEBUILDER_ASSETS`, what was built into our cache, the PATH, a package of conda-forge or Debian,
 //! and at last a build from pinned Go modules (`tools/*/go.mod` of this crate). Installs nothing, and never touches `target/`.
 
-mod build;
+pub(crate) mod build;
 mod ready_built;
 mod search;
 
@@ -47,6 +47,10 @@ pub enum Program {
     MetricsServer,
     /// Serves custom and external metrics, by the library that adapters are made of.
     TestAdapter,
+    /// Makes an HPA of each `ScaledObject`, and asks Prometheus for it.
+    KedaOperator,
+    /// Serves its numbers as `external.metrics.k8s.io`.
+    KedaAdapter,
 }
 
 /// Which versions of a program will do.
@@ -102,6 +106,8 @@ impl Program {
             Self::Registry => "testkit-registry",
             Self::MetricsServer => "metrics-server",
             Self::TestAdapter => "testkit-adapter",
+            Self::KedaOperator => "testkit-keda-operator",
+            Self::KedaAdapter => "testkit-keda-adapter",
         }
     }
 
@@ -139,6 +145,7 @@ impl Program {
             (Self::Registry, _) => Wanted::from(0, 20),
             (Self::MetricsServer, _) => Wanted::from(0, 8),
             (Self::TestAdapter, _) => Wanted::from(1, 36),
+            (Self::KedaOperator | Self::KedaAdapter, _) => Wanted::from(2, 20),
         }
     }
 }

@@ -9,6 +9,7 @@
 
 mod answer;
 pub mod contract;
+mod keda;
 mod real;
 mod registration;
 mod request;
@@ -24,6 +25,7 @@ use crate::listener::Listener;
 use crate::plane::{ControlPlane, PlaneError};
 
 pub use answer::{Answer, Measured, PodUsage};
+pub use keda::Keda;
 pub use real::RealMetrics;
 pub use request::{Asked, Subject};
 

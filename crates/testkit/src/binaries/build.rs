@@ -77,6 +77,18 @@ static REGISTRY: Module = Module {
     ldflags: "-s -w",
 };
 
+// The newest that builds with the Go of the others.
+static KEDA: Module = Module {
+    folder: "keda",
+    version: KEDA_VERSION,
+    go_mod: include_str!("../../tools/keda/go.mod"),
+    go_sum: include_str!("../../tools/keda/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/kedacore/keda/v2/version.Version=2.20.2",
+};
+
+pub(crate) const KEDA_VERSION: &str = "v2.20.2";
+
 /// Of the Kubernetes release above: the version that the API server's own client is tested with.
 const ETCD: &str = "v3.6.8";
 // These two are pinned in the module of Kubernetes, so that its libraries are compiled once.
@@ -130,6 +142,8 @@ impl GoBuild {
                 "sigs.k8s.io/custom-metrics-apiserver/test-adapter",
                 "10 seconds",
             ),
+            Program::KedaOperator => (&KEDA, "github.com/kedacore/keda/v2/cmd/operator", "7 minutes"),
+            Program::KedaAdapter => (&KEDA, "github.com/kedacore/keda/v2/cmd/adapter", "a minute"),
             Program::Registry => (
                 &REGISTRY,
                 "github.com/google/go-containerregistry/cmd/registry",
@@ -151,6 +165,8 @@ impl GoBuild {
             | Program::Kubelet
             | Program::KubeProxy
             | Program::Coredns
+            | Program::KedaOperator
+            | Program::KedaAdapter
             | Program::Registry => module.version,
         };
         Self {
@@ -313,6 +329,7 @@ mod tests {
                     PROM_LABEL_PROXY.version
                 ),
             ),
+            (&KEDA, format!("github.com/kedacore/keda/v2 {KEDA_VERSION}")),
             (&COREDNS, format!("github.com/coredns/coredns {}", COREDNS.version)),
             (
                 &REGISTRY,

@@ -100,7 +100,9 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::KubeProxy
         | Program::Registry
         | Program::MetricsServer
-        | Program::TestAdapter => &["--version"],
+        | Program::TestAdapter
+        | Program::KedaOperator
+        | Program::KedaAdapter => &["--version"],
         Program::Coredns => &["-version"],
     };
     let output = Command::new(path).args(arguments).stdin(Stdio::null()).output().ok()?;

@@ -68,22 +68,31 @@ async fn serve(
     apis: &[(&str, &str)],
 ) -> Result<Component, PlaneError> {
     let [path] = Versions::Tested.locate_all([program]).await?;
-    let (name, address, certificates) = (program.name(), free_address(), plane.certificates());
+    let name = program.name();
+    let spec = ProcessSpec::new(name, path, plane.directory().join(format!("{name}.log")));
     let kubeconfigs = [
         own_kubeconfig,
         "--authentication-kubeconfig",
         "--authorization-kubeconfig",
     ];
-    let spec = ProcessSpec::new(name, path, plane.directory().join(format!("{name}.log")))
-        .args(kubeconfigs.map(|flag| format!("{flag}={}", plane.kubeconfig_path().display())))
-        .args([
-            "--bind-address=127.0.0.1".to_owned(),
-            format!("--secure-port={}", address.port()),
-            format!("--tls-cert-file={}", certificates.serving_file().display()),
-            format!("--tls-private-key-file={}", certificates.serving_key_file().display()),
-            format!("--client-ca-file={}", certificates.authority_file().display()),
-        ])
-        .args(arguments.iter().copied());
+    let spec = spec.args(kubeconfigs.map(|flag| format!("{flag}={}", plane.kubeconfig_path().display())));
+    aggregate(plane, spec.args(arguments.iter().copied()), apis).await
+}
+
+/// Starts a server that is made of Kubernetes' library for them, and registers its APIs.
+pub(super) async fn aggregate(
+    plane: &ControlPlane,
+    spec: ProcessSpec,
+    apis: &[(&str, &str)],
+) -> Result<Component, PlaneError> {
+    let (address, certificates) = (free_address(), plane.certificates());
+    let spec = spec.args([
+        "--bind-address=127.0.0.1".to_owned(),
+        format!("--secure-port={}", address.port()),
+        format!("--tls-cert-file={}", certificates.serving_file().display()),
+        format!("--tls-private-key-file={}", certificates.serving_key_file().display()),
+        format!("--client-ca-file={}", certificates.authority_file().display()),
+    ]);
     let probe = Probe {
         request: client(Some(certificates.authority_der())).get(format!("https://{address}/livez")),
         contains: "ok".to_owned(),

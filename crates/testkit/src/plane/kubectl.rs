@@ -69,17 +69,21 @@ impl ControlPlane {
 
     /// `kubectl apply` of some YAML; what it says when it is refused.
     pub async fn apply(&self, yaml: &str) -> Result<String, PlaneError> {
-        self.applied("-", yaml).await
+        self.succeeded(&["apply", "-f", "-"], yaml).await
     }
 
     /// `kubectl apply` of a file, or of a directory's files.
     pub async fn apply_file(&self, path: &Path) -> Result<String, PlaneError> {
-        self.applied(&path.display().to_string(), "").await
+        self.run(&["apply", "-f", &path.display().to_string()]).await
     }
 
-    async fn applied(&self, source: &str, input: &str) -> Result<String, PlaneError> {
-        let arguments = ["apply", "-f", source];
-        let output = self.kubectl_with_input(&arguments, input).await?;
+    /// What kubectl prints, or what it says when it fails.
+    pub async fn run(&self, arguments: &[&str]) -> Result<String, PlaneError> {
+        self.succeeded(arguments, "").await
+    }
+
+    async fn succeeded(&self, arguments: &[&str], input: &str) -> Result<String, PlaneError> {
+        let output = self.kubectl_with_input(arguments, input).await?;
         if output.success {
             return Ok(output.stdout);
         }

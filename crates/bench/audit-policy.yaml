@@ -1,0 +1,7 @@
+# The requests of the contender, and no others.
+apiVersion: audit.k8s.io/v1
+kind: Policy
+omitStages: [RequestReceived, ResponseStarted]
+rules:
+- {level: Metadata, users: ["system:serviceaccount:metric-autoscaler:metric-autoscaler"]}
+- {level: None}

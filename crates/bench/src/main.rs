@@ -1,0 +1,85 @@
+//! `make bench`: every contender with fleets of several sizes, one run after the other, and the page that tells of it.
+
+#![expect(clippy::print_stdout, reason = "it tells a person how far it is")]
+
+mod bare_client;
+mod cluster;
+mod contender;
+mod experiment;
+mod figures;
+mod page;
+mod plot;
+mod requests;
+mod running;
+mod usage;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use anyhow::{Context, Result};
+use autoscaler_testkit::metrics_api::Keda;
+use clap::{Parser, ValueEnum};
+
+use crate::contender::Contender;
+
+/// To be run from the root of the repository.
+#[derive(Debug, Parser)]
+enum Command {
+    /// Finds or builds KEDA, which takes a network.
+    Programs,
+    /// Measures, in a network namespace of its own.
+    Measure {
+        /// The operator's static binary.
+        operator: PathBuf,
+        /// The folder for the figures of each run.
+        results: PathBuf,
+        /// Only these, such as `series:10000`.
+        #[arg(value_parser = run)]
+        runs: Vec<(Contender, u32)>,
+    },
+    /// Writes docs/benchmarks.md and its plots.
+    Page {
+        /// The folder with the figures of all runs.
+        results: PathBuf,
+    },
+}
+
+fn run(text: &str) -> Result<(Contender, u32)> {
+    let (name, size) = text.split_once(':').context("write CONTENDER:SIZE")?;
+    let contender = Contender::from_str(name, true).map_err(anyhow::Error::msg)?;
+    Ok((contender, size.parse()?))
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
+    match Command::parse() {
+        Command::Programs => Ok(Keda::locate().await.map(drop)?),
+        Command::Measure {
+            operator,
+            results,
+            runs,
+        } => {
+            let runs = if runs.is_empty() {
+                Contender::runs().collect()
+            } else {
+                runs
+            };
+            Box::pin(measure(&operator, &results, runs)).await
+        }
+        Command::Page { results } => page::write(&results, Path::new("docs")),
+    }
+}
+
+async fn measure(operator: &Path, results: &Path, runs: Vec<(Contender, u32)>) -> Result<()> {
+    fs::create_dir_all(results)?;
+    for (contender, size) in runs {
+        println!("{}, {size} autoscalers", contender.title());
+        let began = Instant::now();
+        let mut figures = Box::pin(experiment::run(contender, size, operator)).await?;
+        figures.took = began.elapsed().as_secs_f64();
+        println!("  {}", serde_json::to_string(&figures)?);
+        figures.save(results)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! One cost against the number of autoscalers, on logarithmic axes: growth in proportion is a straight line.
+
+use std::path::Path;
+
+use anyhow::Result;
+use clap::ValueEnum;
+use plotters::prelude::{
+    BLACK, ChartBuilder, Circle, Color, IntoDrawingArea, IntoLogRange, LineSeries, PathElement, RGBColor, SVGBackend,
+    SeriesLabelPosition, WHITE,
+};
+
+use crate::contender::Contender;
+use crate::figures::Figures;
+
+/// Of Okabe and Ito, which people who are blind to some colours can tell apart.
+const COLOURS: [RGBColor; 5] = [
+    RGBColor(0, 114, 178),
+    RGBColor(86, 180, 233),
+    RGBColor(213, 94, 0),
+    RGBColor(230, 159, 0),
+    RGBColor(0, 158, 115),
+];
+
+pub(crate) fn draw(file: &Path, title: &str, runs: &[Figures], cost: fn(&Figures) -> Option<f64>) -> Result<()> {
+    let costs = runs.iter().filter_map(cost);
+    let (least, most) = (costs.clone().fold(f64::MAX, f64::min), costs.fold(0.0, f64::max));
+    let area = SVGBackend::new(file, (420, 320)).into_drawing_area();
+    area.fill(&WHITE)?;
+    // The legend has the top to itself.
+    let (sizes, costs) = (150.0..13_000.0, least / 1.5..most * (most / least).max(4.0).powf(0.65));
+    let mut chart = ChartBuilder::on(&area)
+        .caption(title, ("sans-serif", 18))
+        .margin(10)
+        .x_label_area_size(38)
+        .y_label_area_size(52)
+        .build_cartesian_2d(sizes.log_scale(), costs.log_scale())?;
+    let label = |number: &f64| format!("{number}");
+    chart
+        .configure_mesh()
+        .max_light_lines(0)
+        .x_desc("autoscalers")
+        .label_style(("sans-serif", 14))
+        .x_label_formatter(&label)
+        .y_label_formatter(&label)
+        .draw()?;
+    for (contender, colour) in Contender::value_variants().iter().zip(COLOURS) {
+        let own = runs.iter().filter(|run| run.contender == *contender);
+        let points: Vec<_> = own.filter_map(|run| Some((f64::from(run.size), cost(run)?))).collect();
+        if points.is_empty() {
+            continue;
+        }
+        chart.draw_series(points.iter().map(|point| Circle::new(*point, 4, colour.filled())))?;
+        chart
+            .draw_series(LineSeries::new(points, colour.stroke_width(2)))?
+            .label(contender.title())
+            .legend(move |(x, y)| PathElement::new([(x, y), (x + 20, y)], colour.stroke_width(3)));
+    }
+    chart
+        .configure_series_labels()
+        .position(SeriesLabelPosition::UpperLeft)
+        .label_font(("sans-serif", 13))
+        .background_style(WHITE)
+        .border_style(BLACK.mix(0.2))
+        .draw()?;
+    Ok(area.present()?)
+}

@@ -1,0 +1,98 @@
+//! What the contender has asked of the API server, and when. From the audit log, read as it grows.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Seek, SeekFrom};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Result;
+use jiff::Timestamp;
+use serde::Deserialize;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub(crate) struct Requests {
+    log: BufReader<File>,
+    /// What there is of a line that is being written.
+    line: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Request {
+    verb: String,
+    #[serde(rename = "requestURI")]
+    uri: String,
+    stage_timestamp: Timestamp,
+    response_status: Status,
+}
+
+#[derive(Debug, Deserialize)]
+struct Status {
+    code: u16,
+}
+
+impl Requests {
+    /// Those from now on.
+    pub(crate) fn from_now(log: &Path) -> Result<Self> {
+        let mut log = BufReader::new(File::open(log)?);
+        log.seek(SeekFrom::End(0))?;
+        Ok(Self {
+            log,
+            line: String::new(),
+        })
+    }
+
+    fn lines(&mut self) -> Result<Vec<String>> {
+        let mut lines = Vec::new();
+        while self.log.read_line(&mut self.line)? > 0 && self.line.ends_with('\n') {
+            lines.push(std::mem::take(&mut self.line));
+        }
+        Ok(lines)
+    }
+
+    /// How many there were since the last look, of those whose line in the log counts.
+    pub(crate) fn count(&mut self, counts: fn(&str) -> bool) -> Result<u32> {
+        Ok(self.lines()?.iter().filter(|line| counts(line)).count().try_into()?)
+    }
+
+    /// Waits for so many objects to have a subresource written, but not for longer than `limit`. Returns when each was, in order.
+    pub(crate) async fn writes(&mut self, path: [&str; 2], count: u32, limit: Duration) -> Result<Vec<Timestamp>> {
+        let [resource, subresource] = path.map(|segment| format!("/{segment}"));
+        let (deadline, mut written, mut times) = (Instant::now() + limit, HashSet::new(), Vec::new());
+        while times.len() < count as usize && Instant::now() < deadline {
+            sleep(POLL).await;
+            // The first line may have been begun before we looked.
+            for request in self
+                .lines()?
+                .iter()
+                .filter_map(|line| serde_json::from_str::<Request>(line).ok())
+            {
+                let path = request.uri.split('?').next().unwrap_or_default();
+                let is_write = request.verb != "get" && request.response_status.code == 200;
+                if is_write
+                    && path.contains(&resource)
+                    && path.ends_with(&subresource)
+                    && written.insert(path.to_owned())
+                {
+                    times.push(request.stage_timestamp);
+                }
+            }
+        }
+        times.sort();
+        Ok(times)
+    }
+
+    /// Waits until at most one that counts is sent in some seconds, such as a renewal of the lease.
+    pub(crate) async fn calm(&mut self, counts: fn(&str) -> bool) -> Result<()> {
+        loop {
+            sleep(Duration::from_secs(3)).await;
+            if self.count(counts)? <= 1 {
+                return Ok(());
+            }
+        }
+    }
+}
