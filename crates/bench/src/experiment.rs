@@ -65,9 +65,8 @@ impl Experiment {
             .await?;
         figures.cold_start = Time::of_rank(self.size, started, &statuses)?;
         timeout(DEADLINE, requests.calm(|_| true)).await??;
-        figures.rest = self.rest_with_a_late_scrape(&first).await?;
 
-        // The next leader lists autoscalers that have a status, and it makes the step.
+        // The next leader lists autoscalers that have a status, and all that follows is measured of it.
         let second = running::operator(cluster, program, "second")?;
         let peak = Usage::of(&[first.process.pid()])?.peak_mebibytes;
         let began = replace(&first, Signal::TERM, &second).await?;
@@ -75,6 +74,7 @@ impl Experiment {
         self.all_decided(&second).await;
         figures.handover_to_decisions = Some(began.elapsed().as_secs_f64());
         timeout(DEADLINE, self.requests()?.calm(|_| true)).await??;
+        figures.rest = self.rest_with_a_late_scrape(&second).await?;
 
         let leaders = self.leaders().await?;
         figures.step = self.step(DEADLINE).await?;
@@ -87,7 +87,7 @@ impl Experiment {
         figures.step.changes_of_leader = Some(self.leaders().await? - leaders);
         if cluster.contender == Contender::Plain {
             // A value is written once a minute at most (R24). The statuses of the step come before.
-            figures.moving_requests = Some(self.moving(STEP_TO, INTERVAL, Duration::from_mins(1)).await?);
+            figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
         }
         figures.peak_mebibytes = peak.max(Usage::of(&[second.process.pid()])?.peak_mebibytes);
         if cluster.contender == Contender::Series {
@@ -145,14 +145,16 @@ impl Experiment {
         .await;
     }
 
-    /// Requests are counted over two further intervals, in the first of which scrapes fail.
+    /// Requests are counted over two intervals before too, in the first of which scrapes fail.
     async fn rest_with_a_late_scrape(&self, operator: &Operator) -> Result<Rest> {
+        // The second evaluation after a start is not earlier.
+        sleep(INTERVAL / 3).await;
         let mut requests = self.requests()?;
-        let rest = self.rest(&[operator.process.pid()], None, INTERVAL).await?;
         for is_failing in [true, false] {
             self.cluster.exporter.fail(is_failing);
             sleep(INTERVAL).await;
         }
+        let rest = self.rest(&[operator.process.pid()], None, INTERVAL).await?;
         let requests = f64::from(requests.count(|_| true)?) / minutes(3 * INTERVAL);
         Ok(Rest { requests, ..rest })
     }
