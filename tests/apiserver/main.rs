@@ -20,6 +20,7 @@ mod memory;
 mod operator;
 mod overload;
 mod per_pod;
+mod plugin;
 mod rest;
 mod rights;
 mod scaling;

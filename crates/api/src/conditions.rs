@@ -222,5 +222,24 @@ pub fn clip(text: String, limit: usize) -> String {
     clipped
 }
 
+/// Whether a reason of `MembershipStable` says that an operation waits for something that does not end by itself, as a rule.
+pub fn needs_attention(reason: &str) -> bool {
+    [
+        reason::SHRINK_HELD,
+        reason::QUORUM_AT_RISK,
+        reason::STALE_CLAIM,
+        reason::STEP_STALLED,
+        reason::NOBODY_AFFIRMS,
+        reason::LEAVER_SERVES_ALONE,
+        reason::LEAVER_LINGERS,
+        reason::LEFT_AND_STAYS,
+        reason::NODE_NOT_LOST,
+        reason::JOIN_STALLED,
+        reason::TARGET_REPLACED,
+        reason::OPERATION_UNREADABLE,
+    ]
+    .contains(&reason)
+}
+
 #[cfg(test)]
 mod tests;

@@ -1,6 +1,8 @@
 //! The conditions. Reasons are those of the table in `autoscaler-api`; messages come from the core's renderer.
 
-use autoscaler_api::conditions::{ConditionType, Status, Verdict, reason, reason_of_reading, set_condition};
+use autoscaler_api::conditions::{
+    ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
+};
 use autoscaler_core::decision::{Asked, Rescale};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
@@ -70,27 +72,8 @@ fn is_news(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
         ConditionType::ScalingLimited => is_ready && condition.reason == reason::SCALE_DOWN_BLOCKED_BY_METRIC,
         ConditionType::ScalingActive => false,
         // Phases have events of their own.
-        ConditionType::MembershipStable => is_worth_a_look(&condition.reason),
+        ConditionType::MembershipStable => needs_attention(&condition.reason),
     }
-}
-
-/// Whether an operation waits for something that does not end by itself, as a rule.
-fn is_worth_a_look(reason: &str) -> bool {
-    [
-        reason::SHRINK_HELD,
-        reason::QUORUM_AT_RISK,
-        reason::STALE_CLAIM,
-        reason::STEP_STALLED,
-        reason::NOBODY_AFFIRMS,
-        reason::LEAVER_SERVES_ALONE,
-        reason::LEAVER_LINGERS,
-        reason::LEFT_AND_STAYS,
-        reason::NODE_NOT_LOST,
-        reason::JOIN_STALLED,
-        reason::TARGET_REPLACED,
-        reason::OPERATION_UNREADABLE,
-    ]
-    .contains(&reason)
 }
 
 /// Sets those of every autoscaler.

@@ -1,0 +1,149 @@
+//! KEDA's trigger `cron` as a query. PromQL knows only UTC, so the hours cover both the summer and the winter time of a zone.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
+
+const DAY: i32 = 86_400;
+const WEEK: i32 = 7 * DAY;
+const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
+
+/// `time()` counts from a Thursday.
+const FIRST_SUNDAY: i32 = 3 * DAY;
+
+/// The query, which answers with `replicas` before each end since the last start, and else with 0; and what it means.
+pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Result<(String, String)> {
+    let (west, east) = offsets(zone)?;
+    let query = format!(
+        "{replicas} * ({})",
+        is_open(&moments(start)?, &moments(end)?, (west, east))
+    );
+    let hours = f64::from(east - west) / 3_600.0;
+    let longer = (east > west).then(|| format!(", and {hours} h more, for the clocks change there"));
+    Ok((
+        query,
+        format!(
+            "the query asks Prometheus for the time: {replicas} replicas from \"{start}\" to \"{end}\" in {zone}{}",
+            longer.unwrap_or_default()
+        ),
+    ))
+}
+
+/// An expression that is 1 or 0. Moments are seconds since Sunday began.
+fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
+    let period = if (starts.len(), ends.len()) == (7, 7) {
+        DAY
+    } else {
+        WEEK
+    };
+    let window = |end: &i32| {
+        let length = starts
+            .iter()
+            .map(|start| (end - start).rem_euclid(WEEK))
+            .min()
+            .unwrap_or_default();
+        let first = (FIRST_SUNDAY + end - length - east).rem_euclid(period);
+        format!("(time() - {first}) % {period} < bool {}", length + east - west)
+    };
+    let windows: Vec<String> = ends.iter().filter(|end| **end < period).map(window).collect();
+    match windows.as_slice() {
+        [only] => only.clone(),
+        _ => format!("({}) > bool 0", windows.join(") + (")),
+    }
+}
+
+/// When in a week a schedule fires.
+fn moments(schedule: &str) -> Result<Vec<i32>> {
+    let refused = || format!("only one time of day, on days of the week, can be converted, and not {schedule:?}");
+    let [minute, hour, "*" | "?", "*", days] = schedule.split_whitespace().collect::<Vec<_>>()[..] else {
+        bail!(refused());
+    };
+    let number = |text: &str, below| text.parse().ok().filter(|number| (0..below).contains(number));
+    let (hour, minute) = number(hour, 24).zip(number(minute, 60)).with_context(refused)?;
+    let day = |text: &str| {
+        (0..)
+            .zip(DAYS)
+            .find(|(_, name)| name.eq_ignore_ascii_case(text))
+            .map(|(day, _)| day)
+            .or(number(text, 7))
+    };
+    let mut moments = Vec::new();
+    for range in days.replace(['*', '?'], "0-6").split(',') {
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        let (first, last) = day(first)
+            .zip(day(last))
+            .filter(|(first, last)| first <= last)
+            .with_context(refused)?;
+        moments.extend((first..=last).map(|day| day * DAY + hour * 3_600 + minute * 60));
+    }
+    moments.sort_unstable();
+    moments.dedup();
+    Ok(moments)
+}
+
+/// The fewest and the most seconds that a zone is ahead of UTC in the year to come.
+fn offsets(zone: &str) -> Result<(i32, i32)> {
+    if ["UTC", "Etc/UTC"].contains(&zone) {
+        return Ok((0, 0));
+    }
+    let unknown = || format!("this machine does not know the timezone {zone:?}");
+    ensure!(!zone.contains('.') && !zone.starts_with('/'), unknown());
+    let rules = fs::read(Path::new("/usr/share/zoneinfo").join(zone))
+        .ok()
+        .with_context(unknown)?;
+    let zone = TimeZone::tzif(zone, &rules).ok().with_context(unknown)?;
+    let offset = |week: i64| {
+        zone.to_offset(Timestamp::now() + SignedDuration::from_hours(week * 7 * 24))
+            .seconds()
+    };
+    Ok((0..53).map(offset).fold((i32::MAX, i32::MIN), |(west, east), offset| {
+        (west.min(offset), east.max(offset))
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case::every_day("0 7 * * *", "30 20 * * *", (0, 0), "(time() - 25200) % 86400 < bool 48600")]
+    #[case::overnight("0 22 * * *", "0 6 * * *", (0, 0), "(time() - 79200) % 86400 < bool 28800")]
+    #[case::from_five_in_summer_to_nineteen_in_winter("0 7 * * *", "0 20 * * *", (3_600, 7_200), "(time() - 18000) % 86400 < bool 50400")]
+    #[case::the_weekend("0 0 * * SAT", "0 0 * * 1", (0, 0), "(time() - 172800) % 604800 < bool 172800")]
+    #[case::only_fridays_end("0 8 * * *", "0 18 * * 5", (0, 0), "(time() - 115200) % 604800 < bool 36000")]
+    #[case::two_days(
+        "0 0 * * thu-fri", "0 1 * * 4,5", (0, 0),
+        "((time() - 0) % 604800 < bool 3600) + ((time() - 86400) % 604800 < bool 3600) > bool 0"
+    )]
+    fn it_is_open_before_each_end_since_the_last_start(
+        #[case] start: &str,
+        #[case] end: &str,
+        #[case] offsets: (i32, i32),
+        #[case] expected: &str,
+    ) {
+        assert_eq!(
+            is_open(&moments(start).unwrap(), &moments(end).unwrap(), offsets),
+            expected
+        );
+    }
+
+    #[test]
+    fn other_schedules_are_refused() {
+        for schedule in [
+            "*/5 7 * * *",
+            "0 7 1 * *",
+            "0 24 * * *",
+            "0 7 * * 5-1",
+            "0 7 * * */2",
+            "@daily",
+            "",
+        ] {
+            assert!(moments(schedule).is_err(), "{schedule}");
+        }
+    }
+}

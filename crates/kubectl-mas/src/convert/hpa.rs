@@ -1,0 +1,108 @@
+//! The spec of a `HorizontalPodAutoscaler`. Its `apiVersion` does not tell which names are inside, so all are looked for.
+
+use anyhow::{Context, Result};
+use serde_json::{Map, Value, json};
+
+use super::draft::Draft;
+
+const CPU_OF_V1: &str = "targetCPUUtilizationPercentage";
+
+/// The fields of a source in `v2beta1`, and where they are in `v2`.
+const RENAMED: [(&str, [&str; 2]); 7] = [
+    ("metricName", ["metric", "name"]),
+    ("metricSelector", ["metric", "selector"]),
+    ("selector", ["metric", "selector"]),
+    ("targetAverageUtilization", ["target", "averageUtilization"]),
+    ("targetAverageValue", ["target", "averageValue"]),
+    ("averageValue", ["target", "averageValue"]),
+    ("targetValue", ["target", "value"]),
+];
+
+pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
+    let spec = &hpa["spec"];
+    let of_v1 = annotation(hpa, "metrics")?;
+    let mut metrics = Vec::new();
+    for (field, list) in [
+        ("spec.metrics", &spec["metrics"]),
+        ("the annotation of metrics", &of_v1),
+    ] {
+        let list: Option<Vec<Map<String, Value>>> = serde_json::from_value(list.clone())
+            .ok()
+            .with_context(|| format!("{field} is not a list of metrics"))?;
+        metrics.extend(
+            list.into_iter()
+                .flatten()
+                .map(|metric| in_v2(metric, spec["minReplicas"] == 0)),
+        );
+    }
+    if let Some(percent) = spec.get(CPU_OF_V1) {
+        let target = json!({"type": "Utilization", "averageUtilization": percent});
+        metrics.push(json!({"type": "Resource", "resource": {"name": "cpu", "target": target}}));
+    }
+    for field in ["minReplicas", "maxReplicas"] {
+        draft.spec()[field] = spec[field].clone();
+    }
+    draft.spec()["metrics"] = metrics.into();
+    draft.spec()["behavior"] = match spec.get("behavior") {
+        Some(behavior) => behavior.clone(),
+        None => uncapitalized(annotation(hpa, "behavior")?),
+    };
+    let known = [
+        "scaleTargetRef",
+        "minReplicas",
+        "maxReplicas",
+        "metrics",
+        "behavior",
+        CPU_OF_V1,
+    ];
+    draft.note_others("/spec", "spec.", spec, &known);
+    Ok(())
+}
+
+fn in_v2(mut metric: Map<String, Value>, sleeps: bool) -> Value {
+    for (kind, source) in &mut metric {
+        let Value::Object(source) = source else { continue };
+        if kind == "object" && !source.contains_key("describedObject") {
+            let described = source.shift_remove("target");
+            source.insert("describedObject".to_owned(), described.into());
+        }
+        // In `v2beta1` an object has a `targetValue` even where it is not meant.
+        if source.contains_key("averageValue") {
+            source.shift_remove("targetValue");
+        }
+        for (old, [parent, name]) in RENAMED {
+            if let Some(value) = source.shift_remove(old)
+                && let Value::Object(parent) = source.entry(parent).or_insert_with(|| json!({}))
+            {
+                parent.insert(name.to_owned(), value);
+            }
+        }
+    }
+    // The HPA takes an adapter's 0 for no work.
+    if sleeps && ["external", "object"].iter().any(|kind| metric.contains_key(*kind)) {
+        metric.insert("whenMissing".to_owned(), "Zero".into());
+    }
+    metric.into()
+}
+
+/// What `autoscaling/v1` has no field for is JSON in an annotation.
+fn annotation(hpa: &Value, name: &str) -> Result<Value> {
+    let name = format!("autoscaling.alpha.kubernetes.io/{name}");
+    let text = hpa["metadata"]["annotations"][&name].as_str().unwrap_or("null");
+    serde_json::from_str(text).with_context(|| format!("the annotation {name} is not JSON"))
+}
+
+/// That annotation has the names of Go's fields.
+fn uncapitalized(value: Value) -> Value {
+    let field = |(mut name, value): (String, Value)| {
+        if let Some(first) = name.get_mut(..1) {
+            first.make_ascii_lowercase();
+        }
+        (name, uncapitalized(value))
+    };
+    match value {
+        Value::Object(fields) => fields.into_iter().map(field).collect(),
+        Value::Array(items) => items.into_iter().map(uncapitalized).collect(),
+        other => other,
+    }
+}

@@ -1,0 +1,52 @@
+//! An object as YAML, with notes as comments before what they are about. The library writes comments only beside a number or a text.
+
+use serde_json::{Value, json};
+
+use super::draft::Note;
+use crate::text::one_line;
+
+pub(super) fn write(object: &Value, notes: &[Note]) -> String {
+    lines(object, "", notes).into_iter().map(|line| line + "\n").collect()
+}
+
+fn lines(value: &Value, place: &str, notes: &[Note]) -> Vec<String> {
+    let comments = |place: &str| {
+        let here = notes.iter().filter(|note| note.place == place);
+        here.map(|note| format!("# {}", one_line(&note.text)))
+            .collect::<Vec<_>>()
+    };
+    let has_notes = |place: &str| notes.iter().any(|note| note.place.starts_with(&format!("{place}/")));
+    let mut all = Vec::new();
+    for (name, value) in value.as_object().into_iter().flatten() {
+        let place = format!("{place}/{name}");
+        all.extend(comments(&place));
+        match value {
+            Value::Object(_) if has_notes(&place) => {
+                all.push(format!("{name}:"));
+                all.extend(indented("  ", lines(value, &place, notes)));
+            }
+            Value::Array(items) if has_notes(&place) => {
+                all.push(format!("{name}:"));
+                for (index, item) in items.iter().enumerate() {
+                    let place = format!("{place}/{index}");
+                    all.extend(comments(&place));
+                    all.extend(indented("- ", lines(item, &place, notes)));
+                }
+            }
+            _ => all.extend(plain(&json!({name: value}))),
+        }
+    }
+    all
+}
+
+fn indented(first: &'static str, lines: Vec<String>) -> impl Iterator<Item = String> {
+    let prefixes = std::iter::once(first).chain(std::iter::repeat("  "));
+    prefixes.zip(lines).map(|(prefix, line)| format!("{prefix}{line}"))
+}
+
+fn plain(field: &Value) -> Vec<String> {
+    // A query that is folded is harder to read, and to search for.
+    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
+    let text = serde_saphyr::to_string_with_options(field, options).expect("JSON can be written as YAML");
+    text.lines().map(str::to_owned).collect()
+}

@@ -1,0 +1,150 @@
+//! `kubectl mas`, the program itself: what it converts is taken by the API server, and what it tells is the operator's.
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use autoscaler_api::KIND;
+use autoscaler_testkit::wait::eventually;
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
+use tokio::process::Command;
+
+use crate::shared::{operator_binary, repository};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+
+/// Its exit code, output and errors.
+async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
+    let mut command = Command::new(operator_binary().with_file_name("kubectl-mas"));
+    let piped = command
+        .args(arguments)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let mut child = piped.spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input).await.unwrap();
+    let output = child.wait_with_output().await.unwrap();
+    let [said, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    (output.status.code().unwrap(), said, errors)
+}
+
+/// Those among the documents, in whatever namespace.
+fn autoscalers(text: &str) -> Vec<Value> {
+    let ours = text
+        .split("\n---")
+        .filter(|document| document.contains(&format!("\nkind: {KIND}\n")));
+    let mut objects: Vec<Value> = ours.map(|document| serde_saphyr::from_str(document).unwrap()).collect();
+    for object in &mut objects {
+        object["metadata"].as_object_mut().unwrap().remove("namespace");
+    }
+    objects
+}
+
+#[tokio::test]
+async fn the_corpus_converts_to_what_the_api_server_accepts_or_is_told_why_not() {
+    let env = TestEnv::new("convert").await;
+    for (folder, at_least) in [("hpa", 36), ("keda", 18)] {
+        let directory = repository().join("../shared/corpus").join(folder);
+        let Ok(files) = fs::read_dir(&directory) else {
+            return println!("NOT TRIED: there is no {}", directory.display());
+        };
+        let (mut converted, mut objects) = (0, Vec::new());
+        for path in files.map(|file| file.unwrap().path()) {
+            let (code, output, errors) = mas(&["convert", "-f", "-"], &fs::read(&path).unwrap()).await;
+            if code == 0 {
+                assert!(!autoscalers(&output).is_empty(), "{}", path.display());
+                converted += 1;
+            } else {
+                println!("{folder}/{}: {}", path.file_name().unwrap().display(), errors.trim());
+                assert_contains(&errors, "stays as it is: ");
+            }
+            objects.extend(autoscalers(&output));
+        }
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
+        env.typed("create --dry-run=server --validate=strict -f -", &list)
+            .await
+            .unwrap();
+        println!(
+            "{folder}: {converted} files converted, {} objects accepted",
+            objects.len()
+        );
+        assert!(converted >= at_least);
+    }
+}
+
+#[tokio::test]
+async fn a_converted_schedule_asks_for_its_replicas_and_changes_nothing() {
+    let env = TestEnv::new("cron").await;
+    env.workload("Deployment", "web", 1).await;
+    // The first has begun, and the second has not.
+    let at = |hours| {
+        (jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours))
+            .strftime("%M %H * * %w")
+            .to_string()
+    };
+    let trigger = |replicas: &str, start, end| json!({"type": "cron", "metadata": {"timezone": "UTC", "start": at(start), "end": at(end), "desiredReplicas": replicas}});
+    let triggers = [trigger("3", -1, 2), trigger("4", 2, 4)];
+    let spec = json!({"scaleTargetRef": {"name": "web"}, "pollingInterval": 1, "triggers": triggers});
+    let scaled_object = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": spec});
+    let (_, converted, _) = mas(&["convert", "-f", "-"], scaled_object.to_string().as_bytes()).await;
+    env.typed("create -f -", &converted).await.unwrap();
+    let _operator = env.operator().await;
+    eventually("it would scale", DEADLINE, || async {
+        let status = env.status("web").await;
+        (status.desired_replicas == Some(3))
+            .then_some(())
+            .ok_or(format!("{status:?}"))
+    })
+    .await;
+    assert_eq!(env.replicas("Deployment", "web").await, 1);
+}
+
+#[tokio::test]
+async fn who_may_view_is_told_the_worst_first_in_the_words_of_the_operator() {
+    let env = TestEnv::new("why").await;
+    env.set_load(100.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("at-rest", "Deployment", "web", "").await;
+    env.autoscale("lost", "Deployment", "nothing", "").await;
+    let _operator = env.operator().await;
+    env.wait_condition("at-rest", "Ready", "True", "ValidMetricFound").await;
+    let message = env.wait_condition("lost", "Ready", "False", "TargetNotFound").await;
+
+    let roles = repository().join("config/crd/user_roles.yaml");
+    eventually("the roles are applied", DEADLINE, || env.plane.apply_file(&roles)).await;
+    env.typed("create serviceaccount viewer", "").await.unwrap();
+    let binding = format!(
+        "create rolebinding viewer --clusterrole=view --serviceaccount={}:viewer",
+        env.namespace
+    );
+    env.typed(&binding, "").await.unwrap();
+    let token = env
+        .plane
+        .service_account_token(&env.namespace, "viewer", Duration::from_hours(1));
+    let kubeconfig = env.plane.directory().join("viewer.kubeconfig");
+    env.plane.write_kubeconfig(&kubeconfig, &token.await.unwrap()).unwrap();
+    let viewer = async |command: &str| {
+        let flags = ["-n", &env.namespace, "--kubeconfig", kubeconfig.to_str().unwrap()];
+        mas(&command.split(' ').chain(flags).collect::<Vec<_>>(), &[]).await
+    };
+    let table = eventually("the viewer may list", DEADLINE, || async {
+        let (code, table, errors) = viewer("list").await;
+        (code == 0).then_some(table).ok_or(errors)
+    })
+    .await;
+    println!("{table}");
+    let names: Vec<_> = table.lines().filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(names, ["NAME", "lost", "at-rest"]);
+    let problems: Value = serde_json::from_str(&viewer("list --problems -o json").await.1).unwrap();
+    assert_eq!(problems.as_array().unwrap().len(), 1);
+    assert_eq!(
+        problems[0]["problems"],
+        json!([{"reason": "TargetNotFound", "message": message}])
+    );
+    assert_eq!(viewer("why mas/lost").await.1, format!("TargetNotFound: {message}\n"));
+    for (command, why) in [("why nobody", "\"nobody\" not found"), ("list -A", "is forbidden")] {
+        let (code, output, errors) = viewer(command).await;
+        assert_eq!((code, output.as_str()), (1, ""));
+        assert_contains(&errors, why);
+    }
+}
