@@ -41,7 +41,7 @@ const COSTS: [Cost; 8] = [
     cost("queries", "queries a minute", |run| Some(run.rest.queries)),
     cost("cpu", "CPU at rest (s a minute)", |run| Some(run.rest.cpu_seconds)),
     cost("memory", "peak memory (MiB)", |run| Some(run.peak_mebibytes)),
-    cost("handover", "handover to all decisions (s)", |run| {
+    cost("handover", "change of leader to all decisions (s)", |run| {
         run.handover_to_decisions
     }),
 ];
@@ -118,7 +118,7 @@ fn bare_client(runs: &[Figures]) -> String {
     let row = |run: &Figures| {
         let (bare, last) = (find(runs, Series, run.size)?.bare_client?, run.step.last.seconds);
         let times = |seconds: f64| format!("**{:.2}** ({seconds:.1} s)", seconds / bare);
-        let from_the_query = times(last - run.step.asked.unwrap_or_default());
+        let from_the_query = run.step.asked.map(|asked| times(last - asked)).unwrap_or_default();
         let troubles = [run.step.given_up, run.step.changes_of_leader].map(maybe);
         Some(cells(
             run,

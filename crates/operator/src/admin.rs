@@ -66,7 +66,7 @@ fn metrics(registry: &Registry) -> Response {
     ([(CONTENT_TYPE, OPEN_METRICS)], body).into_response()
 }
 
-/// A text in pieces. That of ten thousand autoscalers has 14 MB, and one string would take twice as much while it grows.
+/// A text in pieces. That of ten thousand autoscalers has many megabytes, and one string would take twice as much while it grows.
 #[derive(Default)]
 struct Chunks(Vec<String>);
 

@@ -1,5 +1,5 @@
-//! Thousands of evaluations may be due at once: after a start, and when they share an answer. One that waits here takes a tenth of the
-//! memory of one that is under way, and its deadlines have not begun (R31).
+//! Thousands of evaluations may be due at once: after a start, and when they share an answer. One that waits here takes far less
+//! memory than one that is under way, and its deadlines have not begun (R31).
 
 use std::collections::HashMap;
 use std::pin::Pin;
