@@ -5,8 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use clap::ValueEnum;
 use plotters::prelude::{
-    BLACK, ChartBuilder, Circle, Color, IntoDrawingArea, IntoLogRange, LineSeries, PathElement, RGBColor, SVGBackend,
-    SeriesLabelPosition, WHITE,
+    ChartBuilder, Circle, Color, IntoDrawingArea, IntoLogRange, LineSeries, RGBColor, SVGBackend, WHITE,
 };
 
 use crate::contender::Contender;
@@ -24,25 +23,32 @@ const COLOURS: [RGBColor; 5] = [
 pub(crate) fn draw(file: &Path, title: &str, runs: &[Figures], cost: fn(&Figures) -> Option<f64>) -> Result<()> {
     let costs = runs.iter().filter_map(cost);
     let (least, most) = (costs.clone().fold(f64::MAX, f64::min), costs.fold(0.0, f64::max));
-    let area = SVGBackend::new(file, (420, 320)).into_drawing_area();
+    let area = SVGBackend::new(file, (560, 320)).into_drawing_area();
     area.fill(&WHITE)?;
-    // The legend has the top to itself.
-    let (sizes, costs) = (150.0..13_000.0, least / 1.5..most * (most / least).max(4.0).powf(0.65));
+    let (sizes, costs) = (150.0..13_000.0, least / 2.0..most * 2.0);
     let mut chart = ChartBuilder::on(&area)
         .caption(title, ("sans-serif", 18))
         .margin(10)
+        .margin_right(140)
         .x_label_area_size(38)
         .y_label_area_size(52)
         .build_cartesian_2d(sizes.log_scale(), costs.log_scale())?;
     let label = |number: &f64| format!("{number}");
+    // More of them would overlap.
+    let size = |number: &f64| {
+        Some(label(number))
+            .filter(|text| ["1000", "2000", "5000", "10000"].contains(&text.as_str()))
+            .unwrap_or_default()
+    };
     chart
         .configure_mesh()
         .max_light_lines(0)
         .x_desc("autoscalers")
         .label_style(("sans-serif", 14))
-        .x_label_formatter(&label)
+        .x_label_formatter(&size)
         .y_label_formatter(&label)
         .draw()?;
+    let mut height = 40;
     for (contender, colour) in Contender::value_variants().iter().zip(COLOURS) {
         let own = runs.iter().filter(|run| run.contender == *contender);
         let points: Vec<_> = own.filter_map(|run| Some((f64::from(run.size), cost(run)?))).collect();
@@ -50,17 +56,11 @@ pub(crate) fn draw(file: &Path, title: &str, runs: &[Figures], cost: fn(&Figures
             continue;
         }
         chart.draw_series(points.iter().map(|point| Circle::new(*point, 4, colour.filled())))?;
-        chart
-            .draw_series(LineSeries::new(points, colour.stroke_width(2)))?
-            .label(contender.title())
-            .legend(move |(x, y)| PathElement::new([(x, y), (x + 20, y)], colour.stroke_width(3)));
+        chart.draw_series(LineSeries::new(points, colour.stroke_width(2)))?;
+        // The library's own legend would cover points.
+        area.draw(&Circle::new((435, height + 6), 5, colour.filled()))?;
+        area.draw_text(contender.title(), &("sans-serif", 15).into(), (446, height))?;
+        height += 20;
     }
-    chart
-        .configure_series_labels()
-        .position(SeriesLabelPosition::UpperLeft)
-        .label_font(("sans-serif", 13))
-        .background_style(WHITE)
-        .border_style(BLACK.mix(0.2))
-        .draw()?;
     Ok(area.present()?)
 }
