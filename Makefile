@@ -51,7 +51,7 @@ help: ## List the targets
 demo: export CARGO_TERM_COLOR := auto
 demo: toolchain go ## Watch a Deployment and a StatefulSet follow PromQL on a real control plane (KEEP=1 stays up)
 	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 5 on Debian 12 with micromamba. The demo takes a minute."
-	@$(BUILD) --bin demo --bin metric-autoscaler
+	@$(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas
 	@$(PROGRAMS)/demo
 
 .PHONY: test
@@ -189,6 +189,11 @@ ifeq ($(RUNS),)
 	$(PROGRAMS)/bench page $(RESULTS)
 endif
 
+.PHONY: replay-numbers
+replay-numbers: binaries ## What `kubectl mas replay --suggest` saves on the public traces in ../shared/traces (docs/guide/replay.md; some minutes)
+	@$(MAKE) --no-print-directory static STATIC_PACKAGE=kubectl-mas
+	ALL_TRACES=1 TESTED_PLUGIN=$(abspath $(dir $(STATIC_BINARY)))/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture plugin::traces::
+
 .PHONY: model-check
 model-check: toolchain ## Every interleaving of a small cluster with several mishaps, and many random stories of a larger one (some minutes)
 	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture
@@ -223,7 +228,8 @@ RUST_TARGET ?= $(shell uname -m)-unknown-linux-musl
 CC_OF_TARGET = CC_$(subst -,_,$(RUST_TARGET))
 # The C compiler for another machine than this one, which links too.
 CROSS_CC = $(addsuffix -linux-gnu-gcc,$(filter-out $(shell uname -m),$(firstword $(subst -, ,$(RUST_TARGET)))))
-STATIC_BINARY = $(BUILT)/$(RUST_TARGET)/release/metric-autoscaler
+STATIC_PACKAGE ?= metric-autoscaler
+STATIC_BINARY = $(BUILT)/$(RUST_TARGET)/release/$(STATIC_PACKAGE)
 # Where it was built must not be in the binary: one commit, one digest.
 REMAP = --remap-path-prefix=$(abspath $(BUILT))=/target --remap-path-prefix=$(or $(CARGO_HOME),$(HOME)/.cargo)=/cargo
 
@@ -252,12 +258,12 @@ $(BUILT)/no_randomness.so: Makefile
 	@echo "$$NO_RANDOMNESS" | cc -shared -fPIC -x c -o $@ -
 
 .PHONY: static
-static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first time some minutes)
+static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first time some minutes; STATIC_PACKAGE=kubectl-mas for the plugin)
 	@test "$$(uname -s)" = Linux || { echo "the image is built on Linux" >&2; exit 1; }
 	@test -d "$$(rustc --print sysroot)/lib/rustlib/$(RUST_TARGET)" || rustup target add $(RUST_TARGET)
 	LD_PRELOAD=$(abspath $(BUILT))/no_randomness.so $(CC_OF_TARGET)=$${$(CC_OF_TARGET):-$(or $(CROSS_CC),cc)} \
 		RUSTFLAGS="$(strip $(REMAP) $(addprefix -Clinker=,$(CROSS_CC)))" METRIC_AUTOSCALER_COMMIT=$(COMMIT) \
-		$(CARGO) build --locked --release --package metric-autoscaler --target $(RUST_TARGET) --target-dir $(BUILT)
+		$(CARGO) build --locked --release --package $(STATIC_PACKAGE) --target $(RUST_TARGET) --target-dir $(BUILT)
 
 # Its storage driver needs no support from the kernel, its isolation no rights: the image is two files that are copied.
 BUILDAH ?= buildah --storage-driver vfs
@@ -359,8 +365,9 @@ fmt-check: toolchain ## Check the format
 	$(CARGO) fmt --all --check
 
 .PHONY: lint
-lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, and clippy; warnings are errors
+lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, shellcheck on the scripts, and clippy; warnings are errors
 	@$(WITH_TOOLS) actionlint
+	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc

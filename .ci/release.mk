@@ -7,6 +7,10 @@ ARCHITECTURES ?= amd64 arm64
 GITHUB_REPOSITORY ?=
 HELM_FLAGS ?=
 COSIGN_FLAGS ?=
+# Empty to leave the plugin out.
+PLUGIN ?= kubectl-mas
+# A folder with the plugin as other systems have built it, such as darwin_arm64/kubectl-mas.
+OTHER_PLUGINS ?=
 
 MACHINE_amd64 := x86_64
 MACHINE_arm64 := aarch64
@@ -15,14 +19,14 @@ NATIVE := $(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
 REPOSITORY := $(or $(REGISTRY),localhost)/metric-autoscaler
 INDEX := dist/metric-autoscaler-$(VERSION).oci.tar
 CHART := dist/metric-autoscaler-$(VERSION).tgz
-RELEASED := $(notdir $(INDEX) $(CHART)) install.yaml crds.yaml namespace-roles.yaml sbom.cdx.json notes.md
+RELEASED := $(notdir $(INDEX) $(CHART)) install.yaml crds.yaml namespace-roles.yaml sbom.cdx.json notes.md $(if $(PLUGIN),mas.yaml kubectl-mas-*.tar.gz)
 WORK := $(abspath $(BUILT))/release-work
 DIGEST = sha256:$$(skopeo inspect --raw oci-archive:$(INDEX) | sha256sum | cut -c-64)
 # A node knows an imported image by its tag only.
 TAG = $(VERSION)$(if $(REGISTRY),@$(DIGEST))
 
 .PHONY: release
-release: release-index release-chart sbom tool-kubectl ## Leave in dist/ what a release page has (REGISTRY=where it will be published)
+release: release-index release-chart release-plugin sbom tool-kubectl ## Leave in dist/ what a release page has (REGISTRY=where it will be published)
 	@$(WITH_TOOLS) $(MAKE) --no-print-directory install-yaml IMG=$(REPOSITORY):$(TAG)
 	@$(WITH_TOOLS) kubectl kustomize crds >dist/crds.yaml
 	@{ cat config/crd/user_roles.yaml; echo ---; cat config/rbac/metrics_role.yaml; } >dist/namespace-roles.yaml
@@ -37,7 +41,7 @@ release: release-index release-chart sbom tool-kubectl ## Leave in dist/ what a 
 # For nodes on this machine.
 .PHONY: native-release
 native-release:
-	@$(MAKE) --no-print-directory release ARCHITECTURES=$(NATIVE) REGISTRY= GITHUB_REPOSITORY=
+	@$(MAKE) --no-print-directory release ARCHITECTURES=$(NATIVE) PLUGIN= REGISTRY= GITHUB_REPOSITORY=
 
 # What it takes to build for an architecture.
 compiler-%:
@@ -67,17 +71,35 @@ release-chart: release-index tool-helm
 	@$(WITH_TOOLS) helm lint --quiet --strict $(WORK)/chart
 	@$(WITH_TOOLS) helm package $(WORK)/chart --version $(VERSION) --app-version $(VERSION) --destination dist >/dev/null
 
+# For each architecture that the image has.
+.PHONY: release-plugin
+release-plugin: release-index
+	@rm -f dist/mas.yaml dist/kubectl-mas-*.tar.gz
+ifneq ($(PLUGIN),)
+	@$(foreach architecture,$(ARCHITECTURES),if test -d $(WORK)/$(architecture); then \
+		$(MAKE) --no-print-directory static STATIC_PACKAGE=$(PLUGIN) RUST_TARGET=$(MACHINE_$(architecture))-unknown-linux-musl; \
+		install -D $(BUILT)/$(MACHINE_$(architecture))-unknown-linux-musl/release/$(PLUGIN) $(WORK)/plugin/linux_$(architecture)/$(PLUGIN); fi;)
+	@$(if $(OTHER_PLUGINS),cp --recursive $(OTHER_PLUGINS)/*_* $(WORK)/plugin)
+	@.ci/pack-plugin $(WORK)/plugin $(VERSION) $(TIMESTAMP) $(GITHUB_REPOSITORY)
+endif
+
 .PHONY: test-release
-test-release: binaries ## The main job by each binary of `make release` (under qemu-user), and by one of `cargo install --git`
-	@test -f $(INDEX) || { echo "run make release first" >&2; exit 1; }
+test-release: binaries ## The main job by each operator and plugin of `make release` (under qemu-user), and by those of `cargo install --git`
+	@test -f $(INDEX) -a -f dist/mas.yaml || { echo "run make release first" >&2; exit 1; }
 	@$(call packages,qemu-aarch64 qemu-x86_64,qemu-user)
 	@elsewhere=$$(mktemp -d) && trap "rm -rf $$elsewhere" EXIT && cd $$elsewhere; \
-	$(CARGO) install --locked --quiet --debug --git file://$(CURDIR) --rev $$(git -C $(CURDIR) rev-parse HEAD) --root . --target-dir built metric-autoscaler; \
+	$(CARGO) install --locked --quiet --debug --git file://$(CURDIR) --rev $$(git -C $(CURDIR) rev-parse HEAD) --root . --target-dir built metric-autoscaler kubectl-mas; \
+	mkdir plugins; mv bin/kubectl-mas plugins/; \
 	$(foreach architecture,$(filter $(ARCHITECTURES),$(file <$(WORK)/architectures)), \
 	skopeo copy --quiet --override-arch $(architecture) oci-archive:$(CURDIR)/$(INDEX) dir:$(architecture); \
 	tar --extract --directory $(architecture) --file "$$(ls -S $(architecture)/* | sed -n 1p)"; \
-	printf '#!/bin/sh\nexec qemu-$(MACHINE_$(architecture)) %s "$$@"\n' $$PWD/$(architecture)/metric-autoscaler >bin/$(architecture);) \
-	chmod +x bin/*; cd $(CURDIR); for operator in $$elsewhere/bin/*; do \
+	printf '#!/bin/sh\nexec qemu-$(MACHINE_$(architecture)) %s "$$@"\n' $$PWD/$(architecture)/metric-autoscaler >bin/$(architecture); \
+	tar --extract --directory $(architecture) --file $(CURDIR)/dist/kubectl-mas-$(VERSION)-linux_$(architecture).tar.gz; \
+	sed 's|/metric-autoscaler "|/kubectl-mas "|' bin/$(architecture) >plugins/$(architecture);) \
+	chmod +x bin/* plugins/*; cd $(CURDIR); for plugin in $$elsewhere/plugins/*; do \
+		echo "$${plugin##*/}: $$($$plugin --version)"; \
+		TESTED_PLUGIN=$$plugin $(CARGO) test --locked --quiet --workspace --test apiserver -- plugin::replay::; done; \
+	for operator in $$elsewhere/bin/*; do \
 		echo "$${operator##*/}: $$($$operator --version)"; \
 		TESTED_OPERATOR=$$operator $(CARGO) test --locked --quiet --workspace --test apiserver -- --test-threads 3 scaling::; done
 

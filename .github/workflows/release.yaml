@@ -3,7 +3,27 @@ on:
   push: {tags: ["v*"]}
 permissions: {}
 jobs:
+  plugin-for-macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    permissions: {contents: read}
+    steps:
+    - uses: actions/checkout@v5
+      with: {persist-credentials: false}
+    - run: rustup toolchain install
+    - run: |
+        for pair in aarch64:arm64 x86_64:amd64; do
+          target=${pair%:*}-apple-darwin
+          rustup target add "$target"
+          cargo build --locked --release --package kubectl-mas --target "$target"
+          mkdir -p "plugins/darwin_${pair#*:}"
+          cp "target/$target/release/kubectl-mas" "plugins/darwin_${pair#*:}"
+        done
+        plugins/darwin_arm64/kubectl-mas lint -f examples/cpu-and-memory
+    - uses: actions/upload-artifact@v4
+      with: {name: plugins, path: plugins}
   release:
+    needs: plugin-for-macos
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions: {contents: write, packages: write, id-token: write, attestations: write}
@@ -22,7 +42,11 @@ jobs:
         echo "REGISTRY=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}" >>"$GITHUB_ENV"
         sudo apt-get update
         sudo apt-get install --yes buildah skopeo gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
-    - run: make release test-release
+    - uses: actions/download-artifact@v5
+      with:
+        name: plugins
+        path: ${{ runner.temp }}/plugins
+    - run: make release test-release OTHER_PLUGINS="$RUNNER_TEMP/plugins"
     # skopeo, Helm and cosign all read Docker's login.
     - uses: docker/login-action@v3
       with:

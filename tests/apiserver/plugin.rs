@@ -1,10 +1,15 @@
 //! `kubectl mas`, the program itself: what it converts is taken by the API server, and what it tells is the operator's.
 
+mod lint;
+mod replay;
+mod traces;
+
 use std::fs;
 use std::process::Stdio;
 use std::time::Duration;
 
 use autoscaler_api::KIND;
+use autoscaler_testkit::prometheus::Prometheus;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
@@ -13,10 +18,12 @@ use tokio::process::Command;
 use crate::shared::{operator_binary, repository};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
-/// Its exit code, output and errors.
+/// Its exit code, output and errors. `TESTED_PLUGIN` names another build of it.
 async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
-    let mut command = Command::new(operator_binary().with_file_name("kubectl-mas"));
+    let built = || operator_binary().with_file_name("kubectl-mas").into();
+    let mut command = Command::new(std::env::var_os("TESTED_PLUGIN").unwrap_or_else(built));
     let piped = command
+        .env_remove("PROMETHEUS_URL")
         .args(arguments)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -26,6 +33,59 @@ async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let output = child.wait_with_output().await.unwrap();
     let [said, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     (output.status.code().unwrap(), said, errors)
+}
+
+/// The plugin in the hands of somebody who may only `view` the namespace.
+async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
+    let roles = repository().join("config/crd/user_roles.yaml");
+    eventually("the roles are applied", DEADLINE, || env.plane.apply_file(&roles)).await;
+    env.typed("create serviceaccount viewer", "").await.unwrap();
+    let binding = format!(
+        "create rolebinding viewer --clusterrole=view --serviceaccount={}:viewer",
+        env.namespace
+    );
+    env.typed(&binding, "").await.unwrap();
+    let token = env
+        .plane
+        .service_account_token(&env.namespace, "viewer", Duration::from_hours(1));
+    let kubeconfig = env.directory.join("viewer.kubeconfig");
+    env.plane.write_kubeconfig(&kubeconfig, &token.await.unwrap()).unwrap();
+    let viewer = async move |command: &str| {
+        let flags = ["-n", &env.namespace, "--kubeconfig", kubeconfig.to_str().unwrap()];
+        mas(&command.split(' ').chain(flags).collect::<Vec<_>>(), &[]).await
+    };
+    eventually("the viewer may list", DEADLINE, || async {
+        let (code, _, errors) = viewer("list").await;
+        (code == 0).then_some(()).ok_or(errors)
+    })
+    .await;
+    viewer
+}
+
+/// What `replay -o json` says of a manifest in the namespace `shop`, or its errors.
+async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> Result<Value, String> {
+    let command = [
+        "replay",
+        "-f",
+        "-",
+        "-n",
+        "shop",
+        "-o",
+        "json",
+        "--prometheus",
+        &prometheus.url(),
+    ];
+    let (code, output, errors) = mas(&[&command, flags].concat(), manifest.to_string().as_bytes()).await;
+    (code == 0)
+        .then(|| serde_json::from_str(&output).unwrap())
+        .ok_or(errors)
+}
+
+/// For the Deployment `web`, with the defaults of the HPA.
+fn autoscaler(metrics: &Value) -> Value {
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
+    let spec = json!({"scaleTargetRef": target, "maxReplicas": 20, "metrics": metrics});
+    json!({"apiVersion": "metricautoscaler.dev/v1beta1", "kind": KIND, "metadata": {"name": "web"}, "spec": spec})
 }
 
 /// Those among the documents, in whatever namespace.
@@ -110,28 +170,8 @@ async fn who_may_view_is_told_the_worst_first_in_the_words_of_the_operator() {
     env.wait_condition("at-rest", "Ready", "True", "ValidMetricFound").await;
     let message = env.wait_condition("lost", "Ready", "False", "TargetNotFound").await;
 
-    let roles = repository().join("config/crd/user_roles.yaml");
-    eventually("the roles are applied", DEADLINE, || env.plane.apply_file(&roles)).await;
-    env.typed("create serviceaccount viewer", "").await.unwrap();
-    let binding = format!(
-        "create rolebinding viewer --clusterrole=view --serviceaccount={}:viewer",
-        env.namespace
-    );
-    env.typed(&binding, "").await.unwrap();
-    let token = env
-        .plane
-        .service_account_token(&env.namespace, "viewer", Duration::from_hours(1));
-    let kubeconfig = env.plane.directory().join("viewer.kubeconfig");
-    env.plane.write_kubeconfig(&kubeconfig, &token.await.unwrap()).unwrap();
-    let viewer = async |command: &str| {
-        let flags = ["-n", &env.namespace, "--kubeconfig", kubeconfig.to_str().unwrap()];
-        mas(&command.split(' ').chain(flags).collect::<Vec<_>>(), &[]).await
-    };
-    let table = eventually("the viewer may list", DEADLINE, || async {
-        let (code, table, errors) = viewer("list").await;
-        (code == 0).then_some(table).ok_or(errors)
-    })
-    .await;
+    let viewer = viewer(&env).await;
+    let (_, table, _) = viewer("list").await;
     println!("{table}");
     let names: Vec<_> = table.lines().filter_map(|line| line.split(' ').next()).collect();
     assert_eq!(names, ["NAME", "lost", "at-rest"]);

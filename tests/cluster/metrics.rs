@@ -2,8 +2,13 @@
 //!
 //! The examples are changed as in `example.rs`; nothing waits for windows of minutes, and the load on the CPU is small.
 
+use std::path::Path;
+
 use autoscaler_testkit::metrics_api::{RealMetrics, contract};
+use autoscaler_testkit::node::Monitoring;
 use autoscaler_testkit::wait::patiently;
+
+use serde_json::Value;
 
 use crate::example::{IMAGES, apply, read, wait_available};
 use crate::installation::DEADLINE;
@@ -33,7 +38,8 @@ const SMALL_AND_SOON: &str = "patches:
 async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
     with_namespace("metrics", async |ns| {
         let cluster = &ns.installation.cluster;
-        let real = RealMetrics::start(cluster).await.unwrap();
+        let (real, monitoring) = tokio::join!(RealMetrics::start(cluster), Monitoring::start(cluster));
+        let (real, monitoring) = (real.unwrap(), monitoring.unwrap());
         for example in ["cpu-and-memory", "queue"] {
             apply_files(ns, example, &["workload.yaml", "autoscaler.yaml"]).await;
         }
@@ -41,6 +47,7 @@ async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
         let load = read(ns, "cpu-and-memory", "load.yaml").replace(" -T 2", "");
         apply(ns, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
         tokio::join!(follows_its_cpu(ns), sleeps_and_wakes(ns), adapter(ns, &real));
+        replays_its_cpu(ns, &monitoring).await;
         real.adapter.kill();
         ns.wait_told("web", "is installed for custom.metrics.k8s.io and does not answer")
             .await;
@@ -71,6 +78,35 @@ async fn follows_its_cpu(ns: &TestNamespace) {
         .await;
     wait_available(ns, "nginx", 2).await;
     show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
+}
+
+/// From cAdvisor and kube-state-metrics alone. When a change comes depends on the machine, so that is shown and not judged.
+async fn replays_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
+    let plugin = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../debug/kubectl-mas");
+    let (plugin, namespace, url) = (plugin.display(), &ns.namespace, monitoring.prometheus.url());
+    let replay = format!("{plugin} replay nginx -n {namespace} --prometheus {url} --since 30m");
+    patiently(
+        "the record and the replay have grown to the maximum, and shrunk",
+        DEADLINE,
+        || async {
+            let outcome: Value =
+                serde_json::from_str(&ns.installation.reader.run(&format!("{replay} -o json")).await).unwrap();
+            let has_followed = |run: &str| {
+                let mut sizes = outcome[run]["replicas"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|change| &change[1]);
+                sizes.any(|size| size == 5) && sizes.any(|size| size == 2)
+            };
+            assert_eq!(outcome["trust"]["source"], "kube_deployment_spec_replicas");
+            (has_followed("recorded") && has_followed("present"))
+                .then_some(())
+                .ok_or(outcome.to_string())
+        },
+    )
+    .await;
+    eprintln!("{}", ns.installation.reader.run(&replay).await);
 }
 
 async fn sleeps_and_wakes(ns: &TestNamespace) {

@@ -9,7 +9,7 @@ const WORKFLOW: &str = r#"
 export REGISTRY=registry.example.com/team GITHUB_REPOSITORY=team/metric-autoscaler COSIGN_PASSWORD=
 export HELM_FLAGS=--plain-http COSIGN_ALLOW_HTTP_REGISTRY=true
 cosign generate-key-pair
-make release publish sign 'ARCHITECTURES=$(NATIVE)' WORK="$TMPDIR/release" \
+make release publish sign 'ARCHITECTURES=$(NATIVE)' PLUGIN= WORK="$TMPDIR/release" \
     COSIGN_FLAGS='--key cosign.key --use-signing-config=false --tlog-upload=false'
 "#;
 

@@ -56,6 +56,7 @@ impl Cluster {
         let spec = std::env::vars_os().fold(spec, |spec, (name, _)| spec.without_env(name.to_string_lossy()));
         let operator = Operator::spawn(spec)?;
         step(&format!("{OPERATOR:43} # the operator starts"), operator.ready()).await?;
+        prometheus.add_target(OPERATOR, operator.address, &[])?;
         Ok(Self {
             operator,
             plane,

@@ -5,6 +5,7 @@
 
 mod cluster;
 mod load;
+mod replay;
 mod screen;
 mod story;
 mod table;

@@ -7,6 +7,7 @@ use autoscaler_testkit::binaries::{Program, Versions};
 use k8s_openapi::jiff::Timestamp;
 
 use crate::cluster::{Cluster, kubectl, retry};
+use crate::replay;
 use crate::screen::{Tone, say, step};
 use crate::table::{self, Rows};
 use crate::workload::Workload;
@@ -58,7 +59,7 @@ runs in these pods that could leave before its pod goes.
 /// Fails unless both targets grow to their peak and shrink again.
 pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
     install(cluster).await?;
-    let sizes = follow(cluster).await;
+    let (began, sizes) = (Timestamp::now(), follow(cluster).await);
     let wide = "The same, with why it is Ready and what limits the size";
     let one = "Everything about one: what was measured, what was wanted, what limited it, and the last decisions";
     let commands = ["get mas -A", "get mas -A -o wide", "describe mas vernemq"];
@@ -68,7 +69,9 @@ pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
         say(Tone::Plain, kubectl(&cluster.plane, command).await?.trim_end());
     }
     let title = "Both grew with their load and shrank again. Their sizes, read from the workloads themselves:";
-    say(Tone::Growth, &format!("\n{title}{}", sizes?));
+    let sizes = sizes?;
+    replay::show(cluster, began).await?;
+    say(Tone::Growth, &format!("{title}{sizes}"));
     Ok(())
 }
 

@@ -9,12 +9,12 @@ mod yaml;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 
-use self::draft::Draft;
+pub(crate) use self::draft::{Draft, Note, clean};
 use crate::Said;
 use crate::documents::{self, Document};
 
-const HPA: &str = "HorizontalPodAutoscaler";
-const SCALED_OBJECT: &str = "ScaledObject";
+pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
+pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 
 pub(crate) fn file(text: &str) -> Said {
     let (mut said, mut found) = (Said::default(), false);
@@ -32,7 +32,7 @@ pub(crate) fn file(text: &str) -> Said {
 fn convert(document: &Document<'_>, said: &mut Said) -> bool {
     let is_named = [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind));
     let objects = match is_named.then(|| document.parse()) {
-        Some(Ok(parsed)) => objects(parsed),
+        Some(Ok(parsed)) => documents::objects(parsed).map(|(_, object)| object).collect(),
         Some(Err(error)) => {
             said.errors.push(format!(
                 "the document at line {} stays as it is: {error}",
@@ -68,17 +68,8 @@ fn convert(document: &Document<'_>, said: &mut Said) -> bool {
     drafts.iter().any(Option::is_some)
 }
 
-/// The items of a list, as `kubectl get -o yaml` prints it, or the one object.
-fn objects(mut parsed: Value) -> Vec<Value> {
-    let is_list = parsed["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
-    match parsed.get_mut("items").filter(|_| is_list) {
-        Some(Value::Array(items)) => std::mem::take(items),
-        _ => vec![parsed],
-    }
-}
-
 /// None for an object of another kind.
-fn draft(object: &Value) -> Option<Result<Draft>> {
+pub(crate) fn draft(object: &Value) -> Option<Result<Draft>> {
     let fill = match object["kind"].as_str()? {
         HPA => hpa::fill,
         SCALED_OBJECT => keda::fill,
@@ -87,7 +78,7 @@ fn draft(object: &Value) -> Option<Result<Draft>> {
     let convert = || {
         ensure!(object["spec"].is_object(), "it has no spec");
         let mut object = object.clone();
-        draft::clean(&mut object);
+        clean(&mut object);
         let mut draft = Draft::of(&object)?;
         fill(&mut draft, &object)?;
         draft.checked()

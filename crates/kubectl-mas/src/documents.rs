@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_saphyr::DuplicateKeyPolicy;
 
@@ -77,9 +78,26 @@ fn is_marker(line: &str) -> bool {
     rest.is_some_and(|rest| rest.chars().next().is_none_or(char::is_whitespace))
 }
 
+/// The items of a list, as `kubectl get -o yaml` prints it, or the one object. Each with its JSON pointer.
+pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)> {
+    let is_list = parsed["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
+    let (items, is_list) = match parsed.get_mut("items").filter(|_| is_list) {
+        Some(Value::Array(items)) => (std::mem::take(items), true),
+        _ => (vec![parsed], false),
+    };
+    let pointer = move |index| {
+        if is_list {
+            format!("/items/{index}")
+        } else {
+            String::new()
+        }
+    };
+    (0..).map(pointer).zip(items)
+}
+
 impl Document<'_> {
     /// Of a key that is given twice the last counts, as for kubectl.
-    pub(crate) fn parse(&self) -> Result<Value> {
+    pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T> {
         let options = serde_saphyr::options! { duplicate_keys: DuplicateKeyPolicy::LastWins, legacy_octal_numbers: true, with_snippet: false };
         serde_saphyr::from_str_with_options(self.text, options).map_err(|error| {
             let why = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);

@@ -1,10 +1,17 @@
 //! `kubectl mas`: flags, where the output goes, and the exit code.
 
+mod autoscaler;
 mod cluster;
 mod convert;
 mod documents;
+mod lint;
+mod manifest;
+mod prometheus;
+mod replay;
 mod report;
+mod setting;
 mod text;
+mod time;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -16,7 +23,11 @@ use clap::{Parser, Subcommand, ValueEnum};
 use crate::cluster::Cluster;
 use crate::report::Report;
 
-/// Converts HPAs and KEDA's objects, and tells what autoscalers wait for. It changes nothing in a cluster.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+
+/// Replays, checks and converts autoscalers, and tells what they wait for. It changes nothing in a cluster.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-mas", bin_name = "kubectl mas", version)]
 struct Arguments {
@@ -28,6 +39,10 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Show what an autoscaler would have done with the load that Prometheus remembers
+    Replay(Box<replay::Arguments>),
+    /// Find mistakes in the autoscalers of files, or of the cluster
+    Lint(Box<lint::Arguments>),
     /// Print a file with its HPAs and KEDA's objects as autoscalers that only report
     Convert {
         /// A file of YAML or JSON, or - for standard input
@@ -91,6 +106,8 @@ async fn main() -> ExitCode {
 async fn run(Arguments { command, cluster }: Arguments) -> Result<Said> {
     let mut said = Said::default();
     match command {
+        Command::Replay(arguments) => return replay::run(*arguments, &cluster).await,
+        Command::Lint(arguments) => return lint::run(*arguments, &cluster).await,
         Command::Convert { filename } => return Ok(convert::file(&documents::read(&filename)?)),
         Command::Why { name, output } => {
             let report = Report::of(&cluster.get(&name).await?);

@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::Serialize;
 
-use crate::text::one_line;
+use crate::text::{columns, one_line};
 
 /// Conditions that can tell of a problem, the worst first.
 const CONDITIONS: [ConditionType; 5] = [
@@ -141,14 +141,7 @@ fn is_a_problem(of: ConditionType, status: &str, reason: &str) -> bool {
 pub(crate) fn table(reports: &[Report], with_namespaces: bool) -> String {
     let head = ["NAMESPACE", "NAME", "REPLICAS", "PROBLEM", "MESSAGE"].map(str::to_owned);
     let head = (!reports.is_empty()).then_some(head);
-    let rows: Vec<_> = head.into_iter().chain(reports.iter().map(Report::row)).collect();
-    let widths = [0, 1, 2, 3].map(|column| rows.iter().map(|row| row[column].len() + 3).max().unwrap_or_default());
-    let line = |row: &[String; 5]| {
-        let padded = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
-        let cells = padded
-            .skip(usize::from(!with_namespaces))
-            .chain([row[4].clone(), "\n".to_owned()]);
-        cells.collect::<String>()
-    };
-    rows.iter().map(line).collect()
+    let rows = head.into_iter().chain(reports.iter().map(Report::row));
+    let shown = |row: [String; 5]| row[usize::from(!with_namespaces)..].to_vec();
+    columns(&rows.map(shown).collect::<Vec<_>>())
 }

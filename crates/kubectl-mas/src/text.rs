@@ -1,8 +1,55 @@
-//! Other people's text, on a terminal or in a comment.
+//! Text and numbers on a terminal, in a comment or in a command.
 
 /// Without anything that ends a line in YAML or steers a terminal.
 pub(crate) fn one_line(text: &str) -> String {
     let is_blank = |character: char| character.is_whitespace() || character.is_control();
     let words: Vec<&str> = text.split(is_blank).filter(|word| !word.is_empty()).collect();
     words.join(" ")
+}
+
+/// One word of a shell.
+pub(crate) fn quoted(text: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-=/".contains(&byte);
+    if !text.is_empty() && text.bytes().all(is_plain) {
+        text.to_owned()
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
+    }
+}
+
+/// With three digits that matter, or all before the point.
+pub(crate) fn figure(number: f64) -> String {
+    let decimals = [100.0, 10.0, 1.0]
+        .iter()
+        .take_while(|limit| number.abs() < **limit)
+        .count();
+    let text = format!("{number:.decimals$}");
+    let short = text.trim_end_matches('0').trim_end_matches('.');
+    (if decimals == 0 { &text } else { short }).to_owned()
+}
+
+/// As kubectl prints a table.
+pub(crate) fn columns(rows: &[Vec<String>]) -> String {
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count() + 3).max();
+    let widths: Vec<usize> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();
+    let line = |row: &Vec<String>| {
+        let cells: Vec<_> = row
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| format!("{cell:width$}"))
+            .collect();
+        format!("{}\n", cells.concat().trim_end())
+    };
+    rows.iter().map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_figure_has_three_digits_and_no_zeros_behind_the_point() {
+        let figures = [0.0, 0.0456, 1.0, 12.345, 99.99, 100.0, 1200.4, -2.5].map(figure);
+        assert_eq!(figures, ["0", "0.046", "1", "12.3", "100", "100", "1200", "-2.5"]);
+    }
 }

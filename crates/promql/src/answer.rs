@@ -136,7 +136,7 @@ impl Answer {
 }
 
 /// `infos` were among the warnings before Prometheus 2.54, marked by this prefix (`util/annotations/annotations.go`).
-fn is_advice(warning: &str) -> bool {
+pub(crate) fn is_advice(warning: &str) -> bool {
     warning.starts_with("PromQL info:")
 }
 

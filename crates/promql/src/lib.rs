@@ -8,6 +8,7 @@
 //! ```
 
 pub mod answer;
+pub mod archive;
 pub mod observer;
 pub mod plan;
 pub mod probe;
@@ -25,4 +26,4 @@ pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use probe::{OwnLabels, OwnPods, PodNames, ProbeContext};
 pub use prometheus::Prometheus;
-pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError};
+pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError, When};

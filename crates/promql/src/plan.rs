@@ -22,6 +22,7 @@ mod leaves;
 mod literals;
 mod living;
 mod mean;
+mod mend;
 mod partners;
 mod relabelled;
 mod rewritten;
@@ -30,6 +31,7 @@ mod without;
 
 pub use leaf::Leaf;
 use literals::Lifted;
+pub use mend::Mend;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
 
@@ -253,6 +255,12 @@ impl PlannedQuery {
     /// ago, without those that have no sample since. Nothing if the query cannot be written so.
     pub fn living(&self, silences: &[(&Selector, SignedDuration)], ago: SignedDuration) -> Option<String> {
         on_a_thread(PARSER_STACK_BYTES, || living::text(self.text(), silences, ago)).ok()
+    }
+
+    /// The query without mistakes, for a person to read. Nothing if it has none of them, or cannot be written so.
+    pub fn mended(&self, mends: &[Mend]) -> Option<String> {
+        self.plan().ok()?;
+        on_a_thread(PARSER_STACK_BYTES, || Ok(mend::text(self.text(), mends))).ok()?
     }
 
     /// Whether the answer still follows any series when these selectors find nothing.

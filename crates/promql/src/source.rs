@@ -164,6 +164,22 @@ pub(crate) enum Size {
     Large,
 }
 
+/// Which time a query is about, in seconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum When {
+    /// One instant.
+    At(i64),
+    /// Every step from the start on. Prometheus answers for at most 11,000 of them.
+    Range {
+        /// The first instant.
+        start: i64,
+        /// The last one.
+        end: i64,
+        /// Seconds between two.
+        step: u32,
+    },
+}
+
 /// An answer as it came.
 #[derive(Debug)]
 pub(crate) struct Raw {
@@ -217,19 +233,55 @@ impl Source {
     /// answer comes with a warning and a wrong count of series, and the body is capped anyway. The `timeout` lets a
     /// server behind a proxy stop working for nobody.
     fn request(&self, connection: &Connection, text: &str, namespace: &str) -> InstantQueryBuilder {
-        let timeout = i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX);
-        let mut request = connection.client.query(text).timeout(timeout);
-        for (name, value) in &self.settings.query_parameters {
-            request = request.query(name, value.replace(NAMESPACE, namespace));
-        }
-        for (name, value) in self
-            .settings
-            .headers(namespace)
-            .chain(connection.credentials.iter().cloned())
-        {
-            request = request.header(name, value);
-        }
-        request
+        let request = connection.client.query(text).timeout(self.timeout());
+        let parameters = self.parameters(namespace);
+        let request = parameters.fold(request, |request, (name, value)| request.query(name, value));
+        let headers = self.headers(connection, namespace);
+        headers.fold(request, |request, (name, value)| request.header(name, value))
+    }
+
+    /// Sends one query about a time that the caller names. It has no deadline either.
+    pub(crate) async fn send_about(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
+        let connection = self.connections.current(&self.settings);
+        let fits = self.settings.url_of(text).as_str().len() <= LONGEST_URL;
+        let sent = match when {
+            When::At(time) => {
+                let request = self.request(&connection, text, namespace).at(time);
+                if fits {
+                    request.get_raw().await
+                } else {
+                    request.post_raw().await
+                }
+            }
+            When::Range { start, end, step } => {
+                let request = connection.client.query_range(text, start, end, step.into());
+                let (request, parameters) = (request.timeout(self.timeout()), self.parameters(namespace));
+                let request = parameters.fold(request, |request, (name, value)| request.query(name, value));
+                let headers = self.headers(&connection, namespace);
+                let request = headers.fold(request, |request, (name, value)| request.header(name, value));
+                if fits {
+                    request.get_raw().await
+                } else {
+                    request.post_raw().await
+                }
+            }
+        };
+        self.body(sent.map_err(|error| not_sent(&error))?).await
+    }
+
+    /// In milliseconds.
+    fn timeout(&self) -> i64 {
+        i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX)
+    }
+
+    fn parameters(&self, namespace: &str) -> impl Iterator<Item = (&'static str, String)> {
+        let parameters = self.settings.query_parameters.iter();
+        parameters.map(move |(name, value)| (*name, value.replace(NAMESPACE, namespace)))
+    }
+
+    fn headers(&self, connection: &Connection, namespace: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
+        let credentials = connection.credentials.iter().cloned();
+        self.settings.headers(namespace).chain(credentials)
     }
 
     /// Reads a body under the cap, counted as it arrives and after decompression.

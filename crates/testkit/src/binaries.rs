@@ -47,6 +47,8 @@ pub enum Program {
     MetricsServer,
     /// Serves custom and external metrics, by the library that adapters are made of.
     TestAdapter,
+    /// Tells Prometheus of objects: replicas, owners, requests.
+    KubeStateMetrics,
     /// Makes an HPA of each `ScaledObject`, and asks Prometheus for it.
     KedaOperator,
     /// Serves its numbers as `external.metrics.k8s.io`.
@@ -78,13 +80,14 @@ impl Program {
     ];
 
     /// Those that a real node needs besides.
-    pub const NODE: [Self; 6] = [
+    pub const NODE: [Self; 7] = [
         Self::Kubelet,
         Self::KubeProxy,
         Self::Coredns,
         Self::Registry,
         Self::MetricsServer,
         Self::TestAdapter,
+        Self::KubeStateMetrics,
     ];
 
     /// The name of its binary.
@@ -106,6 +109,7 @@ impl Program {
             Self::Registry => "testkit-registry",
             Self::MetricsServer => "metrics-server",
             Self::TestAdapter => "testkit-adapter",
+            Self::KubeStateMetrics => "kube-state-metrics",
             Self::KedaOperator => "testkit-keda-operator",
             Self::KedaAdapter => "testkit-keda-adapter",
         }
@@ -145,6 +149,7 @@ impl Program {
             (Self::Registry, _) => Wanted::from(0, 20),
             (Self::MetricsServer, _) => Wanted::from(0, 8),
             (Self::TestAdapter, _) => Wanted::from(1, 36),
+            (Self::KubeStateMetrics, _) => Wanted::from(2, 13),
             (Self::KedaOperator | Self::KedaAdapter, _) => Wanted::from(2, 20),
         }
     }

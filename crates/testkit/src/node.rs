@@ -11,6 +11,7 @@
 
 mod images;
 mod machine;
+mod monitoring;
 mod network;
 mod registry;
 mod state;
@@ -30,11 +31,13 @@ use crate::component::Component;
 use crate::isolation::{IsolationError, cgroup};
 use crate::plane::{ControlPlane, PlaneError, PlaneOptions};
 use crate::process::ProcessError;
+use crate::prometheus::PrometheusError;
 use crate::scratch::Scratch;
 use registry::Registry;
 
 pub use images::{Image, ImageError};
 pub use machine::Machine;
+pub use monitoring::Monitoring;
 
 /// Where programs outside of the cluster listen, so that its pods reach them: the first node's address.
 pub const PROGRAM_ADDRESS: &str = NODE_ADDRESS;
@@ -69,6 +72,9 @@ pub enum NodeError {
     /// A program of the node did not come up.
     #[error(transparent)]
     Process(#[from] ProcessError),
+    /// A Prometheus beside the nodes did not come up.
+    #[error(transparent)]
+    Prometheus(#[from] PrometheusError),
     /// An image could not be built or imported.
     #[error(transparent)]
     Image(#[from] ImageError),

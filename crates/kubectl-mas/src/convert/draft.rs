@@ -25,16 +25,18 @@ const STEERING: [(&str, &str); 3] = [
 ];
 
 #[derive(Debug)]
-pub(super) struct Draft {
-    pub(super) object: Value,
-    pub(super) notes: Vec<Note>,
+pub(crate) struct Draft {
+    pub(crate) object: Value,
+    pub(crate) notes: Vec<Note>,
 }
 
-#[derive(Debug)]
-pub(super) struct Note {
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Note {
     /// The JSON pointer of what it stands before.
-    pub(super) place: String,
-    pub(super) text: String,
+    pub(crate) place: String,
+    pub(crate) text: String,
+    /// The name of a field in there that is not known.
+    pub(crate) unknown: Option<String>,
 }
 
 impl Draft {
@@ -90,6 +92,7 @@ impl Draft {
         self.notes.push(Note {
             place: place.into(),
             text: text.into(),
+            unknown: None,
         });
     }
 
@@ -102,7 +105,7 @@ impl Draft {
     }
 
     /// As the operator would read it. What it would not read becomes a note.
-    pub(super) fn checked(mut self) -> Result<Self> {
+    pub(crate) fn checked(mut self) -> Result<Self> {
         clean(&mut self.object);
         for direction in ["scaleUp", "scaleDown"] {
             if let Some(Value::Object(rules)) = self.object.pointer_mut(&format!("/spec/behavior/{direction}")) {
@@ -124,7 +127,11 @@ impl Draft {
                 match read.get(name) {
                     Some(read) => self.keep_read(&format!("{place}/{name}"), value, read),
                     None if *value == json!([]) || *value == json!({}) => {}
-                    None => self.note(place, format!("there is no field {name} here, so {value} is left out")),
+                    None => self.notes.push(Note {
+                        place: place.to_owned(),
+                        text: format!("there is no field {name} here, so {value} is left out"),
+                        unknown: Some(name.clone()),
+                    }),
                 }
                 read.get(name).is_some()
             }),
@@ -164,7 +171,7 @@ fn ensure_rules(spec: &MetricAutoscalerSpec) -> Result<()> {
 }
 
 /// Without fields that are null, and with fractions quoted.
-pub(super) fn clean(value: &mut Value) {
+pub(crate) fn clean(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             fields.retain(|_, value| !value.is_null());

@@ -36,6 +36,7 @@ pub(super) fn counter(expression: &Expr) -> Option<&str> {
             let is_number = |side: &Expr| side.value_type() == ValueType::Scalar;
             match op.to_string().as_str() {
                 "or" | "and" | "unless" => counter(lhs),
+                "+" if !is_number(lhs) && !is_number(rhs) => counter(rhs).and(counter(lhs)),
                 // What came less what went is a level, and two counters make a ratio.
                 _ if is_number(rhs) => counter(lhs),
                 _ if is_number(lhs) => counter(rhs),
@@ -80,6 +81,7 @@ mod tests {
             ("sum(increase(http_requests_total[1m])) * 60", None),
             ("count(http_requests_total)", None),
             ("sum(received_total) - sum(sent_total)", None),
+            ("sum(received_total) + sum(sent_total)", Some("received_total")),
             ("sum(queue_length)", None),
         ] {
             assert_eq!(QueryPlan::of(query).unwrap().counter.as_deref(), expected, "{query}");

@@ -49,6 +49,11 @@ impl Selector {
         Ok(written)
     }
 
+    /// The name in front of the braces, if one stands there.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
     /// The same with further matchers.
     #[must_use]
     pub fn within(&self, further: &[String]) -> Self {

@@ -77,7 +77,16 @@ static REGISTRY: Module = Module {
     ldflags: "-s -w",
 };
 
-// The newest that builds with the Go of the others.
+// Like the next one, the newest that builds with the Go of the others.
+static KUBE_STATE_METRICS: Module = Module {
+    folder: "kube-state-metrics",
+    version: "v2.20.0",
+    go_mod: include_str!("../../tools/kube-state-metrics/go.mod"),
+    go_sum: include_str!("../../tools/kube-state-metrics/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/prometheus/common/version.Version=2.20.0",
+};
+
 static KEDA: Module = Module {
     folder: "keda",
     version: KEDA_VERSION,
@@ -142,6 +151,7 @@ impl GoBuild {
                 "sigs.k8s.io/custom-metrics-apiserver/test-adapter",
                 "10 seconds",
             ),
+            Program::KubeStateMetrics => (&KUBE_STATE_METRICS, "k8s.io/kube-state-metrics/v2", "a minute"),
             Program::KedaOperator => (&KEDA, "github.com/kedacore/keda/v2/cmd/operator", "7 minutes"),
             Program::KedaAdapter => (&KEDA, "github.com/kedacore/keda/v2/cmd/adapter", "a minute"),
             Program::Registry => (
@@ -165,6 +175,7 @@ impl GoBuild {
             | Program::Kubelet
             | Program::KubeProxy
             | Program::Coredns
+            | Program::KubeStateMetrics
             | Program::KedaOperator
             | Program::KedaAdapter
             | Program::Registry => module.version,
@@ -328,6 +339,10 @@ mod tests {
                     "github.com/prometheus-community/prom-label-proxy {}",
                     PROM_LABEL_PROXY.version
                 ),
+            ),
+            (
+                &KUBE_STATE_METRICS,
+                format!("k8s.io/kube-state-metrics/v2 {}", KUBE_STATE_METRICS.version),
             ),
             (&KEDA, format!("github.com/kedacore/keda/v2 {KEDA_VERSION}")),
             (&COREDNS, format!("github.com/coredns/coredns {}", COREDNS.version)),

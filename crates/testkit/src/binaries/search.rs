@@ -104,6 +104,7 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::KedaOperator
         | Program::KedaAdapter => &["--version"],
         Program::Coredns => &["-version"],
+        Program::KubeStateMetrics => &["version"],
     };
     let output = Command::new(path).args(arguments).stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout);

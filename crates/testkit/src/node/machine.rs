@@ -19,7 +19,7 @@ use crate::isolation::{cgroup_directories, inherit_cpuset};
 use crate::plane::ControlPlane;
 use crate::process::{Process, ProcessError, ProcessSpec};
 
-const KUBELET_PORT: u16 = 10_250;
+pub(super) const KUBELET_PORT: u16 = 10_250;
 const HEALTH_PORT: u16 = 10_248;
 
 /// From the start of containerd to its first answer.
@@ -38,6 +38,7 @@ pub struct Machine {
     pub name: &'static str,
     /// Its kubelet: restarted, it asks for everything anew, the tokens of its pods too.
     pub kubelet: Component,
+    pub(super) address: String,
     cgroup: String,
     _containerd: Process,
 }
@@ -66,6 +67,7 @@ impl Machine {
         kubelet.wait_ready().await?;
         Ok(Self {
             name: node.name,
+            address: node.address.to_string(),
             kubelet,
             cgroup,
             _containerd: containerd,

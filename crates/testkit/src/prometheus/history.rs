@@ -52,7 +52,13 @@ pub(super) async fn write(
     fs::write(&file, open_metrics(history))?;
     let mut command = Command::new(promtool);
     command
-        .args(["tsdb", "create-blocks-from", "openmetrics"])
+        // It reads the whole text once for each block.
+        .args([
+            "tsdb",
+            "create-blocks-from",
+            "--max-block-duration=2000h",
+            "openmetrics",
+        ])
         .arg(file)
         .arg(data);
     let output = command.kill_on_drop(true).output().await?;

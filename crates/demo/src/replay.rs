@@ -1,0 +1,65 @@
+//! The minute that has just passed, replayed by the plugin from what Prometheus has recorded.
+
+use anyhow::{Result, ensure};
+use k8s_openapi::jiff::Timestamp;
+use tokio::process::Command;
+
+use crate::cluster::Cluster;
+use crate::screen::{Tone, say};
+
+/// Of the demo's own pace: kwok makes a pod Ready within a second.
+const PACE: [&str; 2] = ["--ready-after", "1s"];
+
+/// With `PICTURE=file.svg`, the plot of the last is written there.
+pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
+    // Until the last change is evaluated and scraped.
+    let settled = format!(
+        "min(timestamp(metric_autoscaler_current_replicas)) - {}",
+        Timestamp::now().as_second()
+    );
+    cluster.prometheus.wait_for(&settled, |seconds| seconds >= 3.0).await;
+    let (url, since) = (cluster.prometheus.url(), since.strftime("%FT%TZ").to_string());
+    say(
+        Tone::Title,
+        "\nThe same minute once more, from what Prometheus remembers, beside another setting",
+    );
+    for (name, setting) in [
+        ("metrics-app", "spec.maxReplicas=4"),
+        ("vernemq", "spec.metrics[0].target.averageValue=100m"),
+    ] {
+        let mut words = vec![
+            "replay",
+            name,
+            "--prometheus",
+            &url,
+            "--since",
+            &since,
+            "--set",
+            setting,
+        ];
+        words.extend(PACE);
+        say(
+            Tone::Load,
+            &format!(
+                "$ kubectl mas {}",
+                words.join(" ").replace(setting, &format!("'{setting}'"))
+            ),
+        );
+        let mut plugin = Command::new(std::env::current_exe()?.with_file_name("kubectl-mas"));
+        plugin
+            .args(words)
+            .env_clear()
+            .env("KUBECONFIG", cluster.plane.kubeconfig_path());
+        plugin.args(
+            std::env::var_os("PICTURE")
+                .into_iter()
+                .flat_map(|file| ["--svg".into(), file]),
+        );
+        let output = plugin.kill_on_drop(true).output().await?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let said = String::from_utf8_lossy(&output.stdout);
+        let first: Vec<_> = said.split("\n\n").take(2).collect();
+        say(Tone::Plain, &format!("{}\n", first.join("\n")));
+    }
+    Ok(())
+}

@@ -1,0 +1,147 @@
+//! `lint`: mistakes in autoscalers, each with its place and the better text.
+
+mod answers;
+mod finding;
+mod query;
+mod spec;
+mod target;
+mod writers;
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use autoscaler_api::KIND;
+use autoscaler_promql::archive::Archive;
+use jiff::SignedDuration;
+
+use self::finding::Finding;
+use self::query::Scrapes;
+use crate::autoscaler::Autoscaler;
+use crate::cluster::Cluster;
+use crate::manifest::{self, AUTOSCALERS, Manifest};
+use crate::{Output, Said, prometheus, time};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Arguments {
+    /// A file or directory of manifests, or - for standard input. Without it, the autoscalers of the cluster
+    #[arg(short, long)]
+    filename: Vec<PathBuf>,
+    /// Those of all namespaces of the cluster
+    #[arg(short = 'A', long, conflicts_with = "filename")]
+    all_namespaces: bool,
+    /// How often Prometheus scrapes, where that cannot be measured
+    #[arg(long, default_value = "1m", value_parser = time::duration, value_name = "DURATION")]
+    scrape_interval: SignedDuration,
+    /// Another form than text
+    #[arg(short, long)]
+    output: Option<Output>,
+    #[command(flatten)]
+    prometheus: prometheus::Flags,
+}
+
+pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said> {
+    let (mut said, archive) = (Said::default(), arguments.prometheus.open()?);
+    let manifests = if arguments.filename.is_empty() {
+        let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
+        cluster
+            .manifests(arguments.all_namespaces, &kinds, &mut said.warnings)
+            .await?
+    } else {
+        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut said.errors)?
+    };
+    let (findings, count) = findings(
+        &manifests,
+        archive.as_ref(),
+        arguments.scrape_interval,
+        &mut said.warnings,
+    )
+    .await?;
+    if !manifests.iter().any(Manifest::is_autoscaler) {
+        ensure!(
+            arguments.filename.is_empty() || !said.errors.is_empty(),
+            "there is no autoscaler in these files; directories within a directory are not read"
+        );
+        said.warnings.push("there is no autoscaler to check".to_owned());
+    } else if archive.is_none() {
+        said.warnings
+            .push("without --prometheus it is not checked what the queries answer".to_owned());
+    }
+    said.output = match arguments.output {
+        Some(Output::Json) => format!("{:#}\n", serde_json::to_value(&findings)?),
+        None if findings.is_empty() => format!("autoscalers checked: {count}, findings: 0\n"),
+        None => findings.iter().map(Finding::to_string).collect(),
+    };
+    if !findings.is_empty() {
+        said.errors
+            .push(format!("autoscalers checked: {count}, findings: {}", findings.len()));
+    }
+    Ok(said)
+}
+
+/// And how many autoscalers were checked.
+async fn findings(
+    manifests: &[Manifest],
+    archive: Option<&Archive>,
+    assumed: SignedDuration,
+    warnings: &mut Vec<String>,
+) -> Result<(Vec<Finding>, usize)> {
+    let by_identity: HashMap<_, _> = manifests
+        .iter()
+        .map(|manifest| (manifest.identity(), manifest))
+        .collect();
+    let (mut findings, mut count) = (writers::findings(manifests), 0);
+    for manifest in manifests.iter().filter(|manifest| manifest.is_autoscaler()) {
+        let [_, kind, name] = manifest.identity();
+        let autoscaler = match Autoscaler::of(manifest).map_err(|error| (spec::refusal(manifest, &error), error)) {
+            Ok(autoscaler) => autoscaler,
+            Err((Some(mistake), _)) => {
+                findings.push(mistake.of(manifest));
+                count += 1;
+                continue;
+            }
+            Err((None, error)) => {
+                warnings.push(format!("{kind} {name} is not checked: {error:#}"));
+                continue;
+            }
+        };
+        count += 1;
+        if kind == KIND {
+            findings.extend(
+                spec::mistakes(manifest, &autoscaler)
+                    .into_iter()
+                    .map(|mistake| mistake.of(manifest)),
+            );
+        } else {
+            warnings.extend(
+                autoscaler
+                    .notes
+                    .iter()
+                    .map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)),
+            );
+        }
+        let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
+        for metric in &autoscaler.metrics {
+            let (mut mistakes, scrapes) = match archive {
+                Some(archive) => answers::mistakes(archive, &autoscaler, metric).await?,
+                None => (Vec::new(), None),
+            };
+            mistakes.extend(query::mistakes(
+                metric,
+                scrapes.map_or(Scrapes::Assumed(assumed), Scrapes::Measured),
+                archive.is_some(),
+            ));
+            mistakes.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
+            findings.extend(
+                mistakes
+                    .into_iter()
+                    .filter_map(|mistake| mistake.of_metric(manifest, &autoscaler, metric)),
+            );
+        }
+    }
+    findings.sort();
+    Ok((findings, count))
+}
+
+#[cfg(test)]
+mod tests;

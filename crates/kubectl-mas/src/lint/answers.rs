@@ -1,0 +1,146 @@
+//! Mistakes that show in what Prometheus answers right now.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
+use autoscaler_promql::archive::{Archive, Points, Refusal};
+use autoscaler_promql::{PlanError, PlannedQuery, When};
+use jiff::{SignedDuration, Timestamp};
+
+use super::finding::{Mistake, QUERY, Rule};
+
+use crate::autoscaler::{Autoscaler, Metric};
+use crate::prometheus::{bracketed, is_of_the_query, picked, scrape_interval, told};
+
+/// And how often its series are scraped, if that can be measured.
+pub(super) async fn mistakes(
+    archive: &Archive,
+    autoscaler: &Autoscaler,
+    metric: &Metric,
+) -> Result<(Vec<Mistake>, Option<SignedDuration>)> {
+    let (Some(query), Some(written)) = (&metric.query, &metric.spec.prometheus) else {
+        return Ok((Vec::new(), None));
+    };
+    if query.plan().is_err_and(PlanError::refuses_the_text) {
+        return Ok((Vec::new(), None));
+    }
+    let (namespace, now) = (&autoscaler.namespace, Timestamp::now());
+    let text = picked(query.text(), written.series.as_ref());
+    let series = match archive.ask(&text, namespace, When::At(now.as_second())).await {
+        Ok(answer) => answer.series,
+        Err(refusal) if is_of_the_query(&refusal) => {
+            return Ok((
+                vec![Mistake::new(Rule::RefusedQuery, QUERY, told(refusal).to_string())],
+                None,
+            ));
+        }
+        Err(refusal) => return Err(told(refusal)),
+    };
+    let (slowest, absent) = selectors(archive, query, namespace, now).await.map_err(told)?;
+
+    let mistake = match (series.as_slice(), &written.query.per_pod) {
+        ([], _) if metric.policy.when_missing == WhenMissing::Hold => Some(nothing(absent)),
+        ([], _) => None,
+        (series, Some(labels)) => several_for_a_pod(query, series, [labels.namespace_label(), labels.pod_label()]),
+        ([one], None) => beyond_the_maximum(autoscaler, metric, one),
+        (several, None) => {
+            let message = format!(
+                "the query answers with {} series right now, and must answer with one",
+                several.len()
+            );
+            let is_total = metric
+                .policy
+                .target
+                .is_some_and(|target| target.kind() == TargetKind::AverageValue);
+            let by = written
+                .series
+                .as_ref()
+                .map(|labels| labels.keys().cloned().collect::<Vec<_>>().join(", "));
+            let by = by.map(|labels| format!(" by ({labels}) ")).unwrap_or_default();
+            let better = format!(
+                "{}{by}{}",
+                if is_total { "sum" } else { "avg" },
+                bracketed(query.text())
+            );
+            Some(Mistake::new(Rule::SeveralSeries, QUERY, message).better(better))
+        }
+    };
+    Ok((mistake.into_iter().collect(), slowest))
+}
+
+/// How often the slowest of them is scraped, and the first that finds nothing.
+async fn selectors(
+    archive: &Archive,
+    query: &PlannedQuery,
+    namespace: &str,
+    now: Timestamp,
+) -> Result<(Option<SignedDuration>, Option<String>), Refusal> {
+    let (mut slowest, mut absent) = (None, None);
+    for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
+        let selector = leaf.selector.instant(SignedDuration::ZERO);
+        match scrape_interval(archive, &selector, namespace, now).await {
+            Ok(None) => absent = absent.or(Some(selector)),
+            Ok(interval) => slowest = slowest.max(interval.filter(|_| leaf.range.is_some() || !leaf.over_time)),
+            Err(refusal) if is_of_the_query(&refusal) => {}
+            Err(refusal) => return Err(refusal),
+        }
+    }
+    Ok((slowest, absent))
+}
+
+fn nothing(absent: Option<String>) -> Mistake {
+    let why =
+        absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
+    let message = format!("the query answers with no series right now{}", why.unwrap_or_default());
+    Mistake::new(Rule::NoSeries, QUERY, message).better("if no series means no load, whenMissing: Zero".to_owned())
+}
+
+fn several_for_a_pod(query: &PlannedQuery, series: &[Points], labels: [&str; 2]) -> Option<Mistake> {
+    let pods: Vec<_> = series
+        .iter()
+        .filter_map(|one| one.labels.get(labels[0]).zip(one.labels.get(labels[1])))
+        .collect();
+    let (rule, message) = if pods.is_empty() {
+        (
+            Rule::NoSeries,
+            format!(
+                "perPod needs series with the labels {}, and the answer has none",
+                labels.join(" and ")
+            ),
+        )
+    } else if pods.iter().collect::<BTreeSet<_>>().len() < pods.len() {
+        (
+            Rule::SeveralSeries,
+            "perPod needs one series for each pod, and a pod has several right now".to_owned(),
+        )
+    } else {
+        return None;
+    };
+    let better = (!pods.is_empty()).then(|| format!("sum by ({}) {}", labels.join(", "), bracketed(query.text())));
+    Some(Mistake::new(rule, QUERY, message).better(better))
+}
+
+fn beyond_the_maximum(autoscaler: &Autoscaler, metric: &Metric, series: &Points) -> Option<Mistake> {
+    let target = metric
+        .policy
+        .target
+        .filter(|target| target.kind() == TargetKind::AverageValue)?;
+    // Of a counter the number means nothing.
+    metric
+        .query
+        .as_ref()?
+        .plan()
+        .map_or(Some(()), |plan| plan.counter.is_none().then_some(()))?;
+    let load = Quantity::from_f64(series.points.first()?.1)?;
+    let (needed, most) = (
+        Ratio::new(load, target.amount()).times_ceil(Replicas::new(1)),
+        autoscaler.policy.bounds.max(),
+    );
+    let (place, _) = metric.written_target()?;
+    (needed > most).then(|| {
+        let message = format!("the query answers {load} right now: at this target that takes {needed} replicas, and at most {most} are allowed");
+        let better = format!("a maximum of {needed} replicas, or a target of {}", load.shared_by(most));
+        Mistake::new(Rule::UnreachableTarget, place, message).better(better)
+    })
+}

@@ -1,0 +1,170 @@
+//! What is wrong, and where it stands in the object that was written. Pure.
+
+use std::fmt;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::autoscaler::{Autoscaler, Metric, field};
+use crate::convert::{HPA, SCALED_OBJECT};
+use crate::manifest::Manifest;
+use crate::text::one_line;
+
+/// Of a metric.
+pub(super) const QUERY: &str = "/prometheus/query";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(super) enum Rule {
+    Invalid,
+    ShortRange,
+    CounterWithoutRate,
+    OrVectorZero,
+    ValueForQueue,
+    SeveralSeries,
+    NoSeries,
+    RefusedQuery,
+    UnreachableTarget,
+    TwoWriters,
+}
+
+#[derive(Debug)]
+pub(super) struct Mistake {
+    rule: Rule,
+    /// A JSON pointer into an object, or into a metric.
+    place: String,
+    message: String,
+    better: Option<String>,
+}
+
+/// In the order in which they are printed.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(super) struct Finding {
+    file: Option<String>,
+    pub(super) line: Option<usize>,
+    namespace: String,
+    kind: String,
+    name: String,
+    field: String,
+    pub(super) rule: Rule,
+    message: String,
+    pub(super) better: Option<String>,
+}
+
+impl Mistake {
+    pub(super) fn new(rule: Rule, place: impl Into<String>, message: impl Into<String>) -> Self {
+        let (place, message) = (place.into(), message.into());
+        Self {
+            rule,
+            place,
+            message,
+            better: None,
+        }
+    }
+
+    pub(super) fn better(self, better: impl Into<Option<String>>) -> Self {
+        let better = better.into();
+        Self { better, ..self }
+    }
+
+    pub(super) fn of(self, manifest: &Manifest) -> Finding {
+        let [namespace, kind, name] = manifest.identity().map(str::to_owned);
+        let (file, line) = manifest.place(&self.place).unzip();
+        Finding {
+            file: file.map(str::to_owned),
+            line,
+            namespace,
+            kind,
+            name,
+            field: field(&self.place),
+            rule: self.rule,
+            message: self.message,
+            better: self.better,
+        }
+    }
+
+    /// None for a metric that nobody wrote, but the conversion.
+    pub(super) fn of_metric(
+        mut self,
+        manifest: &Manifest,
+        autoscaler: &Autoscaler,
+        metric: &Metric,
+    ) -> Option<Finding> {
+        self.place = if manifest.kind() == SCALED_OBJECT {
+            let index = manifest.object["spec"]["triggers"]
+                .as_array()?
+                .iter()
+                .position(|trigger| is_of(trigger, metric))?;
+            self.better = self.better.map(|better| for_keda(&better));
+            if self.rule == Rule::OrVectorZero {
+                "or vector(0) turns a failed scrape into no load, which scales down; so does KEDA, without ignoreNullValues: \"false\"".clone_into(&mut self.message);
+            }
+            let field = if self.place == QUERY {
+                "metadata/query"
+            } else {
+                "metricType"
+            };
+            format!("/spec/triggers/{index}/{field}")
+        } else {
+            if manifest.kind() == HPA
+                && !["autoscaling/v2", "autoscaling/v2beta2"]
+                    .iter()
+                    .any(|version| manifest.object["apiVersion"] == *version)
+            {
+                self.better = self.better.map(|better| format!("in autoscaling/v2, {better}"));
+            }
+            let index = autoscaler
+                .spec
+                .metrics
+                .iter()
+                .position(|written| *written == metric.spec);
+            format!("/spec/metrics/{}{}", index.unwrap_or_default(), self.place)
+        };
+        Some(self.of(manifest))
+    }
+}
+
+fn is_of(trigger: &Value, metric: &Metric) -> bool {
+    let resource = metric.spec.resource.as_ref().map(|resource| &resource.name);
+    let resource = resource.or(metric.spec.container_resource.as_ref().map(|resource| &resource.name));
+    match &metric.query {
+        Some(query) => trigger["metadata"]["query"].as_str().map(str::trim) == Some(query.text()),
+        None => resource.is_some_and(|name| trigger["type"] == **name),
+    }
+}
+
+/// A target as a trigger says it.
+fn for_keda(better: &str) -> String {
+    let target = better
+        .strip_prefix("target: {")
+        .and_then(|target| target.trim_end_matches('}').rsplit(", ").next());
+    match target.and_then(|target| target.split_once(": ")) {
+        Some(("averageUtilization", percent)) => format!("metadata: {{value: \"{percent}\"}}"),
+        Some(("averageValue", _)) => "metricType: AverageValue".to_owned(),
+        Some(("value", _)) => "metricType: Value".to_owned(),
+        _ => better.to_owned(),
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            namespace,
+            kind,
+            name,
+            field,
+            rule,
+            message,
+            ..
+        } = self;
+        let place = match self.file.as_ref().zip(self.line) {
+            Some((file, line)) => format!("{file}:{line}: {kind} {name}"),
+            None => format!("{kind} {namespace}/{name}: {field}"),
+        };
+        writeln!(formatter, "{}", one_line(&format!("{place}: {message} ({rule:?})")))?;
+        match &self.better {
+            // Blanks within a query's strings matter.
+            Some(better) => writeln!(formatter, "    better: {}", better.replace(char::is_control, " ")),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! What the API server would refuse, or drop in silence. Pure.
+
+use anyhow::Error;
+use autoscaler_api::{GROUP, KIND, SpecError, VERSION, v1beta1};
+use serde_json::Value;
+
+use super::finding::{Mistake, Rule};
+use crate::autoscaler::{Autoscaler, pointer};
+use crate::manifest::Manifest;
+
+/// Of one that cannot be read. None for another kind, as far as it only cannot be converted.
+pub(super) fn refusal(manifest: &Manifest, error: &Error) -> Option<Mistake> {
+    let place = error
+        .downcast_ref()
+        .map_or("/spec".to_owned(), |error: &SpecError| pointer(&error.path));
+    let is_invalid = manifest.kind() == KIND || place == "/spec/minReplicas";
+    is_invalid.then(|| Mistake::new(Rule::Invalid, place, format!("{error:#}")))
+}
+
+/// Of a `MetricAutoscaler` that can.
+pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscaler) -> Vec<Mistake> {
+    let unknown = autoscaler
+        .notes
+        .iter()
+        .filter_map(|note| Some((&note.place, note.unknown.as_ref()?)));
+    let unknown = unknown.map(|(place, name)| {
+        Mistake::new(
+            Rule::Invalid,
+            format!("{place}/{name}"),
+            format!("there is no field {name} here"),
+        )
+    });
+    let mut mistakes: Vec<_> = unknown.collect();
+    let versions = [v1beta1::VERSION, VERSION].map(|version| format!("{GROUP}/{version}"));
+    if versions.iter().all(|version| object["apiVersion"] != *version) {
+        mistakes.push(
+            Mistake::new(Rule::Invalid, "/apiVersion", "there is no such version")
+                .better(format!("apiVersion: {}", versions[0])),
+        );
+    }
+    // The targets of an HPA's metrics take a fraction as it is.
+    let amounts = |index| {
+        ["target/value", "target/averageValue", "activationValue"].map(|field| format!("/spec/metrics/{index}/{field}"))
+    };
+    let tolerances = ["scaleUp", "scaleDown"].map(|direction| format!("/spec/behavior/{direction}/tolerance"));
+    for place in (0..autoscaler.spec.metrics.len()).flat_map(amounts).chain(tolerances) {
+        if let Some(fraction) = object
+            .pointer(&place)
+            .and_then(Value::as_f64)
+            .filter(|number| number.fract() != 0.0)
+        {
+            let better = format!("{}: \"{fraction}\"", place.rsplit('/').next().unwrap_or_default());
+            mistakes.push(Mistake::new(Rule::Invalid, place, "a fraction needs quotes here").better(better));
+        }
+    }
+    mistakes
+}

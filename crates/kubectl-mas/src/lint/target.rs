@@ -1,0 +1,130 @@
+//! Targets that do not fit their metric, or their workload. Pure.
+
+use autoscaler_core::{Quantity, TargetKind};
+use serde_json::Value;
+
+use super::finding::{Mistake, Rule};
+use crate::autoscaler::Metric;
+use crate::text::figure;
+
+/// `tolerance` is that of scaling up.
+pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
+    let target = metric.policy.target?;
+    let (place, written) = metric.written_target()?;
+    let is_one_number = metric.spec.query().is_none_or(|query| query.per_pod.is_none());
+    let (rule, message, better) = match target.kind() {
+        TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => (
+            Rule::ValueForQueue,
+            "with value, a long queue multiplies the replicas at every decision, up to maxReplicas: say how much of it one replica should have",
+            "averageValue",
+        ),
+        TargetKind::Value if is_a_total(metric) => (
+            Rule::UnreachableTarget,
+            "a total does not fall with more replicas, so value drives them to maxReplicas or minReplicas: say how much of it one replica should carry",
+            "averageValue",
+        ),
+        TargetKind::AverageValue if metric.is_mean() && is_one_number && !metric.is_a_queue() => (
+            Rule::UnreachableTarget,
+            "the query answers with an average or a ratio, and averageValue divides it by the replicas once more",
+            "value",
+        ),
+        TargetKind::Utilization | TargetKind::AverageValue => {
+            return beyond_the_pods(metric, &place, workload?, tolerance);
+        }
+        TargetKind::Value => return None,
+    };
+    // An HPA needs the type, and a query has none.
+    let kind = match (&metric.query, better) {
+        (Some(_), _) => "",
+        (None, "value") => "type: Value, ",
+        (None, _) => "type: AverageValue, ",
+    };
+    Some(Mistake::new(rule, place, message).better(format!("target: {{{kind}{better}: {written}}}")))
+}
+
+/// The sum of a rate, and nothing else.
+fn is_a_total(metric: &Metric) -> bool {
+    metric.query.as_ref().is_some_and(|query| {
+        let text: String = query.text().split_whitespace().collect::<String>().to_ascii_lowercase();
+        let has_one_selector = query.plan().is_ok_and(|plan| plan.leaves.len() == 1);
+        let is_a_rate = ["(rate(", "(irate(", "(increase("]
+            .iter()
+            .any(|rate| text.contains(rate));
+        has_one_selector && is_a_rate && text.starts_with("sum") && !metric.is_mean()
+    })
+}
+
+/// A target of CPU or memory that the pods cannot exceed: for want of requests, or because of their limits.
+fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Quantity) -> Option<Mistake> {
+    let (resource, only) = match (&metric.spec.resource, &metric.spec.container_resource) {
+        (Some(of), _) => (&of.name, None),
+        (_, of) => of.as_ref().map(|of| (&of.name, Some(of.container.as_str())))?,
+    };
+    let (target, pod) = (metric.policy.target?, workload.pointer("/spec/template/spec")?);
+    let mistake = |message: String| Mistake::new(Rule::UnreachableTarget, place, message);
+    let amount = |of: &Value, part: &str| {
+        let amount = &of["resources"][part][resource];
+        amount
+            .as_str()
+            .map_or_else(|| amount.to_string(), str::to_owned)
+            .parse()
+            .ok()
+            .map(Quantity::as_f64)
+    };
+    let request = |of: &Value| amount(of, "requests").or(amount(of, "limits"));
+    let sidecars = pod["initContainers"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|it| it["restartPolicy"] == "Always");
+    let containers = pod["containers"].as_array()?.iter().chain(sidecars);
+    let mut measured: Vec<_> = containers
+        .filter(|it| only.is_none_or(|name| it["name"] == name))
+        .collect();
+    match only {
+        Some(name) if measured.is_empty() => {
+            return Some(mistake(format!(
+                "the pods have no container {name}, unless one is injected"
+            )));
+        }
+        // Requests of the whole pod take the place of those of its containers.
+        None if amount(pod, "requests").is_some() => measured = vec![pod],
+        _ => {}
+    }
+    let limits: Option<f64> = measured.iter().map(|it| amount(it, "limits")).sum();
+    let (mut unit, mut field) = (1.0, "type: AverageValue, averageValue");
+    if target.kind() == TargetKind::Utilization {
+        let requests = measured
+            .iter()
+            .map(|it| request(it))
+            .sum::<Option<f64>>()
+            .filter(|sum| *sum > 0.0);
+        let Some(requests) = requests else {
+            let name = measured.iter().find(|it| request(it).is_none()).or(measured.first())?["name"]
+                .as_str()
+                .unwrap_or_default();
+            let message = format!(
+                "container {name} requests no {resource}, so unless a LimitRange adds that, there is nothing to take percent of"
+            );
+            let example = if resource == "cpu" { "100m" } else { "128Mi" };
+            return Some(mistake(message).better(format!(
+                "in that container, resources: {{requests: {{{resource}: {example}}}}}"
+            )));
+        };
+        (unit, field) = (requests / 100.0, "type: Utilization, averageUtilization");
+    }
+    let (most, needed) = (limits? / unit, target.amount().as_f64() * (1.0 + tolerance.as_f64()));
+    (most <= needed).then(|| {
+        let message = format!(
+            "it takes more than {} to scale up, and the limits of a pod allow {}",
+            figure(needed),
+            figure(most)
+        );
+        let better = if most < 10.0 {
+            format!("{:.0}m", most * 700.0)
+        } else {
+            format!("{:.0}", most * 0.7)
+        };
+        mistake(message).better(format!("target: {{{field}: {better}}}"))
+    })
+}

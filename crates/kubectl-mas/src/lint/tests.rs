@@ -1,0 +1,148 @@
+use rstest::rstest;
+
+use super::*;
+
+const WEB: &str = "# A comment counts as a line.
+apiVersion: metricautoscaler.dev/v1beta1
+kind: MetricAutoscaler
+metadata: {name: web}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}
+  maxReplicas: 10
+  metrics:
+  - resource: {name: cpu, target: {averageUtilization: 120}}
+  - name: load
+    prometheus:
+      query: QUERY
+    target: {TARGET: 50}
+";
+
+fn web(query: &str, target: &str) -> String {
+    WEB.replace("QUERY", query).replace("TARGET", target)
+}
+
+fn sound() -> String {
+    web("sum(rate(a_total[4m]))", "averageValue")
+}
+
+/// Line, rule and better text of each finding.
+async fn linted(text: &str) -> Vec<String> {
+    let (mut errors, minute) = (Vec::new(), SignedDuration::from_mins(1));
+    let manifests = manifest::parse("web.yaml", text, "shop", &mut errors);
+    let (found, _) = findings(&manifests, None, minute, &mut errors).await.unwrap();
+    assert!(
+        errors.iter().all(|error| error.contains("the trigger kafka")),
+        "{errors:?}"
+    );
+    let told = |it: &Finding| {
+        format!(
+            "{} {:?} {}",
+            it.line.unwrap(),
+            it.rule,
+            it.better.as_deref().unwrap_or("-")
+        )
+    };
+    found.iter().map(told).collect()
+}
+
+#[rstest]
+#[case("sum(rate(a_total[1m]))", "averageValue", "12 ShortRange sum(rate(a_total[4m]))")]
+#[case("sum(a_total)", "averageValue", "12 CounterWithoutRate sum(rate(a_total[4m]))")]
+#[case("sum(a) or vector(0)", "averageValue", "12 OrVectorZero sum(a)")]
+#[case("sum(rate(a[5m])", "averageValue", "12 RefusedQuery -")]
+#[case(
+    "sum(kafka_consumergroup_lag)",
+    "value",
+    "13 ValueForQueue target: {averageValue: 50}"
+)]
+#[case("sum(rate(a_total[5m]))", "value", "13 UnreachableTarget target: {averageValue: 50}")]
+#[case("avg(a)", "averageValue", "13 UnreachableTarget target: {value: 50}")]
+#[case("sum(a)", "averageValue: 1, value", "13 Invalid -")]
+#[case("sum(a)", "averageValue: 1, vlaue", "13 Invalid -")]
+#[tokio::test]
+async fn a_mistake_has_its_line_and_the_better_text(#[case] query: &str, #[case] target: &str, #[case] expected: &str) {
+    assert_eq!(linted(&web(query, target)).await, [expected]);
+}
+
+#[rstest]
+#[case("sum(rate(a_total[4m]))", "averageValue")]
+#[case("sum(queue_length)", "averageValue")]
+#[case("max(queue_oldest_age_seconds)", "value")]
+#[case("sum(feature_flags)", "value")]
+#[case("avg(queue_length)", "averageValue")]
+#[case("sum(a) + (sum(b) or vector(0))", "averageValue")]
+#[case("sum(rate(a_total[5m])) / sum(rate(b_total[5m]))", "value")]
+#[tokio::test]
+async fn what_is_sound_is_left_alone(#[case] query: &str, #[case] target: &str) {
+    assert_eq!(linted(&web(query, target)).await, [""; 0]);
+}
+
+#[rstest]
+#[case("", "{requests: {cpu: 1}}", &[])]
+#[case("replicas: 2, ", "{requests: {cpu: 0.5}, limits: {cpu: 1}}", &["17 TwoWriters leave replicas out"])]
+#[case("", "{limits: {cpu: 500m}}", &["9 UnreachableTarget target: {type: Utilization, averageUtilization: 70}"])]
+#[case("", "{}", &["9 UnreachableTarget in that container, resources: {requests: {cpu: 100m}}"])]
+#[tokio::test]
+async fn a_workload_is_held_against_its_autoscaler(
+    #[case] replicas: &str,
+    #[case] resources: &str,
+    #[case] expected: &[&str],
+) {
+    let spec = format!("{{{replicas}template: {{spec: {{containers: [{{name: app, resources: {resources}}}]}}}}}}");
+    let text = format!(
+        "{}---\nkind: Deployment\nmetadata: {{name: web}}\nspec: {spec}\n",
+        sound()
+    );
+    assert_eq!(linted(&text).await, expected);
+}
+
+#[tokio::test]
+async fn what_the_api_server_would_refuse_is_invalid() {
+    let text = sound().replace(": 50", ": 0.5").replace("v1beta1", "v9") + "  minReplica: 2\n";
+    let expected = [
+        "2 Invalid apiVersion: metricautoscaler.dev/v1beta1",
+        "13 Invalid averageValue: \"0.5\"",
+        "14 Invalid -",
+    ];
+    assert_eq!(linted(&text).await, expected);
+}
+
+#[tokio::test]
+async fn ours_gives_way_to_another_writer_unless_it_only_reports() {
+    let hpa = "---\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec: {maxReplicas: 3, scaleTargetRef: {kind: Deployment, name: web}}";
+    assert_eq!(
+        linted(&(sound() + hpa)).await,
+        ["6 TwoWriters until then, mode: DryRun"]
+    );
+    assert_eq!(linted(&(sound() + "  mode: DryRun\n" + hpa)).await, [""; 0]);
+    assert_eq!(
+        linted(&(sound() + &hpa.replace("old", "old, namespace: blog"))).await,
+        [""; 0]
+    );
+}
+
+#[tokio::test]
+async fn a_trigger_in_a_list_is_told_in_its_own_words() {
+    let list = "---
+kind: List
+items:
+- kind: ScaledObject
+  metadata: {name: worker}
+  spec:
+    scaleTargetRef: {name: worker}
+    triggers:
+    - {type: kafka, metadata: {}}
+    - type: prometheus
+      metricType: Value
+      metadata:
+        threshold: '5'
+        query: |
+          sum(jobs_pending)
+          or vector(0)
+";
+    let expected = [
+        "11 ValueForQueue metricType: AverageValue",
+        "14 OrVectorZero sum(jobs_pending)",
+    ];
+    assert_eq!(linted(list).await, expected);
+}

@@ -1,0 +1,73 @@
+//! On which line of a document each field begins.
+
+use std::collections::HashMap;
+use std::fmt;
+
+use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_saphyr::Spanned;
+
+/// The fields of a map or the items of a list, each with its line, counted from one.
+#[derive(Debug, Default)]
+pub(super) struct Lines(HashMap<String, (u64, Self)>);
+
+impl Lines {
+    /// As far as a JSON pointer leads.
+    pub(super) fn of(&self, pointer: &str) -> usize {
+        let (mut line, mut lines) = (1, self);
+        for step in pointer.split('/').skip(1) {
+            let Some((found, within)) = lines.0.get(step) else {
+                break;
+            };
+            (line, lines) = (line.max(*found), within);
+        }
+        usize::try_from(line).unwrap_or(1)
+    }
+}
+
+impl<'de> Deserialize<'de> for Lines {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Self::default())
+    }
+}
+
+macro_rules! have_no_fields {
+    ($($method:ident($($kind:ty)?)),*) => {$(
+        fn $method<E>(self $(, _: $kind)?) -> Result<Self, E> {
+            Ok(self)
+        }
+    )*};
+}
+
+impl<'de> Visitor<'de> for Lines {
+    type Value = Self;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("any value")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some((key, within)) = map.next_entry::<Spanned<String>, Self>()? {
+            self.0.insert(key.value, (key.referenced.line(), within));
+        }
+        Ok(self)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<Self, A::Error> {
+        while let Some(item) = items.next_element::<Spanned<Self>>()? {
+            self.0
+                .insert(self.0.len().to_string(), (item.referenced.line(), item.value));
+        }
+        Ok(self)
+    }
+
+    have_no_fields!(
+        visit_unit(),
+        visit_none(),
+        visit_bool(bool),
+        visit_i64(i64),
+        visit_u64(u64),
+        visit_f64(f64),
+        visit_str(&str)
+    );
+}

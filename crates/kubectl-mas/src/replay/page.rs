@@ -1,0 +1,55 @@
+//! The outcome as one page, which needs nothing else: no script, no font, no request. Pure.
+
+use anyhow::Result;
+
+use super::outcome::Outcome;
+use super::past::Past;
+use super::plot::{self, NARROW, WIDE};
+use super::tell::Block;
+
+const STYLE: &str = include_str!("page.css");
+
+pub(super) fn page(outcome: &Outcome, past: &Past, blocks: &[Block]) -> Result<String> {
+    // The same plot, drawn for each width: shrunk to a phone, its labels could not be read.
+    let (wide, narrow) = (plot::plot(outcome, past, WIDE)?, plot::plot(outcome, past, NARROW)?);
+    let html = |block: &Block| match block {
+        Block::Conclusion(text) => format!("<p class=conclusion>{}</p>\n", escaped(text)),
+        Block::Plot => format!(
+            "<figure role=img aria-label='The load and the replicas over time'><div class=wide>{wide}</div><div class=narrow>{narrow}</div></figure>\n"
+        ),
+        Block::Heading(text) => element("h2", text),
+        Block::Text(text) => element("p", text),
+        Block::Table(rows) => format!(
+            "<table>\n{}</table>\n",
+            rows.iter().enumerate().map(row).collect::<String>()
+        ),
+        Block::Command(text) => element("pre", text),
+        Block::List(items) => format!(
+            "<ul>\n{}</ul>\n",
+            items.iter().map(|item| element("li", item)).collect::<String>()
+        ),
+    };
+    let title = escaped(&format!(
+        "Replay of {}/{}",
+        outcome.autoscaler.namespace, outcome.autoscaler.name
+    ));
+    let body: String = blocks.iter().map(html).collect();
+    Ok(format!(
+        "<!doctype html>\n<html lang=en>\n<meta charset=utf-8>\n<meta name=viewport content='width=device-width, initial-scale=1'>\n\
+         <title>{title}</title>\n<style>\n{STYLE}</style>\n<h1>{title}</h1>\n{body}</html>\n"
+    ))
+}
+
+fn row((line, cells): (usize, &Vec<String>)) -> String {
+    let cell = |(column, text): (usize, &String)| element(if line == 0 || column == 0 { "th" } else { "td" }, text);
+    format!("<tr>{}</tr>\n", cells.iter().enumerate().map(cell).collect::<String>())
+}
+
+fn element(name: &str, text: &str) -> String {
+    format!("<{name}>{}</{name}>\n", escaped(text))
+}
+
+/// For between tags. No attribute has a user's text.
+fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}

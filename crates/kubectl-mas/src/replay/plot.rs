@@ -1,0 +1,203 @@
+//! The load, in replicas, under the recorded and the replayed sizes. Time without data is shaded. Pure.
+
+use std::ops::Range;
+
+use anyhow::Result;
+use jiff::Timestamp;
+use plotters::coord::Shift;
+use plotters::prelude::{
+    BindKeyPoints, ChartBuilder, Color, DrawingArea, IntoDrawingArea, PathElement, Polygon, RGBColor, Rectangle,
+    SVGBackend, WHITE,
+};
+
+use super::outcome::Outcome;
+use super::past::{Past, Sizes};
+
+/// In pixels.
+pub(super) const WIDE: (u32, u32) = (900, 340);
+pub(super) const NARROW: (u32, u32) = (360, 320);
+
+// Of Okabe and Ito, which people who are blind to some colours can tell apart.
+const LOAD: RGBColor = RGBColor(200, 228, 246);
+const RECORDED: RGBColor = RGBColor(184, 184, 184);
+const PRESENT: RGBColor = RGBColor(0, 82, 150);
+const CHANGED: RGBColor = RGBColor(213, 94, 0);
+const SUGGESTED: RGBColor = RGBColor(0, 158, 115);
+const GAP: RGBColor = RGBColor(250, 232, 160);
+
+const FONT: (&str, u32) = ("sans-serif", 16);
+
+/// Between two labels, in seconds.
+const TICKS: [i64; 18] = [
+    5,
+    15,
+    30,
+    60,
+    300,
+    900,
+    1800,
+    3600,
+    10_800,
+    21_600,
+    43_200,
+    DAY,
+    2 * DAY,
+    4 * DAY,
+    7 * DAY,
+    14 * DAY,
+    28 * DAY,
+    112 * DAY,
+];
+const DAY: i64 = 86_400;
+
+type Line<'a> = (&'static str, RGBColor, u32, &'a Sizes);
+
+/// Where there are more steps than pixels, each point is the highest of its steps: a peak must not vanish.
+pub(super) fn plot(outcome: &Outcome, past: &Past, size: (u32, u32)) -> Result<String> {
+    let (grid, Range { start, end }) = (past.grid, past.counted.clone());
+    let length = (end - start).div_ceil(usize::try_from(size.0 / 2)?);
+    let parts: Vec<_> = (start..end)
+        .step_by(length)
+        .map(|first| first..end.min(first + length))
+        .collect();
+    let outline = |value: &dyn Fn(usize) -> Option<f64>| outlines(&parts, past, value);
+    let load = outline(&|step| Some(outcome.needs[step]?.load));
+    let lines = lines(outcome, length == 1);
+    let paths: Vec<_> = lines
+        .iter()
+        .map(|(.., sizes)| outline(&|step| Some(sizes[step]?.replicas.into())))
+        .collect();
+    let highest =
+        |outlines: &Vec<Vec<(i64, f64)>>| outlines.iter().flatten().map(|(_, value)| *value).fold(1.0, f64::max);
+    let most = paths.iter().map(highest).fold(1.0, f64::max);
+    // One wild sample must not flatten all else.
+    let top = highest(&load).clamp(most, 3.0 * most) * 1.06;
+    let gaps = parts
+        .iter()
+        .filter(|part| outcome.needs[(*part).clone()].contains(&None));
+    let (from, to) = (grid.second(start), grid.second(end));
+    let tick = TICKS
+        .into_iter()
+        .find(|tick| (to - from) / tick <= i64::from(size.0 / 95))
+        .unwrap_or(DAY * 365);
+    let ticks = (from.div_euclid(tick)..=to / tick)
+        .map(|number| number * tick)
+        .filter(|at| *at >= from)
+        .collect();
+
+    let mut svg = String::new();
+    let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
+    area.fill(&WHITE)?;
+    let keys = [("load, in replicas", LOAD)]
+        .into_iter()
+        .chain(lines.iter().map(|(title, colour, ..)| (*title, *colour)));
+    let height = legend(&area, keys.chain(gaps.clone().next().map(|_| ("no data", GAP))))?;
+    let mut chart = ChartBuilder::on(&area)
+        .margin_top(height)
+        .margin_right(30)
+        .x_label_area_size(26)
+        .y_label_area_size(38)
+        .build_cartesian_2d((from..to).with_key_points(ticks), 0.0..top)?;
+    let filled = |points: &Vec<(i64, f64)>| {
+        let ends = [(points[points.len() - 1].0, 0.0), (points[0].0, 0.0)];
+        let points = points.iter().map(|(time, load)| (*time, load.min(top))).chain(ends);
+        Polygon::new(points.collect::<Vec<_>>(), LOAD)
+    };
+    chart.draw_series(load.iter().map(filled))?;
+    chart.draw_series(gaps.map(|part| {
+        Rectangle::new(
+            [(grid.second(part.start), 0.0), (grid.second(part.end), top)],
+            GAP.mix(0.75).filled(),
+        )
+    }))?;
+    chart
+        .configure_mesh()
+        .disable_x_mesh()
+        .max_light_lines(0)
+        .bold_line_style(RECORDED.mix(0.3))
+        .axis_style(RECORDED)
+        .label_style(FONT)
+        .y_labels(if top < 6.0 { usize::from(top >= 2.0) * 3 + 2 } else { 7 })
+        .x_label_formatter(&|second| label(*second, tick))
+        .y_label_formatter(&|replicas| {
+            if replicas.fract() == 0.0 {
+                format!("{replicas}")
+            } else {
+                String::new()
+            }
+        })
+        .draw()?;
+    for ((_, colour, width, _), paths) in lines.iter().zip(paths) {
+        chart.draw_series(
+            paths
+                .into_iter()
+                .map(|path| PathElement::new(path, colour.stroke_width(*width))),
+        )?;
+    }
+    area.present()?;
+    drop((chart, area));
+    Ok(svg)
+}
+
+/// The last one is drawn on top: the record shows around it, and other replays where they differ.
+fn lines(outcome: &Outcome, has_room: bool) -> Vec<Line<'_>> {
+    let (wide, thin) = if has_room { (9, 3) } else { (5, 2) };
+    let best = outcome.search.as_ref().and_then(|search| search.suggestions.first());
+    let lines = [
+        outcome
+            .recorded
+            .as_ref()
+            .map(|run| ("recorded", RECORDED, wide, &run.sizes)),
+        outcome
+            .changed
+            .as_ref()
+            .map(|run| ("replay: changed", CHANGED, thin, &run.sizes)),
+        best.map(|best| ("replay: suggestion 1", SUGGESTED, thin, &best.sizes)),
+        Some(("replay: present", PRESENT, thin, &outcome.present.sizes)),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+/// Stairs, one for each stretch that has values.
+fn outlines(parts: &[Range<usize>], past: &Past, value: &dyn Fn(usize) -> Option<f64>) -> Vec<Vec<(i64, f64)>> {
+    let stair = |part: &Range<usize>| {
+        let highest = part.clone().filter_map(value).reduce(f64::max)?;
+        Some([part.start, part.end].map(|step| (past.grid.second(step), highest)))
+    };
+    let stairs: Vec<_> = parts.iter().map(stair).collect();
+    let stretches = stairs.split(Option::is_none).filter(|stretch| !stretch.is_empty());
+    stretches
+        .map(|stretch| stretch.iter().flatten().flatten().copied().collect())
+        .collect()
+}
+
+/// Above the plot, for the library's own would cover it. Returns its height.
+fn legend(
+    area: &DrawingArea<SVGBackend<'_>, Shift>,
+    keys: impl Iterator<Item = (&'static str, RGBColor)>,
+) -> Result<i32> {
+    let (left, right) = (38, i32::try_from(area.dim_in_pixel().0)?);
+    let (mut x, mut y) = (left, 6);
+    for (title, colour) in keys {
+        let width = 30 + 7 * i32::try_from(title.len())?;
+        if x + width > right {
+            (x, y) = (left, y + 20);
+        }
+        area.draw(&Rectangle::new([(x, y), (x + 12, y + 12)], colour.filled()))?;
+        area.draw_text(title, &FONT.into(), (x + 17, y + 1))?;
+        x += width;
+    }
+    Ok(y + 26)
+}
+
+fn label(second: i64, tick: i64) -> String {
+    let format = match tick {
+        ..60 => "%T",
+        _ if second % DAY == 0 => "%b %-d",
+        _ => "%R",
+    };
+    Timestamp::from_second(second)
+        .unwrap_or_default()
+        .strftime(format)
+        .to_string()
+}

@@ -1,0 +1,222 @@
+//! The PromQL for what an autoscaler does not ask Prometheus itself: the pods of its target, their CPU and memory, its sizes. Pure.
+
+use anyhow::{Context, Result, ensure};
+use autoscaler_api::PerPod;
+use serde_json::json;
+
+use crate::autoscaler::Autoscaler;
+use crate::convert::{HPA, SCALED_OBJECT};
+use crate::prometheus::bracketed;
+
+/// For each kind that kube-state-metrics knows: its replicas, and those that are ready.
+const SIZES: [(&str, &str, &str); 3] = [
+    (
+        "Deployment",
+        "kube_deployment_spec_replicas",
+        "kube_deployment_status_replicas_ready",
+    ),
+    (
+        "StatefulSet",
+        "kube_statefulset_replicas",
+        "kube_statefulset_status_replicas_ready",
+    ),
+    (
+        "ReplicaSet",
+        "kube_replicaset_spec_replicas",
+        "kube_replicaset_status_ready_replicas",
+    ),
+];
+
+const OURS: &str = "metric_autoscaler_current_replicas";
+
+/// What only the user knows.
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct Hints {
+    /// The query behind a metric that comes from an adapter. For a metric of pods, their sum
+    #[arg(long = "query", value_name = "METRIC=PROMQL", value_parser = pair)]
+    pub(super) queries: Vec<(String, String)>,
+    /// A label that the series of kube-state-metrics, cAdvisor and the operator must have, such as cluster=prod
+    #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
+    labels: Vec<(String, String)>,
+}
+
+/// A metric that has the replicas, and one that has those that are ready.
+#[derive(Debug)]
+pub(super) struct SizeQuery {
+    pub(super) name: &'static str,
+    pub(super) replicas: String,
+    pub(super) ready: Option<String>,
+    /// It has the size that an evaluation has found, which the one before has set.
+    pub(super) is_ours: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Queries<'a> {
+    pub(super) autoscaler: &'a Autoscaler,
+    pub(super) hints: &'a Hints,
+}
+
+impl Queries<'_> {
+    /// Selectors, the best first.
+    pub(super) fn sizes(self, ours: &str) -> Vec<SizeQuery> {
+        let Autoscaler { kind, name, spec, .. } = self.autoscaler;
+        let target = &spec.scale_target_ref;
+        let query = |name, label: &str, value: &str, ready: Option<&str>| {
+            let of = |metric| self.selector(metric, &[equal(label, value)]);
+            SizeQuery {
+                name,
+                replicas: of(name),
+                ready: ready.map(of),
+                is_ours: name == OURS,
+            }
+        };
+        let known = SIZES.into_iter().filter(|(kind, ..)| *kind == target.kind);
+        let of_target =
+            known.map(|(kind, name, ready)| query(name, &kind.to_ascii_lowercase(), &target.name, Some(ready)));
+        let hpa = match kind.as_str() {
+            HPA => Some(name.clone()),
+            SCALED_OBJECT => Some(format!("keda-hpa-{name}")),
+            _ => None,
+        };
+        let of_hpa = hpa.map(|hpa| {
+            query(
+                "kube_horizontalpodautoscaler_status_current_replicas",
+                "horizontalpodautoscaler",
+                &hpa,
+                None,
+            )
+        });
+        let of_ours = query(OURS, "name", ours, None);
+        of_target.chain(of_hpa).chain([of_ours]).collect()
+    }
+
+    /// One series for each pod that the target owned at the time, by itself or through a `ReplicaSet`.
+    pub(super) fn pods(self) -> String {
+        let target = &self.autoscaler.spec.scale_target_ref;
+        let owner = [equal("owner_kind", &target.kind), equal("owner_name", &target.name)];
+        let own = self.of_pods("kube_pod_owner", &owner);
+        let of_sets = self.of_pods("kube_pod_owner", &[equal("owner_kind", "ReplicaSet")]);
+        let sets = self.selector("kube_replicaset_owner", &owner);
+        let sets = format!(r#"label_replace({sets}, "owner_name", "$1", "replicaset", "(.+)")"#);
+        let ended = self.of_pods("kube_pod_status_phase", &[r#"phase=~"Failed|Succeeded""#.to_owned()]);
+        format!(
+            "max by (namespace, pod) (({own} or ({of_sets} and on (owner_name) {sets})) unless on (pod) ({ended} == 1))"
+        )
+    }
+
+    /// How many targets Prometheus has.
+    pub(super) fn targets(self) -> String {
+        let given: Vec<_> = self
+            .hints
+            .labels
+            .iter()
+            .map(|(name, value)| equal(name, value))
+            .collect();
+        format!("count(up{{{}}})", given.join(", "))
+    }
+
+    /// The sum of a query with one series for each pod.
+    pub(super) fn sum_of_pods(self, query: &str, labels: &PerPod) -> String {
+        let renamed =
+            |series, (to, from): (&str, &str)| format!(r#"label_replace({series}, "{to}", "$1", "{from}", "(.+)")"#);
+        let names = [(labels.namespace_label(), "namespace"), (labels.pod_label(), "pod")];
+        let pods = names
+            .into_iter()
+            .filter(|(to, from)| to != from)
+            .fold(self.pods(), renamed);
+        format!(
+            "sum({} and on ({}, {}) {pods})",
+            bracketed(query),
+            names[0].0,
+            names[1].0
+        )
+    }
+
+    /// The name of cAdvisor's metric, and what all pods use. As metrics-server does, it takes the last two samples for CPU.
+    pub(super) fn usage(self, resource: &str, container: Option<&str>) -> Result<(&'static str, String)> {
+        ensure!(
+            ["cpu", "memory"].contains(&resource),
+            "only the past of cpu and memory is known, not that of {resource}"
+        );
+        let is_cpu = resource == "cpu";
+        let name = if is_cpu {
+            "container_cpu_usage_seconds_total"
+        } else {
+            "container_memory_working_set_bytes"
+        };
+        let series = self.of_pods(name, &[containers(container)]);
+        // The series of a container that has crashed lives on for minutes, beside that of the next one.
+        let newest = format!(
+            "timestamp({series}) == on (pod, container) group_left max by (pod, container) (timestamp({series}))"
+        );
+        let (used, pods) = if is_cpu {
+            // What a pod burns while it starts is no load (R10).
+            let ready = self.of_pods("kube_pod_status_ready", &[equal("condition", "true")]);
+            (
+                format!("irate({series}[5m])"),
+                format!("({} unless on (pod) ({ready} == 0))", self.pods()),
+            )
+        } else {
+            (series, self.pods())
+        };
+        Ok((
+            name,
+            format!("sum(max by (pod, container) ({used} and ({newest})) and on (pod) {pods})"),
+        ))
+    }
+
+    /// What one pod requests, on average. An init container counts if it goes on running.
+    pub(super) fn request(self, resource: &str, container: Option<&str>) -> String {
+        let matchers = [equal("resource", resource), containers(container)];
+        let requests = self.of_pods("kube_pod_container_resource_requests", &matchers);
+        let of_init = self.of_pods("kube_pod_init_container_resource_requests", &matchers);
+        let sidecars = self.of_pods("kube_pod_init_container_info", &[equal("restart_policy", "Always")]);
+        let each = format!("max by (pod, container) ({requests} or ({of_init} and on (pod, container) {sidecars}))");
+        format!("avg(sum by (pod) ({each}) and on (pod) {})", self.pods())
+    }
+
+    /// The names of its pods begin with the target's, or with most of it. That keeps the others of the namespace from being read.
+    fn of_pods(self, metric: &str, matchers: &[String]) -> String {
+        let name = self.autoscaler.spec.scale_target_ref.name.chars();
+        let beginning: String = name
+            .take_while(|c| c.is_ascii_alphanumeric() || *c == '-')
+            .take(50)
+            .collect();
+        self.selector(metric, &[&[format!("pod=~\"{beginning}.*\"")], matchers].concat())
+    }
+
+    fn selector(self, metric: &str, matchers: &[String]) -> String {
+        let given = self.hints.labels.iter().map(|(name, value)| equal(name, value));
+        let all = [equal("namespace", &self.autoscaler.namespace)]
+            .into_iter()
+            .chain(given);
+        format!(
+            "{metric}{{{}}}",
+            all.chain(matchers.iter().cloned()).collect::<Vec<_>>().join(", ")
+        )
+    }
+}
+
+fn equal(label: &str, value: &str) -> String {
+    format!("{label}={}", json!(value))
+}
+
+/// cAdvisor has series for the whole pod, and for its sandbox, too.
+fn containers(only: Option<&str>) -> String {
+    only.map_or(r#"container!~"|POD""#.to_owned(), |name| equal("container", name))
+}
+
+fn pair(text: &str) -> Result<(String, String)> {
+    let (name, value) = text.split_once('=').context("write a name, = and a value")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
+}
+
+fn label(text: &str) -> Result<(String, String)> {
+    let (name, value) = pair(text)?;
+    let is_label = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    ensure!(
+        is_label && !value.starts_with('~'),
+        "write the name of a label, = and its whole value"
+    );
+    Ok((name, value.trim_matches('"').to_owned()))
+}

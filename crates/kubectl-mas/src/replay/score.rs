@@ -1,0 +1,91 @@
+//! What sizes cost, and how well they served. Pure.
+
+use std::ops::Range;
+
+use autoscaler_core::Bounds;
+use jiff::{SignedDuration, Timestamp};
+use serde::Serialize;
+
+use super::need::Need;
+use super::past::{Grid, Size, changes, real};
+
+/// A change that goes against the one before within this time is a flap.
+const FLAP: SignedDuration = SignedDuration::from_mins(10);
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Score {
+    pub(super) minutes: f64,
+    pub(super) pod_hours: f64,
+    /// With fewer ready replicas than were needed.
+    pub(super) short_minutes: f64,
+    /// The replicas that were missing, times how long.
+    pub(super) short_pod_minutes: f64,
+    pub(super) most_short: u32,
+    pub(super) most_short_at: Option<Timestamp>,
+    pub(super) changes: u32,
+    pub(super) flaps: u32,
+    pub(super) minutes_at_minimum: f64,
+    pub(super) minutes_at_maximum: f64,
+    pub(super) minutes_at_zero: f64,
+    /// Of the load or of the size. Nobody knows whether they were short.
+    pub(super) minutes_without_data: f64,
+}
+
+impl Score {
+    pub(super) fn of(
+        sizes: &[Option<Size>],
+        needs: &[Option<Need>],
+        bounds: Bounds,
+        grid: Grid,
+        steps: Range<usize>,
+    ) -> Self {
+        // Pods cost while nobody records them, too: the last size that is known goes on.
+        let last = |last: &mut Option<Size>, size: &Option<Size>| {
+            *last = size.or(*last);
+            Some(last.map(|size| size.replicas))
+        };
+        let known = || sizes[steps.clone()].iter().scan(None, last).flatten();
+        let at = |replicas: u32| grid.minutes(real(known().filter(|own| *own == replicas).count()));
+        let mut score = Self {
+            minutes: grid.minutes(real(steps.len())),
+            pod_hours: grid.minutes(known().map(f64::from).sum()) / 60.0,
+            minutes_at_minimum: at(bounds.lowest().get()),
+            minutes_at_maximum: at(bounds.max().get()),
+            minutes_at_zero: at(0),
+            ..Self::default()
+        };
+        let (mut without_data, mut short, mut missing) = (0.0, 0.0, 0.0);
+        for step in steps.clone() {
+            match needs[step]
+                .zip(sizes[step])
+                .map(|(need, size)| need.replicas.saturating_sub(size.ready))
+            {
+                None => without_data += 1.0,
+                Some(0) => {}
+                Some(lack) => {
+                    (short, missing) = (short + 1.0, missing + f64::from(lack));
+                    if lack > score.most_short {
+                        (score.most_short, score.most_short_at) = (lack, Some(grid.time(step)));
+                    }
+                }
+            }
+        }
+        [score.minutes_without_data, score.short_minutes, score.short_pod_minutes] =
+            [without_data, short, missing].map(|steps| grid.minutes(steps));
+        let mut last = None;
+        for (step, from, to) in changes(sizes, steps) {
+            score.changes += 1;
+            score.flaps += u32::from(
+                last.is_some_and(|(before, grew)| grew != (from < to) && step - before <= grid.steps_in(FLAP)),
+            );
+            last = Some((step, from < to));
+        }
+        score
+    }
+
+    /// In percent of the other's pod-hours.
+    pub(super) fn saving(&self, other: &Self) -> f64 {
+        100.0 * (other.pod_hours - self.pod_hours) / other.pod_hours.max(f64::MIN_POSITIVE)
+    }
+}

@@ -1,0 +1,325 @@
+//! An outcome in words and tables, the same for a terminal and for the page. Pure.
+
+use autoscaler_api::KIND;
+use jiff::Timestamp;
+use serde_json::json;
+
+use super::outcome::{Name, Outcome, Search, Suggestion};
+use super::score::Score;
+use super::trust::{EVALUATIONS_OFF, Trust};
+use crate::setting::Setting;
+use crate::text::{columns, figure, one_line, quoted};
+
+const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
+
+#[derive(Debug)]
+pub(super) enum Block {
+    Conclusion(String),
+    Plot,
+    Heading(&'static str),
+    Text(String),
+    /// Its first row and its first column are headings.
+    Table(Vec<Vec<String>>),
+    Command(String),
+    List(Vec<String>),
+}
+
+/// One sentence.
+pub(super) fn conclusion(outcome: &Outcome) -> String {
+    let trust = match &outcome.trust {
+        Some(Trust { trusted: true, .. }) => "The replay matches the recorded sizes",
+        Some(Trust {
+            recorded_changes: 0,
+            deviation_percent: ..1.0,
+            ..
+        }) => "The recorded size never changed, so it cannot confirm the replay",
+        Some(Trust { trusted: false, .. }) => "The recorded sizes do not confirm the replay, so doubt this",
+        None => "No recorded sizes confirm the replay",
+    };
+    let present = &outcome.present.score;
+    let finding = match (&outcome.search, &outcome.changed) {
+        (Some(search), _) => match search.suggestions.first() {
+            Some(best) => format!(
+                "in the last third, which the search has not seen, suggestion 1 {}",
+                against(&best.score, &search.present)
+            ),
+            None if search.rejected.is_empty() => format!(
+                "the present settings are good, for none of {} others was cheaper with no more short minutes",
+                search.tried
+            ),
+            None => {
+                "keep the present settings, for those that were better in the first two thirds were not in the last"
+                    .to_owned()
+            }
+        },
+        (None, Some(changed)) => format!("{} {}", change(outcome), against(&changed.score, present)),
+        (None, None) => format!(
+            "the present settings cost {} pod-hours, with too few replicas for {} of {} minutes",
+            figure(present.pod_hours),
+            figure(present.short_minutes),
+            figure(present.minutes)
+        ),
+    };
+    let gaps = (present.minutes_without_data > 0.0)
+        .then(|| format!("; {} minutes have no data", figure(present.minutes_without_data)));
+    format!("{trust}: {finding}{}.", gaps.unwrap_or_default())
+}
+
+/// What the column "changed" is.
+fn change(outcome: &Outcome) -> String {
+    let Name { kind, name, .. } = &outcome.autoscaler;
+    match (
+        outcome.autoscaler == outcome.present_autoscaler,
+        listed(&outcome.settings),
+    ) {
+        (true, settings) => settings,
+        (false, settings) if settings.is_empty() => format!("{kind} {name}"),
+        (false, settings) => format!("{kind} {name} with {settings}"),
+    }
+}
+
+fn listed(settings: &[Setting]) -> String {
+    settings.iter().map(Setting::to_string).collect::<Vec<_>>().join(", ")
+}
+
+fn against(score: &Score, present: &Score) -> String {
+    let cost = match score.saving(present) {
+        _ if present.pod_hours == 0.0 => format!("{} pod-hours instead of none", figure(score.pod_hours)),
+        0.0 => "the same pod-hours".to_owned(),
+        saving => format!(
+            "{:.1}% {} pod-hours",
+            saving.abs(),
+            if saving > 0.0 { "fewer" } else { "more" }
+        ),
+    };
+    let [short, before] = [score, present].map(|score| figure(score.short_minutes));
+    format!("would have cost {cost}, with too few replicas for {short} minutes instead of {before}")
+}
+
+pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
+    let Outcome {
+        present_autoscaler: Name { kind, namespace, name },
+        interval_seconds,
+        ready_after_seconds,
+        ..
+    } = outcome;
+    let (since, until) = (clock(outcome.since), clock(outcome.until));
+    let changed = outcome
+        .changed
+        .as_ref()
+        .map(|_| format!(" Changed: {}.", change(outcome)));
+    let runs = [
+        ("recorded", outcome.recorded.as_ref()),
+        ("present", Some(&outcome.present)),
+        ("changed", outcome.changed.as_ref()),
+    ];
+    let mut blocks = vec![Block::Conclusion(outcome.conclusion.clone())];
+    blocks.extend(outcome.trust.as_ref().map(|trust| Block::Text(of_trust(trust))));
+    blocks.extend([
+        Block::Plot,
+        Block::Text(format!(
+            "From {since} to {until} UTC, with a decision every {interval_seconds} s, and pods that are ready after {ready_after_seconds} s. \
+             Present: the settings of {kind} {namespace}/{name}.{}",
+            changed.unwrap_or_default()
+        )),
+        table(runs.into_iter().filter_map(|(title, run)| Some((title.to_owned(), run?.score))).collect()),
+    ]);
+    let Score {
+        most_short_at,
+        minutes_at_maximum,
+        short_minutes,
+        ..
+    } = outcome.present.score;
+    if let Some(time) = most_short_at {
+        let hint = if minutes_at_maximum >= short_minutes {
+            " The maximum may be too low."
+        } else {
+            ""
+        };
+        blocks.push(Block::Text(format!(
+            "With the present settings, the most replicas were missing at {}.{hint}",
+            clock(time)
+        )));
+    }
+    if let Some(search) = &outcome.search {
+        blocks.extend(of_search(search, &outcome.autoscaler));
+    }
+    if !outcome.missing.is_empty() {
+        blocks.extend([Block::Heading("What is missing"), Block::List(outcome.missing.clone())]);
+    }
+    blocks.extend([
+        Block::Heading("What a replay cannot know"),
+        Block::List(outcome.cannot_know.clone()),
+    ]);
+    blocks
+}
+
+fn of_trust(trust: &Trust) -> String {
+    let Trust {
+        source,
+        replayed_changes,
+        recorded_changes,
+        scrape_interval_seconds,
+        ..
+    } = trust;
+    let [same, off, recorded] = [trust.same_size_percent, trust.deviation_percent, trust.recorded_percent].map(figure);
+    let mut text = format!(
+        "A replay of the present settings makes {replayed_changes} of the {recorded_changes} recorded changes, at most {EVALUATIONS_OFF} \
+         evaluations off as far as scrapes every {scrape_interval_seconds} s tell. It has the recorded size {same}% of the time, and is off by {off}% on average ({source})."
+    );
+    if trust.recorded_percent < 95.0 {
+        text = format!("{text} Sizes are recorded for only {recorded}% of the time.");
+    }
+    if let Some(missed) = trust.first_missed.filter(|_| !trust.trusted) {
+        let why = "Perhaps the settings were others then, or somebody else set the replicas";
+        text = format!(
+            "{text} The first change that it misses was at {}. {why}: try a later --since.",
+            clock(missed)
+        );
+    }
+    text
+}
+
+fn of_search(search: &Search, autoscaler: &Name) -> Vec<Block> {
+    let Search {
+        tried,
+        present,
+        suggestions,
+        rejected,
+        ..
+    } = search;
+    let how = format!(
+        "{tried} settings were tried on the time before {}. The best of them are judged on the time since.",
+        clock(search.unseen_since)
+    );
+    let named = |settings: &[Setting]| {
+        if settings.is_empty() {
+            format!("{} {} as it is", autoscaler.kind, autoscaler.name)
+        } else {
+            listed(settings)
+        }
+    };
+    let mut blocks = vec![Block::Heading("Suggestions"), Block::Text(how)];
+    if !suggestions.is_empty() {
+        let numbered = suggestions
+            .iter()
+            .zip(1..)
+            .map(|(it, number)| (format!("{number}"), it.score));
+        blocks.push(table(
+            [("present".to_owned(), *present)].into_iter().chain(numbered).collect(),
+        ));
+    }
+    for (
+        Suggestion {
+            settings, patch, score, ..
+        },
+        number,
+    ) in suggestions.iter().zip(1..)
+    {
+        let [namespace, name, patch] =
+            [&autoscaler.namespace, &autoscaler.name, &json!(patch).to_string()].map(|word| quoted(word));
+        blocks.extend([
+            Block::Text(format!(
+                "{number}. {} {}.{}",
+                named(settings),
+                against(score, present),
+                risks(score, present)
+            )),
+            Block::Command(format!(
+                "kubectl patch mas {name} -n {namespace} --type=json -p {patch}"
+            )),
+        ]);
+    }
+    if !suggestions.is_empty() && autoscaler.kind != KIND {
+        blocks.push(Block::Text(format!(
+            "A patch is for the {KIND} that kubectl mas convert makes of this {}.",
+            autoscaler.kind
+        )));
+    }
+    let failed = |it: &Suggestion| {
+        Block::Text(format!(
+            "Not suggested: {} {}.",
+            named(&it.settings),
+            against(&it.score, present)
+        ))
+    };
+    blocks.extend(rejected.iter().map(failed));
+    blocks
+}
+
+/// What is worse than today.
+fn risks(score: &Score, present: &Score) -> String {
+    let counts = |score: &Score| [score.changes, score.flaps, score.most_short];
+    let all = ["changes", "flaps", "replicas short at worst"]
+        .into_iter()
+        .zip(counts(score))
+        .zip(counts(present));
+    let worse = all.filter(|((_, count), today)| count > today);
+    let worse: Vec<_> = worse
+        .map(|((what, count), today)| format!("{count} {what} instead of {today}"))
+        .collect();
+    if worse.is_empty() {
+        String::new()
+    } else {
+        format!(" It risks {}.", worse.join(", "))
+    }
+}
+
+fn table(scores: Vec<(String, Score)>) -> Block {
+    let days = scores[0].1.minutes / DAY_IN_MINUTES;
+    let (days, unit) = if days < 1.0 { (1.0, "") } else { (days, " a day") };
+    let row = |title: &str, cell: &dyn Fn(&Score) -> f64| {
+        let cells = scores.iter().map(|(_, score)| figure(cell(score)));
+        [title.to_owned()].into_iter().chain(cells).collect::<Vec<_>>()
+    };
+    let rows = [
+        row("pod-hours", &|it| it.pod_hours),
+        row("minutes with too few replicas", &|it| it.short_minutes),
+        row("too few by, on average", &|it| {
+            it.short_pod_minutes / it.short_minutes.max(f64::MIN_POSITIVE)
+        }),
+        row("too few by, at worst", &|it| it.most_short.into()),
+        row(&format!("changes{unit}"), &|it| f64::from(it.changes) / days),
+        row(&format!("flaps{unit}"), &|it| f64::from(it.flaps) / days),
+        row("minutes at the minimum", &|it| it.minutes_at_minimum),
+        row("minutes at the maximum", &|it| it.minutes_at_maximum),
+        row("minutes at zero", &|it| it.minutes_at_zero),
+        row("minutes without data", &|it| it.minutes_without_data),
+    ];
+    let head = [String::new()]
+        .into_iter()
+        .chain(scores.into_iter().map(|(title, _)| title))
+        .collect();
+    Block::Table([head].into_iter().chain(rows).collect())
+}
+
+fn clock(time: Timestamp) -> String {
+    time.strftime("%F %T").to_string()
+}
+
+pub(super) fn for_a_terminal(blocks: &[Block]) -> String {
+    let wrapped = |text: &str, first: &str, next: &str| {
+        let options = textwrap::Options::new(110)
+            .initial_indent(first)
+            .subsequent_indent(next)
+            .break_words(false);
+        textwrap::fill(
+            &one_line(text),
+            options.word_splitter(textwrap::WordSplitter::NoHyphenation),
+        ) + "\n"
+    };
+    let text = |block: &Block| match block {
+        Block::Conclusion(text) => wrapped(text, "", ""),
+        Block::Plot => String::new(),
+        Block::Heading(heading) => format!("\n{heading}:\n"),
+        Block::Text(text) => format!("\n{}", wrapped(text, "", "")),
+        Block::Table(rows) => {
+            let mut rows = rows.clone();
+            rows[0].iter_mut().for_each(|title| title.make_ascii_uppercase());
+            format!("\n{}", columns(&rows))
+        }
+        Block::Command(command) => format!("   {}\n", command.replace(char::is_control, " ")),
+        Block::List(items) => items.iter().map(|item| wrapped(item, "- ", "  ")).collect(),
+    };
+    blocks.iter().map(text).collect()
+}

@@ -1,0 +1,58 @@
+//! Answers: what does a usual Prometheus know of a cluster? What kube-state-metrics tells it, and the cAdvisor of each kubelet.
+
+use serde_json::json;
+
+use super::machine::KUBELET_PORT;
+use super::{Cluster, NodeError};
+use crate::binaries::{Program, Versions};
+use crate::component::{Component, Probe};
+use crate::http::client;
+use crate::ports::free_address;
+use crate::process::ProcessSpec;
+use crate::prometheus::{Prometheus, PrometheusOptions};
+
+/// See the module. Both run beside the nodes, and end with this.
+#[derive(Debug)]
+pub struct Monitoring {
+    /// It scrapes every two seconds.
+    pub prometheus: Prometheus,
+    _kube_state_metrics: Component,
+}
+
+impl Monitoring {
+    /// Returns when both answer.
+    pub async fn start(Cluster { plane, machines, .. }: &Cluster) -> Result<Self, NodeError> {
+        let [program] = Versions::Tested.locate_all([Program::KubeStateMetrics]).await?;
+        let (address, name) = (free_address(), Program::KubeStateMetrics.name());
+        let spec = ProcessSpec::new(name, program, plane.directory().join(format!("{name}.log"))).args([
+            format!("--kubeconfig={}", plane.kubeconfig_path().display()),
+            "--resources=deployments,horizontalpodautoscalers,pods,replicasets,statefulsets".to_owned(),
+            format!("--host={}", address.ip()),
+            format!("--port={}", address.port()),
+            format!("--telemetry-host={}", address.ip()),
+            format!("--telemetry-port={}", free_address().port()),
+        ]);
+        let probe = Probe {
+            request: client(None).get(format!("http://{address}/metrics")),
+            contains: "kube_pod_owner{".to_owned(),
+        };
+        let kube_state_metrics = Component::spawn(spec, probe)?;
+        kube_state_metrics.wait_ready().await?;
+        let kubelets = machines
+            .each_ref()
+            .map(|machine| format!("{}:{KUBELET_PORT}", machine.address));
+        let jobs = json!([
+            {"job_name": name, "honor_labels": true, "static_configs": [{"targets": [address]}]},
+            {
+                "job_name": "cadvisor", "scheme": "https", "metrics_path": "/metrics/cadvisor",
+                "tls_config": {"insecure_skip_verify": true}, "static_configs": [{"targets": kubelets}],
+            },
+        ]);
+        let configuration = json!({"global": {"scrape_interval": "2s"}, "scrape_configs": jobs});
+        Ok(Self {
+            prometheus: Prometheus::start(PrometheusOptions::default().with_configuration(configuration.to_string()))
+                .await?,
+            _kube_state_metrics: kube_state_metrics,
+        })
+    }
+}

@@ -1,0 +1,85 @@
+//! `kubectl mas lint` on a cluster and a real Prometheus.
+
+use std::time::Duration;
+
+use autoscaler_testkit::prometheus::PrometheusOptions;
+use serde_json::{Value, json};
+
+use super::{mas, viewer};
+use crate::shared::repository;
+use crate::test_env::TestEnv;
+
+#[tokio::test]
+async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
+    let past = |options: PrometheusOptions, pod| {
+        let series = format!("hits_total{{pod=\"{pod}\"}}");
+        options.with_history(series, Duration::from_hours(1), Duration::from_secs(30), |age| {
+            age.as_secs_f64()
+        })
+    };
+    let env = TestEnv::with_prometheus("lint", ["a", "b"].into_iter().fold(PrometheusOptions::default(), past)).await;
+    let cases = [
+        (
+            "absent",
+            "sum(rate(hit_total[10m]))",
+            json!(["NoSeries", "if no series means no load, whenMissing: Zero"]),
+        ),
+        (
+            "beyond",
+            "sum(rate(hits_total[10m])) * 0 + 1200",
+            json!(["UnreachableTarget", "a maximum of 12 replicas, or a target of 120"]),
+        ),
+        ("refused", "sum(hits_total", json!(["RefusedQuery", null])),
+        (
+            "several",
+            "rate(hits_total[10m])",
+            json!(["SeveralSeries", "sum(rate(hits_total[10m]))"]),
+        ),
+        (
+            "short",
+            "sum(rate(hits_total[10m])) or sum(rate(hits_total[1m]))",
+            json!(["ShortRange", "sum(rate(hits_total[10m])) or sum(rate(hits_total[2m]))"]),
+        ),
+        (
+            "twice",
+            "sum(rate(hits_total[10m]))",
+            json!(["TwoWriters", "until then, mode: DryRun"]),
+        ),
+    ];
+    for (name, query, _) in &cases {
+        env.apply_autoscaler(
+            name,
+            "Deployment",
+            name,
+            &TestEnv::spec_of("load", &format!("query: '{query}'")),
+        )
+        .await;
+    }
+    let spec =
+        json!({"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "twice"}, "maxReplicas": 3});
+    let hpa = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "old"}, "spec": spec});
+    env.typed("create -f -", &hpa.to_string()).await.unwrap();
+
+    let (code, output, errors) =
+        viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
+    assert_eq!(
+        (code, errors.as_str()),
+        (1, "error: autoscalers checked: 7, findings: 6\n"),
+        "{output}"
+    );
+    let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+    let found: Vec<_> = findings.iter().map(|it| json!([it["rule"], it["better"]])).collect();
+    assert_eq!(found, cases.map(|(.., expected)| expected));
+}
+
+#[tokio::test]
+async fn the_examples_have_no_mistake() {
+    for example in std::fs::read_dir(repository().join("examples")).unwrap() {
+        let file = example.unwrap().path().join("autoscaler.yaml");
+        if file.exists() {
+            let (code, output, errors) =
+                mas(&["lint", "--scrape-interval=15s", "-f", file.to_str().unwrap()], &[]).await;
+            assert_eq!(code, 0, "{output}{errors}");
+        }
+    }
+}

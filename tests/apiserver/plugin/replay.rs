@@ -1,0 +1,217 @@
+//! `kubectl mas replay` on a real Prometheus. The series of cAdvisor and kube-state-metrics are written into its past here; the
+//! exporters themselves are in `tests/cluster/metrics.rs`.
+
+use std::time::Duration;
+
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use autoscaler_testkit::wait::eventually;
+use serde_json::{Value, json};
+
+use super::{autoscaler, replayed, viewer};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+
+const STEP: Duration = Duration::from_secs(15);
+const HOUR: Duration = Duration::from_hours(1);
+
+/// The sizes of a run, one after the other.
+fn sizes(run: &Value) -> Vec<u64> {
+    run["replicas"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|change| change[1].as_u64())
+        .collect()
+}
+
+#[tokio::test]
+async fn who_may_view_replays_what_the_operator_did_and_applies_nothing() {
+    let env = TestEnv::with_prometheus("replay", PrometheusOptions::default()).await;
+    env.set_load(100.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let operator = env.operator().await;
+    env.prometheus.add_target("operator", operator.address, &[]).unwrap();
+    for replicas in [1, 4, 7, 2] {
+        env.set_load(100.0 * f64::from(replicas)).await;
+        let lasting = format!(
+            "min_over_time(metric_autoscaler_current_replicas[3s]) == max_over_time(metric_autoscaler_current_replicas[3s]) == {replicas}"
+        );
+        env.prometheus.wait_for(&lasting, |_| true).await;
+    }
+    let viewer = viewer(&env).await;
+    let command = format!(
+        "replay web --since 10m --set maxReplicas=5 -o json --prometheus {}",
+        env.prometheus.url()
+    );
+    eventually("the replay has every recorded change", DEADLINE, || async {
+        let (_, output, errors) = viewer(&command).await;
+        let outcome: Value = serde_json::from_str(&output).map_err(|_| errors)?;
+        let all = ["recorded", "present", "changed"].map(|run| sizes(&outcome[run]));
+        (all == [[1, 4, 7, 2], [1, 4, 7, 2], [1, 4, 5, 2]])
+            .then_some(())
+            .ok_or(output)
+    })
+    .await;
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
+}
+
+/// Two pods of `web` that request a core each, half of it for a sidecar, and one of `web-admin`. After half an hour the use triples.
+async fn cluster_with_a_past() -> Prometheus {
+    let constant = |options: PrometheusOptions, series: String, value: f64| {
+        options.with_history(
+            series.replace('{', "{namespace=\"shop\",").replace('\'', "\""),
+            HOUR,
+            STEP,
+            move |_| value,
+        )
+    };
+    let mut options = PrometheusOptions::default();
+    for (owner, pod) in [("web", "web-1-a"), ("web", "web-1-b"), ("web-admin", "web-admin-1-a")] {
+        for (series, value) in [
+            (
+                format!("kube_pod_owner{{pod='{pod}',owner_kind='ReplicaSet',owner_name='{owner}-1'}}"),
+                1.0,
+            ),
+            (
+                format!("kube_replicaset_owner{{replicaset='{owner}-1',owner_kind='Deployment',owner_name='{owner}'}}"),
+                1.0,
+            ),
+            (
+                format!("kube_pod_container_resource_requests{{pod='{pod}',container='app',resource='cpu'}}"),
+                0.5,
+            ),
+            (
+                format!("kube_pod_init_container_resource_requests{{pod='{pod}',container='proxy',resource='cpu'}}"),
+                0.5,
+            ),
+            (
+                format!("kube_pod_init_container_resource_requests{{pod='{pod}',container='setup',resource='cpu'}}"),
+                9.0,
+            ),
+            (
+                format!("kube_pod_init_container_info{{pod='{pod}',container='proxy',restart_policy='Always'}}"),
+                1.0,
+            ),
+            (format!("sessions{{instance='{pod}'}}"), 30.0),
+        ] {
+            options = constant(options, series, value);
+        }
+        for container in ["app", ""] {
+            let series =
+                format!(r#"container_cpu_usage_seconds_total{{namespace="shop",pod="{pod}",container="{container}"}}"#);
+            let used = |age: Duration| 0.48 * age.as_secs_f64() + 0.96 * age.saturating_sub(HOUR / 2).as_secs_f64();
+            options = options.with_history(series, HOUR, STEP, used);
+        }
+    }
+    Prometheus::start(options).await.unwrap()
+}
+
+#[tokio::test]
+async fn each_kind_of_metric_has_the_past_of_the_targets_own_pods() {
+    let prometheus = cluster_with_a_past().await;
+    let replay = async |manifest: Value, flags: &[&str]| {
+        sizes(&replayed(&prometheus, &manifest, flags).await.unwrap()["present"])
+    };
+    let target = json!({"kind": "Deployment", "name": "web"});
+    let spec = json!({"scaleTargetRef": target, "maxReplicas": 9, "targetCPUUtilizationPercentage": 50});
+    let hpa = json!({"apiVersion": "autoscaling/v1", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}, "spec": spec});
+    assert_eq!(replay(hpa, &["--since=50m"]).await, [2, 6]);
+    let trigger =
+        json!({"type": "cpu", "metricType": "Utilization", "metadata": {"value": "100", "containerName": "app"}});
+    let keda = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": {"scaleTargetRef": target, "triggers": [trigger]}});
+    assert_eq!(replay(keda, &["--since=50m"]).await, [2, 6]);
+    for (prometheus, expected) in [
+        (
+            json!({"query": "sessions # a comment", "perPod": {"podLabel": "instance"}}),
+            6,
+        ),
+        (
+            json!({"query": "sessions", "series": {"instance": "web-1-a", "absent": ""}}),
+            3,
+        ),
+    ] {
+        let metrics = json!([{"prometheus": prometheus, "target": {"averageValue": 10}}]);
+        assert_eq!(replay(autoscaler(&metrics), &["--since=50m"]).await, [expected]);
+    }
+    let of_adapter =
+        json!([{"name": "open", "pods": {"metric": {"name": "sessions"}, "target": {"averageValue": 10}}}]);
+    assert_eq!(
+        replay(
+            autoscaler(&of_adapter),
+            &["--since=50m", "--query", "open=sum(sessions)"]
+        )
+        .await,
+        [9]
+    );
+}
+
+#[tokio::test]
+async fn what_is_missing_is_named_with_the_exporter_that_has_it() {
+    let prometheus = cluster_with_a_past().await;
+    let memory = json!({"resource": {"name": "memory", "target": {"averageValue": "1Gi"}}});
+    let query = |query: &str, target: &str| json!({"prometheus": {"query": query}, "target": {target: 1}});
+    for (metric, flag, expected) in [
+        (
+            memory.clone(),
+            "--suggest",
+            "no container_memory_working_set_bytes of the target's pods. cAdvisor has it",
+        ),
+        (
+            memory,
+            "--label=cluster=other",
+            "kube-state-metrics has them, in kube_pod_owner",
+        ),
+        (
+            query("avg(sessions)", "value"),
+            "--suggest",
+            "kube_deployment_spec_replicas{namespace=\"shop\", deployment=\"web\"} from kube-state-metrics",
+        ),
+        (
+            query("sessions", "averageValue"),
+            "--suggest",
+            "its query answers with several series",
+        ),
+        (
+            query("sum(sesions)", "averageValue"),
+            "--suggest",
+            "its query answers with no number",
+        ),
+        (
+            query("sum(sessions", "averageValue"),
+            "--suggest",
+            "unclosed left parenthesis",
+        ),
+        (
+            json!({"external": {"metric": {"name": "jobs"}, "target": {"value": 1}}}),
+            "--suggest",
+            "--query 'jobs=sum(...)'",
+        ),
+    ] {
+        let errors = replayed(&prometheus, &autoscaler(&json!([metric])), &["--since=50m", flag])
+            .await
+            .unwrap_err();
+        assert_contains(&errors, expected);
+    }
+}
+
+#[tokio::test]
+async fn weeks_are_asked_in_parts_that_prometheus_can_take_and_a_gap_is_counted() {
+    let (day, load) = (Duration::from_hours(24), |_| 30.0);
+    let options = PrometheusOptions::default()
+        .with_arg("--query.max-samples=5000")
+        .with_history_until("load{life=\"first\"}", (14 * day, 7 * day), 4 * STEP, load)
+        .with_history("load{life=\"second\"}", 6 * day, 4 * STEP, load);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let metrics = json!([{"prometheus": {"query": "load"}, "target": {"averageValue": 10}}]);
+    let outcome = replayed(&prometheus, &autoscaler(&metrics), &["--since=3w"])
+        .await
+        .unwrap();
+    let figure = |name: &str| outcome["present"][name].as_f64().unwrap();
+    // The last sample lives on for five minutes.
+    assert!(
+        (figure("minutesWithoutData") - (24.0 * 60.0 - 5.0)).abs() < 1.0,
+        "{outcome}"
+    );
+    assert!((figure("podHours") - 3.0 * 14.0 * 24.0).abs() < 1.0, "{outcome}");
+    assert_contains(&outcome["missing"].to_string(), "There is no load before");
+}
