@@ -3,8 +3,9 @@
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
 use autoscaler_api::v1beta1::{self, MetricAutoscalerSpec};
-use autoscaler_core::{MetricPolicy, Policy, Seconds, TargetKind};
+use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy, Seconds, TargetKind};
 use autoscaler_promql::{PlanError, PlannedQuery};
+use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::convert::{self, Draft, Note, SCALED_OBJECT};
@@ -101,6 +102,17 @@ impl Autoscaler {
         }
         draft.notes.clone_from(&self.notes);
         Self::compile(self.kind.clone(), self.namespace.clone(), self.name.clone(), draft)
+    }
+
+    /// When the operator last changed the size, if its status remembers that.
+    pub(crate) fn last_change(&self) -> Option<Timestamp> {
+        let history = History::decode(self.object["status"]["history"].as_str()?).ok()?;
+        let last = history
+            .changes
+            .as_slice()
+            .iter()
+            .rfind(|change| change.cause == ChangeCause::Ours);
+        last.map(|change| change.at)
     }
 
     fn compile(kind: String, namespace: String, name: String, Draft { object, notes }: Draft) -> Result<Self> {

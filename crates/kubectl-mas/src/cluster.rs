@@ -77,7 +77,10 @@ impl Cluster {
             let keep = |object: &DynamicObject| {
                 let (mut metadata, spec) = (object.metadata.clone(), &object.data["spec"]);
                 metadata.managed_fields = None;
-                Manifest::from(json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec}))
+                let status = json!({"history": object.data["status"]["history"]});
+                Manifest::from(
+                    json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}),
+                )
             };
             match pages(&api, keep).await {
                 Ok(found) => manifests.extend(found.into_iter().flatten()),

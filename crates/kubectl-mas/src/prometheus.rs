@@ -125,7 +125,7 @@ pub(crate) async fn scrape_interval(
         usual.ok()
     };
     for range in ["3m", "1h"] {
-        let (text, when) = (format!("{selector}[{range}]"), When::At(at.as_second()));
+        let (text, when) = (format!("{selector}[{range}]"), When::At(at));
         let Matrix { series, .. } = archive.ask(&text, namespace, when).await?;
         if let Some(interval) = series.iter().filter_map(usual).max() {
             return Ok(Some(interval));

@@ -103,6 +103,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said>
             .seen_from(until),
     };
     let (grid, since) = Grid::around(since?, until, &choice.policies())?;
+    let grid = grid.in_phase_with(choice.present.last_change());
     let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
     let (past, loads) = gatherer.gather(&choice, since, arguments.ready_after).await?;
     let outcome = Outcome::of(&choice, &past, &loads, arguments.suggest)?;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use autoscaler_core::{Failure, FailureClass};
+use jiff::Timestamp;
 use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
 use reqwest::Response;
@@ -164,17 +165,17 @@ pub(crate) enum Size {
     Large,
 }
 
-/// Which time a query is about, in seconds since 1970.
+/// Which time a query is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
     /// One instant.
-    At(i64),
+    At(Timestamp),
     /// Every step from the start on. Prometheus answers for at most 11,000 of them.
     Range {
         /// The first instant.
-        start: i64,
+        start: Timestamp,
         /// The last one.
-        end: i64,
+        end: Timestamp,
         /// Seconds between two.
         step: u32,
     },
@@ -225,7 +226,7 @@ impl Source {
         } else {
             request.post_raw().await
         };
-        let response = sent.map_err(|error| not_sent(&error))?;
+        let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
         self.body(response).await
     }
 
@@ -233,55 +234,54 @@ impl Source {
     /// answer comes with a warning and a wrong count of series, and the body is capped anyway. The `timeout` lets a
     /// server behind a proxy stop working for nobody.
     fn request(&self, connection: &Connection, text: &str, namespace: &str) -> InstantQueryBuilder {
-        let request = connection.client.query(text).timeout(self.timeout());
-        let parameters = self.parameters(namespace);
-        let request = parameters.fold(request, |request, (name, value)| request.query(name, value));
-        let headers = self.headers(connection, namespace);
-        headers.fold(request, |request, (name, value)| request.header(name, value))
+        let timeout = i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX);
+        let mut request = connection.client.query(text).timeout(timeout);
+        for (name, value) in &self.settings.query_parameters {
+            request = request.query(name, value.replace(NAMESPACE, namespace));
+        }
+        for (name, value) in self
+            .settings
+            .headers(namespace)
+            .chain(connection.credentials.iter().cloned())
+        {
+            request = request.header(name, value);
+        }
+        request
     }
 
-    /// Sends one query about a time that the caller names. It has no deadline either.
+    /// Sends one query about a time that the caller names, without a deadline. The client crate knows only whole seconds.
     pub(crate) async fn send_about(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
-        let connection = self.connections.current(&self.settings);
-        let fits = self.settings.url_of(text).as_str().len() <= LONGEST_URL;
-        let sent = match when {
-            When::At(time) => {
-                let request = self.request(&connection, text, namespace).at(time);
-                if fits {
-                    request.get_raw().await
-                } else {
-                    request.post_raw().await
-                }
-            }
-            When::Range { start, end, step } => {
-                let request = connection.client.query_range(text, start, end, step.into());
-                let (request, parameters) = (request.timeout(self.timeout()), self.parameters(namespace));
-                let request = parameters.fold(request, |request, (name, value)| request.query(name, value));
-                let headers = self.headers(&connection, namespace);
-                let request = headers.fold(request, |request, (name, value)| request.header(name, value));
-                if fits {
-                    request.get_raw().await
-                } else {
-                    request.post_raw().await
-                }
-            }
+        let seconds = |time: Timestamp| format!("{:.3}", time.as_duration().as_secs_f64());
+        let (path, mut parameters) = match when {
+            When::At(time) => ("query", vec![("time", seconds(time))]),
+            When::Range { start, end, step } => (
+                "query_range",
+                vec![
+                    ("start", seconds(start)),
+                    ("end", seconds(end)),
+                    ("step", step.to_string()),
+                ],
+            ),
         };
-        self.body(sent.map_err(|error| not_sent(&error))?).await
-    }
-
-    /// In milliseconds.
-    fn timeout(&self) -> i64 {
-        i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX)
-    }
-
-    fn parameters(&self, namespace: &str) -> impl Iterator<Item = (&'static str, String)> {
-        let parameters = self.settings.query_parameters.iter();
-        parameters.map(move |(name, value)| (*name, value.replace(NAMESPACE, namespace)))
-    }
-
-    fn headers(&self, connection: &Connection, namespace: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
-        let credentials = connection.credentials.iter().cloned();
-        self.settings.headers(namespace).chain(credentials)
+        parameters.extend([
+            ("query", text.to_owned()),
+            ("timeout", format!("{}ms", self.settings.query_timeout.as_millis())),
+        ]);
+        let given = self.settings.query_parameters.iter();
+        parameters.extend(given.map(|(name, value)| (*name, value.replace(NAMESPACE, namespace))));
+        let url = format!("{}/api/v1/{path}", self.settings.url.as_str().trim_end_matches('/'));
+        let connection = self.connections.current(&self.settings);
+        let request = if self.settings.url_of(text).as_str().len() <= LONGEST_URL {
+            connection.client.inner().get(url).query(&parameters)
+        } else {
+            connection.client.inner().post(url).form(&parameters)
+        };
+        let headers = self
+            .settings
+            .headers(namespace)
+            .chain(connection.credentials.iter().cloned());
+        let sent = request.headers(headers.collect()).send().await;
+        self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
     }
 
     /// Reads a body under the cap, counted as it arrives and after decompression.
@@ -321,10 +321,7 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
 }
 
 /// The class of a request that got no response. A connection that was made and then cut is as good as none.
-fn not_sent(error: &prometheus_http_query::Error) -> Failure {
-    let cause = error
-        .source()
-        .and_then(|source| source.downcast_ref::<reqwest::Error>());
+fn not_sent(cause: Option<&reqwest::Error>) -> Failure {
     if let Some(flaw) = cause.and_then(|cause| certificate_flaw(cause)) {
         return Failure::of(FailureClass::Unreachable).because(format!("the certificate of the source {flaw}"));
     }

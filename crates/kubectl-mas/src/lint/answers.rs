@@ -27,7 +27,7 @@ pub(super) async fn mistakes(
     }
     let (namespace, now) = (&autoscaler.namespace, Timestamp::now());
     let text = picked(query.text(), written.series.as_ref());
-    let series = match archive.ask(&text, namespace, When::At(now.as_second())).await {
+    let series = match archive.ask(&text, namespace, When::At(now)).await {
         Ok(answer) => answer.series,
         Err(refusal) if is_of_the_query(&refusal) => {
             return Ok((

@@ -102,7 +102,7 @@ impl<'a> Gatherer<'a> {
             .find(has_data)
             .context("no metric has a number in that time")?;
         if first > since {
-            let time = grid.time(first);
+            let time = grid.time(first).strftime("%F %T");
             self.missing.push(format!(
                 "There is no load before {time}, so the replay begins there. Prometheus keeps 15 days by default."
             ));

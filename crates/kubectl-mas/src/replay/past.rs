@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 /// A year of decisions every 15 s, and a little more.
 const MOST_STEPS: i64 = 2_200_000;
 
-/// The instants that are asked about. They are multiples of the step, which caches before a Prometheus need.
+/// The instants that are asked about. Without a phase they are multiples of the step, which caches before a Prometheus need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Grid {
     /// In seconds since 1970.
@@ -18,6 +18,8 @@ pub(super) struct Grid {
     /// In seconds. Every decision falls on one, and it is at most a minute.
     pub(super) step: u32,
     pub(super) steps: usize,
+    /// How much later each of them is; less than a step.
+    pub(super) phase: SignedDuration,
 }
 
 /// What a query answered at one instant.
@@ -110,7 +112,24 @@ impl Grid {
             (since - before) * i64::from(step),
             usize::try_from(until - since + before)?,
         );
-        Ok((Self { start, step, steps }, usize::try_from(before)?))
+        Ok((
+            Self {
+                start,
+                step,
+                steps,
+                phase: SignedDuration::ZERO,
+            },
+            usize::try_from(before)?,
+        ))
+    }
+
+    /// In step with a decision that was really made. A rate reads otherwise between two scrapes, and so a replay would skip other sizes.
+    pub(super) fn in_phase_with(self, decision: Option<Timestamp>) -> Self {
+        let phase = decision.map_or(0, |at| at.as_millisecond().rem_euclid(i64::from(self.step) * 1000));
+        Self {
+            phase: SignedDuration::from_millis(phase),
+            ..self
+        }
     }
 
     pub(super) fn second(self, step: usize) -> i64 {
@@ -118,13 +137,13 @@ impl Grid {
     }
 
     pub(super) fn time(self, step: usize) -> Timestamp {
-        Timestamp::from_second(self.second(step)).unwrap_or_default()
+        Timestamp::from_second(self.second(step)).unwrap_or_default() + self.phase
     }
 
     /// The nearest: not every server answers on the grid that it was asked for.
     pub(super) fn step_at(self, time: Timestamp) -> Option<usize> {
         let length = i64::from(self.step) * 1000;
-        let step = (time.as_millisecond() - self.start * 1000 + length / 2).div_euclid(length);
+        let step = (time.as_millisecond() - self.time(0).as_millisecond() + length / 2).div_euclid(length);
         usize::try_from(step).ok().filter(|step| *step < self.steps)
     }
 

@@ -53,7 +53,11 @@ impl<'a> Ranges<'a> {
         while first < grid.steps {
             bar.set_position(first as u64);
             let part = first..grid.steps.min(first + length);
-            let (start, end) = (grid.second(part.start), grid.second(part.end - 1));
+            // One more, for a server that moves them back to multiples of the step.
+            let (start, end) = (
+                grid.time(part.start),
+                grid.time(part.end - usize::from(grid.phase.is_zero())),
+            );
             match self
                 .archive
                 .ask(

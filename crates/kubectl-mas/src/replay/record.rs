@@ -137,6 +137,7 @@ mod tests {
             start: 600,
             step: 15,
             steps: 9,
+            phase: SignedDuration::ZERO,
         };
         assert_eq!(
             usual_start(&sizes(&replicas, &ready), grid),

@@ -21,6 +21,8 @@ pub(super) struct Score {
     pub(super) short_minutes: f64,
     /// The replicas that were missing, times how long.
     pub(super) short_pod_minutes: f64,
+    /// In which the maximum would not have been enough.
+    pub(super) minutes_beyond_maximum: f64,
     pub(super) most_short: u32,
     pub(super) most_short_at: Option<Timestamp>,
     pub(super) changes: u32,
@@ -47,12 +49,17 @@ impl Score {
         };
         let known = || sizes[steps.clone()].iter().scan(None, last).flatten();
         let at = |replicas: u32| grid.minutes(real(known().filter(|own| *own == replicas).count()));
+        let beyond = needs[steps.clone()]
+            .iter()
+            .flatten()
+            .filter(|need| need.replicas > bounds.max().get());
         let mut score = Self {
             minutes: grid.minutes(real(steps.len())),
             pod_hours: grid.minutes(known().map(f64::from).sum()) / 60.0,
             minutes_at_minimum: at(bounds.lowest().get()),
             minutes_at_maximum: at(bounds.max().get()),
             minutes_at_zero: at(0),
+            minutes_beyond_maximum: grid.minutes(real(beyond.count())),
             ..Self::default()
         };
         let (mut without_data, mut short, mut missing) = (0.0, 0.0, 0.0);

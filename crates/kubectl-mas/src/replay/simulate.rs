@@ -2,11 +2,12 @@
 
 use anyhow::{Result, ensure};
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
+use autoscaler_core::policy::Source;
 use autoscaler_core::{
     Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, MetricPolicy, MetricReading, Observation,
     PartialCause, Policy, Quantity, Reading, Replicas, Standing, decide_with,
 };
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::need::Need;
 use super::past::{Load, Loads, Past, Sample, Sharing, Size, Sizes};
@@ -191,7 +192,9 @@ impl<'a> World<'a> {
             } else {
                 total
             };
-            read.reading = reading(sample, load.spans, || self.past.would_know(step, metric.look_back));
+            let has_range =
+                !load.spans.is_zero() && metric.target.is_some_and(|target| target.source() == Source::Query);
+            read.reading = reading(sample, has_range, || self.past.would_know(step, metric.look_back));
             if let (Sharing::PerPod, Some(samples)) = (load.sharing, &mut read.pods) {
                 let (value, since) = (share(total.number().unwrap_or_default()), now - load.spans);
                 samples
@@ -203,11 +206,11 @@ impl<'a> World<'a> {
 }
 
 /// No probe can be sent into the past. After a gap, a range is taken to read low until it is full again, as for a query that cannot be probed (R2).
-fn reading(sample: Sample, spans: SignedDuration, would_know: impl Fn() -> bool) -> Reading {
-    let evidence = if spans.is_zero() {
-        Evidence::Probed
-    } else {
+fn reading(sample: Sample, has_range: bool, would_know: impl Fn() -> bool) -> Reading {
+    let evidence = if has_range {
         Evidence::Unprobeable
+    } else {
+        Evidence::Probed
     };
     match sample {
         Sample::Number(value) => Reading::Fresh { value, evidence },

@@ -126,16 +126,17 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
     ]);
     let Score {
         most_short_at,
-        minutes_at_maximum,
-        short_minutes,
+        minutes_beyond_maximum,
         ..
     } = outcome.present.score;
     if let Some(time) = most_short_at {
-        let hint = if minutes_at_maximum >= short_minutes {
-            " The maximum may be too low."
-        } else {
-            ""
-        };
+        let hint = (minutes_beyond_maximum > 0.0).then(|| {
+            format!(
+                " For {} minutes the maximum was too low.",
+                figure(minutes_beyond_maximum)
+            )
+        });
+        let hint = hint.unwrap_or_default();
         blocks.push(Block::Text(format!(
             "With the present settings, the most replicas were missing at {}.{hint}",
             clock(time)

@@ -46,6 +46,7 @@ impl Case {
                 start: 86_400,
                 step: 15,
                 steps: totals.len(),
+                phase: SignedDuration::ZERO,
             },
             first: 0,
             counted: 0..totals.len(),

@@ -185,6 +185,8 @@ fn spawn_kubelet(
         format!("--kubeconfig={}", plane.kubelet_kubeconfig_path().display()),
         format!("--root-dir={}", below("kubelet").display()),
         format!("--cert-dir={}", below("kubelet-pki").display()),
+        // For cAdvisor, which does not read `containerRuntimeEndpoint`. Without it, it knows no container's name.
+        format!("--containerd={}", socket(node).display()),
         format!("--hostname-override={}", node.name),
         format!("--node-ip={}", node.address),
     ]);
