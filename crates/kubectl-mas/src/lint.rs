@@ -20,7 +20,7 @@ use self::query::Scrapes;
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
 use crate::manifest::{self, AUTOSCALERS, Manifest};
-use crate::{Output, Said, prometheus, time};
+use crate::{Output, Said, prometheus, text, time};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
@@ -40,8 +40,8 @@ pub(crate) struct Arguments {
     prometheus: prometheus::Flags,
 }
 
-pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said> {
-    let (mut said, archive) = (Said::default(), arguments.prometheus.open()?);
+pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, said: &mut Said) -> Result<()> {
+    let archive = arguments.prometheus.open()?;
     let manifests = if arguments.filename.is_empty() {
         let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
         cluster
@@ -68,7 +68,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said>
             .push("without --prometheus it is not checked what the queries answer".to_owned());
     }
     said.output = match arguments.output {
-        Some(Output::Json) => format!("{:#}\n", serde_json::to_value(&findings)?),
+        Some(Output::Json) => text::json(&findings)?,
         None if findings.is_empty() => format!("autoscalers checked: {count}, findings: 0\n"),
         None => findings.iter().map(Finding::to_string).collect(),
     };
@@ -76,7 +76,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said>
         said.errors
             .push(format!("autoscalers checked: {count}, findings: {}", findings.len()));
     }
-    Ok(said)
+    Ok(())
 }
 
 /// And how many autoscalers were checked.
@@ -93,50 +93,38 @@ async fn findings(
     let (mut findings, mut count) = (writers::findings(manifests), 0);
     for manifest in manifests.iter().filter(|manifest| manifest.is_autoscaler()) {
         let [_, kind, name] = manifest.identity();
-        let autoscaler = match Autoscaler::of(manifest).map_err(|error| (spec::refusal(manifest, &error), error)) {
+        let autoscaler = match Autoscaler::of(manifest) {
             Ok(autoscaler) => autoscaler,
-            Err((Some(mistake), _)) => {
-                findings.push(mistake.of(manifest));
-                count += 1;
-                continue;
-            }
-            Err((None, error)) => {
-                warnings.push(format!("{kind} {name} is not checked: {error:#}"));
+            Err(error) => {
+                let refusal = spec::refusal(manifest, &error);
+                warnings.extend(
+                    refusal
+                        .is_none()
+                        .then(|| format!("{kind} {name} is not checked: {error:#}")),
+                );
+                count += usize::from(refusal.is_some());
+                findings.extend(refusal.map(|mistake| mistake.of(manifest)));
                 continue;
             }
         };
         count += 1;
         if kind == KIND {
-            findings.extend(
-                spec::mistakes(manifest, &autoscaler)
-                    .into_iter()
-                    .map(|mistake| mistake.of(manifest)),
-            );
+            let mistakes = spec::mistakes(manifest, &autoscaler);
+            findings.extend(mistakes.into_iter().map(|mistake| mistake.of(manifest)));
         } else {
-            warnings.extend(
-                autoscaler
-                    .notes
-                    .iter()
-                    .map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)),
-            );
+            let notes = autoscaler.notes.iter();
+            warnings.extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
         }
         let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
         for metric in &autoscaler.metrics {
-            let (mut mistakes, scrapes) = match archive {
+            let (mut mistakes, measured) = match archive {
                 Some(archive) => answers::mistakes(archive, &autoscaler, metric).await?,
                 None => (Vec::new(), None),
             };
-            mistakes.extend(query::mistakes(
-                metric,
-                scrapes.map_or(Scrapes::Assumed(assumed), Scrapes::Measured),
-                archive.is_some(),
-            ));
+            let scrapes = measured.map_or(Scrapes::Assumed(assumed), Scrapes::Measured);
+            mistakes.extend(query::mistakes(metric, scrapes, archive.is_some()));
             mistakes.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
-            findings.extend(
-                mistakes
-                    .into_iter()
-                    .filter_map(|mistake| mistake.of_metric(manifest, &autoscaler, metric)),
-            );
+            findings.extend(mistakes.into_iter().filter_map(|it| it.of_metric(manifest, metric)));
         }
     }
     findings.sort();

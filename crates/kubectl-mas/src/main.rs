@@ -6,6 +6,7 @@ mod convert;
 mod documents;
 mod lint;
 mod manifest;
+mod metric;
 mod prometheus;
 mod replay;
 mod report;
@@ -88,10 +89,10 @@ struct Said {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
-    let said = run(Arguments::parse()).await.unwrap_or_else(|error| Said {
-        errors: vec![format!("{error:#}")],
-        ..Said::default()
-    });
+    let mut said = Said::default();
+    if let Err(error) = run(Arguments::parse(), &mut said).await {
+        said.errors.push(format!("{error:#}"));
+    }
     let written = io::stdout().write_all(said.output.as_bytes());
     for (prefix, lines) in [("warning", &said.warnings), ("error", &said.errors)] {
         for line in lines {
@@ -103,16 +104,15 @@ async fn main() -> ExitCode {
     ExitCode::from(u8::from(is_lost || !said.errors.is_empty()))
 }
 
-async fn run(Arguments { command, cluster }: Arguments) -> Result<Said> {
-    let mut said = Said::default();
+async fn run(Arguments { command, cluster }: Arguments, said: &mut Said) -> Result<()> {
     match command {
-        Command::Replay(arguments) => return replay::run(*arguments, &cluster).await,
-        Command::Lint(arguments) => return lint::run(*arguments, &cluster).await,
-        Command::Convert { filename } => return Ok(convert::file(&documents::read(&filename)?)),
+        Command::Replay(arguments) => replay::run(*arguments, &cluster, said).await?,
+        Command::Lint(arguments) => lint::run(*arguments, &cluster, said).await?,
+        Command::Convert { filename } => *said = convert::file(&documents::read(&filename)?),
         Command::Why { name, output } => {
             let report = Report::of(&cluster.get(&name).await?);
             said.output = match output {
-                Some(Output::Json) => format!("{:#}\n", serde_json::to_value(report)?),
+                Some(Output::Json) => text::json(&report)?,
                 None => report.why(),
             };
         }
@@ -133,10 +133,10 @@ async fn run(Arguments { command, cluster }: Arguments) -> Result<Said> {
             reports.retain(|report| !problems || report.has_problems());
             reports.sort_by_key(Report::rank);
             said.output = match output {
-                Some(Output::Json) => format!("{:#}\n", serde_json::to_value(reports)?),
+                Some(Output::Json) => text::json(&reports)?,
                 None => report::table(&reports, all_namespaces),
             };
         }
     }
-    Ok(said)
+    Ok(())
 }

@@ -1,12 +1,14 @@
 //! `replay`: what an autoscaler would have done with the load that Prometheus remembers.
 //!
 //! ```text
-//! choose -> gather (the only step that asks) -> simulate -> score, trust, suggest -> outcome -> tell -> terminal, page
+//! choose -> gather (the only step that asks) -> simulate -> score, trust; suggest, judge -> outcome -> tell -> terminal, page
 //! ```
 
+mod caveats;
 mod choose;
 mod gather;
-mod limits;
+mod grid;
+mod judge;
 mod need;
 mod outcome;
 mod page;
@@ -19,6 +21,7 @@ mod score;
 mod simulate;
 mod suggest;
 mod tell;
+mod terminal;
 mod trust;
 
 use std::fs;
@@ -28,15 +31,15 @@ use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 
 use self::gather::Gatherer;
+use self::grid::Grid;
 use self::outcome::Outcome;
-use self::past::Grid;
 use self::queries::Hints;
 use self::ranges::Ranges;
 use crate::cluster::Cluster;
 use crate::manifest::{self, AUTOSCALERS};
 use crate::setting::Setting;
 use crate::time::{self, Moment};
-use crate::{Output, Said, prometheus};
+use crate::{Output, Said, prometheus, text};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
@@ -46,7 +49,7 @@ pub(crate) struct Arguments {
     /// A file or directory with an autoscaler of any of these kinds, or - for standard input. Without it, the cluster is asked
     #[arg(short, long)]
     filename: Vec<PathBuf>,
-    /// How long ago it begins, or when [default: 14d before the end]
+    /// When it begins, or how long ago. If --until is a time, a duration counts back from that [default: 14d before the end]
     #[arg(long, value_parser = time::moment, value_name = "DURATION|TIME", allow_hyphen_values = true)]
     since: Option<Moment>,
     /// How long ago it ends, or when
@@ -76,8 +79,7 @@ pub(crate) struct Arguments {
     prometheus: prometheus::Flags,
 }
 
-pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said> {
-    let mut said = Said::default();
+pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, said: &mut Said) -> Result<()> {
     let archive = arguments.prometheus.open()?;
     let archive = archive.context("say where the past is, such as --prometheus http://localhost:9090")?;
     let manifests = if arguments.filename.is_empty() {
@@ -85,32 +87,20 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said>
     } else {
         manifest::read(&arguments.filename, &cluster.namespace().await?, &mut said.warnings)?
     };
-    let choice = match choose::choose(&manifests, arguments.name.as_deref(), &arguments.set) {
-        Ok(choice) => choice,
-        Err(error) => {
-            // The warnings may be why.
-            said.errors.push(format!("{error:#}"));
-            return Ok(said);
-        }
-    };
-    let now = Timestamp::now();
-    let until = arguments.until.seen_from(now)?;
-    ensure!(until <= now + SignedDuration::from_mins(1), "--until is in the future");
-    let since = match (arguments.since, arguments.until) {
-        (Some(since), Moment::Ago(_)) => since.seen_from(now),
-        (since, _) => since
-            .unwrap_or(Moment::Ago(SignedDuration::from_hours(14 * 24)))
-            .seen_from(until),
-    };
-    let (grid, since) = Grid::around(since?, until, &choice.policies())?;
+    let choice = choose::choose(&manifests, arguments.name.as_deref(), &arguments.set)?;
+    let (since, until) = period(arguments.since, arguments.until, Timestamp::now())?;
+    let (grid, since) = Grid::around(since, until, &choice.policies())?;
     let grid = grid.in_phase_with(choice.present.last_change());
     let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
     let (past, loads) = gatherer.gather(&choice, since, arguments.ready_after).await?;
     let outcome = Outcome::of(&choice, &past, &loads, arguments.suggest)?;
     let blocks = tell::blocks(&outcome);
     said.output = match arguments.output {
-        Some(Output::Json) => format!("{:#}\n", serde_json::to_value(&outcome)?),
-        None => tell::for_a_terminal(&blocks),
+        Some(Output::Json) => text::json(&tell::Concluded {
+            conclusion: tell::conclusion(&outcome),
+            outcome: &outcome,
+        })?,
+        None => terminal::text(&blocks),
     };
     let page = arguments.html.map(|file| (file, page::page(&outcome, &past, &blocks)));
     let picture = arguments
@@ -121,7 +111,18 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster) -> Result<Said>
         said.errors
             .extend(failure.map(|error| format!("failed to write {}: {error}", file.display())));
     }
-    Ok(said)
+    Ok(())
+}
+
+fn period(since: Option<Moment>, until: Moment, now: Timestamp) -> Result<(Timestamp, Timestamp)> {
+    let end = until.seen_from(now)?;
+    ensure!(end <= now + SignedDuration::from_mins(1), "--until is in the future");
+    let start = match (since, until) {
+        (Some(since), Moment::Ago(_)) => since.seen_from(now),
+        (Some(since), Moment::At(_)) => since.seen_from(end),
+        (None, _) => Moment::Ago(SignedDuration::from_hours(14 * 24)).seen_from(end),
+    };
+    Ok((start?, end))
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use anyhow::{Context, Error, Result, bail, ensure};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::autoscaler::{field, pointer};
 use crate::convert::clean;
 use crate::documents::Document;
 
@@ -98,6 +97,22 @@ impl Serialize for Setting {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
+}
+
+/// A JSON pointer as people write a field: `spec.metrics[0].target`.
+pub(crate) fn field(pointer: &str) -> String {
+    let step = |step: &str| match step.parse::<usize>() {
+        Ok(index) => format!("[{index}]"),
+        Err(_) => format!(".{step}"),
+    };
+    let steps: String = pointer.split('/').skip(1).map(step).collect();
+    steps.trim_start_matches('.').to_owned()
+}
+
+/// And back.
+pub(crate) fn pointer(field: &str) -> String {
+    let steps = field.split(['.', '[', ']']).filter(|step| !step.is_empty());
+    steps.flat_map(|step| ["/", step.trim()]).collect()
 }
 
 #[cfg(test)]

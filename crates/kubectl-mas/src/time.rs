@@ -54,6 +54,11 @@ pub(crate) fn duration(text: &str) -> Result<SignedDuration> {
     Ok(duration.abs())
 }
 
+/// In UTC.
+pub(crate) fn clock(time: Timestamp) -> String {
+    time.strftime("%F %T").to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

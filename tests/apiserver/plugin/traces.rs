@@ -92,6 +92,7 @@ async fn suggestions_cost_less_with_no_more_short_minutes_in_the_third_that_was_
     }
 }
 
+#[expect(clippy::print_stdout, reason = "the table is what one wants")]
 fn show(title: &str, run: &Value) {
     let [hours, short, flaps] = ["podHours", "shortMinutes", "flaps"].map(|name| run[name].as_f64().unwrap());
     println!(

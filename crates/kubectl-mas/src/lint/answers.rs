@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
 use autoscaler_promql::{PlanError, PlannedQuery, When};
@@ -10,7 +11,8 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
 
-use crate::autoscaler::{Autoscaler, Metric};
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
 use crate::prometheus::{bracketed, is_of_the_query, picked, scrape_interval, told};
 
 /// And how often its series are scraped, if that can be measured.
@@ -44,27 +46,7 @@ pub(super) async fn mistakes(
         ([], _) => None,
         (series, Some(labels)) => several_for_a_pod(query, series, [labels.namespace_label(), labels.pod_label()]),
         ([one], None) => beyond_the_maximum(autoscaler, metric, one),
-        (several, None) => {
-            let message = format!(
-                "the query answers with {} series right now, and must answer with one",
-                several.len()
-            );
-            let is_total = metric
-                .policy
-                .target
-                .is_some_and(|target| target.kind() == TargetKind::AverageValue);
-            let by = written
-                .series
-                .as_ref()
-                .map(|labels| labels.keys().cloned().collect::<Vec<_>>().join(", "));
-            let by = by.map(|labels| format!(" by ({labels}) ")).unwrap_or_default();
-            let better = format!(
-                "{}{by}{}",
-                if is_total { "sum" } else { "avg" },
-                bracketed(query.text())
-            );
-            Some(Mistake::new(Rule::SeveralSeries, QUERY, message).better(better))
-        }
+        (series, None) => Some(several(metric, written, series.len())),
     };
     Ok((mistake.into_iter().collect(), slowest))
 }
@@ -94,6 +76,20 @@ fn nothing(absent: Option<String>) -> Mistake {
         absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
     let message = format!("the query answers with no series right now{}", why.unwrap_or_default());
     Mistake::new(Rule::NoSeries, QUERY, message).better("if no series means no load, whenMissing: Zero".to_owned())
+}
+
+fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
+    let message = format!("the query answers with {count} series right now, and must answer with one");
+    let is_total = metric
+        .policy
+        .target
+        .is_some_and(|it| it.kind() == TargetKind::AverageValue);
+    let by = written
+        .series
+        .as_ref()
+        .map(|labels| format!(" by ({}) ", labels.keys().cloned().collect::<Vec<_>>().join(", ")));
+    let (function, query) = (if is_total { "sum" } else { "avg" }, bracketed(&written.query.query));
+    Mistake::new(Rule::SeveralSeries, QUERY, message).better(format!("{function}{}{query}", by.unwrap_or_default()))
 }
 
 fn several_for_a_pod(query: &PlannedQuery, series: &[Points], labels: [&str; 2]) -> Option<Mistake> {

@@ -5,9 +5,10 @@ use std::fmt;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::autoscaler::{Autoscaler, Metric, field};
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::manifest::Manifest;
+use crate::metric::Metric;
+use crate::setting::field;
 use crate::text::one_line;
 
 /// Of a metric.
@@ -83,12 +84,7 @@ impl Mistake {
     }
 
     /// None for a metric that nobody wrote, but the conversion.
-    pub(super) fn of_metric(
-        mut self,
-        manifest: &Manifest,
-        autoscaler: &Autoscaler,
-        metric: &Metric,
-    ) -> Option<Finding> {
+    pub(super) fn of_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
         self.place = if manifest.kind() == SCALED_OBJECT {
             let index = manifest.object["spec"]["triggers"]
                 .as_array()?
@@ -112,23 +108,17 @@ impl Mistake {
             {
                 self.better = self.better.map(|better| format!("in autoscaling/v2, {better}"));
             }
-            let index = autoscaler
-                .spec
-                .metrics
-                .iter()
-                .position(|written| *written == metric.spec);
-            format!("/spec/metrics/{}{}", index.unwrap_or_default(), self.place)
+
+            format!("/spec/metrics/{}{}", metric.index, self.place)
         };
         Some(self.of(manifest))
     }
 }
 
 fn is_of(trigger: &Value, metric: &Metric) -> bool {
-    let resource = metric.spec.resource.as_ref().map(|resource| &resource.name);
-    let resource = resource.or(metric.spec.container_resource.as_ref().map(|resource| &resource.name));
     match &metric.query {
         Some(query) => trigger["metadata"]["query"].as_str().map(str::trim) == Some(query.text()),
-        None => resource.is_some_and(|name| trigger["type"] == **name),
+        None => metric.resource().is_some_and(|(name, _)| trigger["type"] == name),
     }
 }
 
@@ -141,7 +131,7 @@ fn for_keda(better: &str) -> String {
         Some(("averageUtilization", percent)) => format!("metadata: {{value: \"{percent}\"}}"),
         Some(("averageValue", _)) => "metricType: AverageValue".to_owned(),
         Some(("value", _)) => "metricType: Value".to_owned(),
-        _ => better.to_owned(),
+        _ => better.replace("whenMissing: Zero", "ignoreNullValues: \"true\""),
     }
 }
 

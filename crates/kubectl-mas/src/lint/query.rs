@@ -7,7 +7,7 @@ use autoscaler_promql::plan::Mend;
 use jiff::SignedDuration;
 
 use super::finding::{Mistake, QUERY, Rule};
-use crate::autoscaler::Metric;
+use crate::metric::Metric;
 
 /// A rate needs two samples. With four in its range it survives a failed scrape, and one that is late.
 const SCRAPES_IN_A_RANGE: i32 = 4;

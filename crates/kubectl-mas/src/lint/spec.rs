@@ -5,8 +5,9 @@ use autoscaler_api::{GROUP, KIND, SpecError, VERSION, v1beta1};
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
-use crate::autoscaler::{Autoscaler, pointer};
+use crate::autoscaler::Autoscaler;
 use crate::manifest::Manifest;
+use crate::setting::pointer;
 
 /// Of one that cannot be read. None for another kind, as far as it only cannot be converted.
 pub(super) fn refusal(manifest: &Manifest, error: &Error) -> Option<Mistake> {

@@ -4,7 +4,7 @@ use autoscaler_core::{Quantity, TargetKind};
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
-use crate::autoscaler::Metric;
+use crate::metric::Metric;
 use crate::text::figure;
 
 /// `tolerance` is that of scaling up.
@@ -56,40 +56,16 @@ fn is_a_total(metric: &Metric) -> bool {
 
 /// A target of CPU or memory that the pods cannot exceed: for want of requests, or because of their limits.
 fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Quantity) -> Option<Mistake> {
-    let (resource, only) = match (&metric.spec.resource, &metric.spec.container_resource) {
-        (Some(of), _) => (&of.name, None),
-        (_, of) => of.as_ref().map(|of| (&of.name, Some(of.container.as_str())))?,
-    };
-    let (target, pod) = (metric.policy.target?, workload.pointer("/spec/template/spec")?);
+    let ((resource, only), target) = (metric.resource()?, metric.policy.target?);
     let mistake = |message: String| Mistake::new(Rule::UnreachableTarget, place, message);
-    let amount = |of: &Value, part: &str| {
-        let amount = &of["resources"][part][resource];
-        amount
-            .as_str()
-            .map_or_else(|| amount.to_string(), str::to_owned)
-            .parse()
-            .ok()
-            .map(Quantity::as_f64)
-    };
+    let amount = |of: &Value, part: &str| amount(&of["resources"][part][resource]);
     let request = |of: &Value| amount(of, "requests").or(amount(of, "limits"));
-    let sidecars = pod["initContainers"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|it| it["restartPolicy"] == "Always");
-    let containers = pod["containers"].as_array()?.iter().chain(sidecars);
-    let mut measured: Vec<_> = containers
-        .filter(|it| only.is_none_or(|name| it["name"] == name))
-        .collect();
-    match only {
-        Some(name) if measured.is_empty() => {
-            return Some(mistake(format!(
-                "the pods have no container {name}, unless one is injected"
-            )));
-        }
-        // Requests of the whole pod take the place of those of its containers.
-        None if amount(pod, "requests").is_some() => measured = vec![pod],
-        _ => {}
+    let measured = measured(workload.pointer("/spec/template/spec")?, resource, only);
+    if measured.is_empty() {
+        return Some(mistake(format!(
+            "the pods have no container {}, unless one is injected",
+            only?
+        )));
     }
     let limits: Option<f64> = measured.iter().map(|it| amount(it, "limits")).sum();
     let (mut unit, mut field) = (1.0, "type: AverageValue, averageValue");
@@ -127,4 +103,19 @@ fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Qu
         };
         mistake(message).better(format!("target: {{{field}: {better}}}"))
     })
+}
+
+/// The containers that go on running, or the pod, if its own requests take the place of theirs.
+fn measured<'a>(pod: &'a Value, resource: &str, only: Option<&str>) -> Vec<&'a Value> {
+    if only.is_none() && !pod["resources"]["requests"][resource].is_null() {
+        return vec![pod];
+    }
+    let list = |field: &str| pod[field].as_array().into_iter().flatten();
+    let all = list("containers").chain(list("initContainers").filter(|it| it["restartPolicy"] == "Always"));
+    all.filter(|it| only.is_none_or(|name| it["name"] == name)).collect()
+}
+
+fn amount(written: &Value) -> Option<f64> {
+    let text = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
+    text.parse().ok().map(Quantity::as_f64)
 }

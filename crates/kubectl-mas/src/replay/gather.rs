@@ -1,7 +1,7 @@
 //! The past of an autoscaler from Prometheus: the recorded sizes, and the load of each metric. What is not there is named.
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use autoscaler_api::v1beta1::HpaSource;
+
 use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
 use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
@@ -11,9 +11,10 @@ use super::past::{Load, Loads, Past, Record, Sample, Sharing};
 use super::queries::{Hints, Queries};
 use super::ranges::Ranges;
 use super::record;
-use crate::autoscaler::{Autoscaler, Metric};
-use crate::prometheus::picked;
-use crate::text::quoted;
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
+
+use crate::time::clock;
 
 /// How often metrics-server measures.
 const RESOLUTION: SignedDuration = SignedDuration::from_secs(15);
@@ -46,86 +47,67 @@ impl<'a> Gatherer<'a> {
         since: usize,
         ready_after: Option<SignedDuration>,
     ) -> Result<(Past, Vec<Loads>)> {
-        let metrics = || choice.all().flat_map(|autoscaler| &autoscaler.metrics);
-        if let Some((name, _)) = self
-            .hints
-            .queries
-            .iter()
-            .find(|(name, _)| metrics().all(|metric| metric.name() != name))
-        {
-            let names: Vec<_> = metrics().map(Metric::name).collect();
-            bail!("--query: there is no metric {name}; there are: {}", names.join(", "));
-        }
+        self.hints
+            .check(choice.all().flat_map(|autoscaler| &autoscaler.metrics))?;
         let queries = self.queries(&choice.present).sizes(&choice.named.name);
-        let (record, ready_after) = record::read(
-            &mut self.ranges,
-            &queries,
-            (choice.named.policy.interval, ready_after),
-            &mut self.missing,
-        )
-        .await?;
+        let pace = (choice.named.policy.interval, ready_after);
+        let (record, ready_after) = record::read(&mut self.ranges, &queries, pace, &mut self.missing).await?;
         self.record = record;
         let mut loads = Vec::new();
         for autoscaler in choice.all() {
             loads.push(self.loads(autoscaler).await?);
         }
-        let may_be_zero = |metric: &Metric| {
-            metric.policy.when_missing == WhenMissing::Zero || metric.policy.when_nan == WhenNan::Zero
-        };
-        let has_gaps = loads
-            .iter()
-            .flat_map(Loads::values)
-            .flat_map(|load| &load.totals)
-            .any(|total| total.number().is_none());
-        let mut scraping = Vec::new();
-        if has_gaps && metrics().any(may_be_zero) {
-            let targets = self
-                .ranges
-                .ask("when Prometheus scraped", &self.queries(&choice.present).targets())
-                .await?;
-            scraping = targets
-                .iter()
-                .map(|sample| matches!(sample, Sample::Number(_)))
-                .collect();
-        }
-        let grid = self.ranges.grid;
-        // A schedule has a number at any time, and before the workload was there no series is not no load.
-        let measured = choice.present.metrics.iter().filter(|metric| !metric.is_a_schedule());
-        let measured: Vec<_> = measured.map(|metric| &loads[0][metric.name()]).collect();
-        let has_data = |step: &usize| {
-            measured.is_empty()
-                || scraping.get(*step) == Some(&true)
-                    && self.record.as_ref().is_some_and(|record| record.sizes[*step].is_some())
-                || measured.iter().any(|load| load.totals[*step].number().is_some())
-        };
-        let first = (0..grid.steps)
-            .find(has_data)
-            .context("no metric has a number in that time")?;
+        let (grid, scraping) = (self.ranges.grid, self.scraping(choice, &loads).await?);
+        let first = self.first_with_data(&choice.present, &loads[0], &scraping)?;
+        let Self {
+            record,
+            mut missing,
+            ranges,
+            ..
+        } = self;
         if first > since {
-            let time = grid.time(first).strftime("%F %T");
-            self.missing.push(format!(
+            let time = clock(grid.time(first));
+            missing.push(format!(
                 "There is no load before {time}, so the replay begins there. Prometheus keeps 15 days by default."
             ));
         }
-        let warned = self
-            .ranges
-            .warnings
-            .iter()
-            .map(|warning| format!("Answers with a warning count as no data: {warning}"));
-        self.missing.extend(warned);
-        let (counted, Self { record, missing, .. }) = (first.max(since)..grid.steps, self);
-        Ok((
-            Past {
-                grid,
-                first,
-                counted,
-                record,
-                scraping,
-                ready_after,
-                missing,
-            },
-            loads,
-        ))
+        let warned = |warning| format!("Answers with a warning count as no data: {warning}");
+        missing.extend(ranges.warnings.iter().map(warned));
+        let counted = first.max(since)..grid.steps;
+        let past = Past {
+            grid,
+            first,
+            counted,
+            record,
+            scraping,
+            ready_after,
+            missing,
+        };
+        Ok((past, loads))
+    }
+
+    /// Asked only where it matters: a large Prometheus has many targets.
+    async fn scraping(&mut self, choice: &Choice, loads: &[Loads]) -> Result<Vec<bool>> {
+        let mut policies = choice.all().flat_map(|autoscaler| &autoscaler.policy.metrics);
+        let may_be_zero = policies.any(|it| it.when_missing == WhenMissing::Zero || it.when_nan == WhenNan::Zero);
+        let mut totals = loads.iter().flat_map(Loads::values).flat_map(|load| &load.totals);
+        if !may_be_zero || totals.all(|total| total.number().is_some()) {
+            return Ok(Vec::new());
+        }
+        let query = self.queries(&choice.present).scrape_targets();
+        let targets = self.ranges.ask("when Prometheus scraped", &query).await?;
+        Ok(targets.iter().map(|count| matches!(count, Sample::Number(_))).collect())
+    }
+
+    /// A schedule has a number at any time. And that there is no series means no load only since the workload is there.
+    fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
+        let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
+        let measured: Vec<_> = measured.map(|metric| &loads[metric.name()].totals).collect();
+        let is_recorded = |step: usize| self.record.as_ref().is_some_and(|record| record.sizes[step].is_some());
+        let is_idle = |step: usize| scraping.get(step) == Some(&true) && is_recorded(step);
+        let has_number = |step: usize| measured.is_empty() || measured.iter().any(|load| load[step].number().is_some());
+        let first = (0..self.ranges.grid.steps).find(|step| has_number(*step) || is_idle(*step));
+        first.context("no metric has a number in that time")
     }
 
     async fn loads(&mut self, autoscaler: &Autoscaler) -> Result<Loads> {
@@ -160,46 +142,10 @@ impl<'a> Gatherer<'a> {
     }
 
     async fn load(&mut self, queries: Queries<'_>, metric: &Metric) -> Result<Load> {
-        let kind = metric.policy.target.map(autoscaler_core::Target::kind);
-        let given = self
-            .hints
-            .queries
-            .iter()
-            .find(|(name, _)| name == metric.name())
-            .map(|(_, query)| query.clone());
-        let (query, is_of_pods) = match (
-            metric.spec.hpa_sources().next(),
-            metric.spec.prometheus.as_ref().zip(metric.query.as_ref()),
-        ) {
-            (Some(HpaSource::Resource(of)), _) => return self.resource(queries, metric, (&of.name, None), given).await,
-            (Some(HpaSource::ContainerResource(of)), _) => {
-                return self
-                    .resource(queries, metric, (&of.name, Some(&of.container)), given)
-                    .await;
-            }
-            (_, Some((written, planned))) => match &written.query.per_pod {
-                Some(labels) => (
-                    given.unwrap_or_else(|| queries.sum_of_pods(planned.text(), labels)),
-                    true,
-                ),
-                None => (
-                    given.unwrap_or_else(|| picked(planned.text(), written.series.as_ref())),
-                    false,
-                ),
-            },
-            (source, None) => {
-                let flag = quoted(&format!("{}=sum(...)", metric.name()));
-                let query = given.with_context(|| {
-                    format!("it comes from an adapter, which has no past: give the query behind it with --query {flag}")
-                })?;
-                (query, matches!(source, Some(HpaSource::Pods(_))))
-            }
-        };
-        let compact: String = query.split_whitespace().collect();
-        ensure!(
-            !["@start()", "@end()"].iter().any(|word| compact.contains(word)),
-            "@ start() and @ end() mean another time in a replay: leave them out"
-        );
+        if let Some(resource) = metric.resource() {
+            return self.resource(queries, metric, resource).await;
+        }
+        let (query, is_of_pods) = queries.of_metric(metric)?;
         let mut totals = self.ask(&format!("metric {}", metric.name()), &query).await?;
         let spans = metric.query.as_ref().map_or(RESOLUTION, PlannedQuery::spans);
         if is_of_pods {
@@ -208,7 +154,11 @@ impl<'a> Gatherer<'a> {
             }
             return Ok(self.of_pods(totals, spans));
         }
-        if kind != Some(TargetKind::Value) {
+        if metric
+            .policy
+            .target
+            .is_none_or(|target| target.kind() != TargetKind::Value)
+        {
             return Ok(Load {
                 totals,
                 sharing: Sharing::Total,
@@ -241,11 +191,11 @@ impl<'a> Gatherer<'a> {
         queries: Queries<'_>,
         metric: &Metric,
         (resource, container): (&str, Option<&str>),
-        given: Option<String>,
     ) -> Result<Load> {
+        let given = self.hints.query(metric);
         let (name, usage) = queries.usage(resource, container)?;
         let mut totals = self
-            .ask(&format!("the use of {resource}"), given.as_ref().unwrap_or(&usage))
+            .ask(&format!("the use of {resource}"), given.unwrap_or(&usage))
             .await?;
         if given.is_none() && is_empty(&totals) {
             self.ensure_pods(queries).await?;

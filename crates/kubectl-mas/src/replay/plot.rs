@@ -76,14 +76,7 @@ pub(super) fn plot(outcome: &Outcome, past: &Past, size: (u32, u32)) -> Result<S
         .iter()
         .filter(|part| outcome.needs[(*part).clone()].contains(&None));
     let (from, to) = (grid.second(start), grid.second(end));
-    let tick = TICKS
-        .into_iter()
-        .find(|tick| (to - from) / tick <= i64::from(size.0 / 95))
-        .unwrap_or(DAY * 365);
-    let ticks = (from.div_euclid(tick)..=to / tick)
-        .map(|number| number * tick)
-        .filter(|at| *at >= from)
-        .collect();
+    let (tick, ticks) = ticks(from..to, size.0);
 
     let mut svg = String::new();
     let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
@@ -117,15 +110,9 @@ pub(super) fn plot(outcome: &Outcome, past: &Past, size: (u32, u32)) -> Result<S
         .bold_line_style(RECORDED.mix(0.3))
         .axis_style(RECORDED)
         .label_style(FONT)
-        .y_labels(if top < 6.0 { usize::from(top >= 2.0) * 3 + 2 } else { 7 })
+        .y_labels(if top < 2.0 { 2 } else { 7 })
         .x_label_formatter(&|second| label(*second, tick))
-        .y_label_formatter(&|replicas| {
-            if replicas.fract() == 0.0 {
-                format!("{replicas}")
-            } else {
-                String::new()
-            }
-        })
+        .y_label_formatter(&|replicas| whole(*replicas))
         .draw()?;
     for ((_, colour, width, _), paths) in lines.iter().zip(paths) {
         chart.draw_series(
@@ -188,6 +175,23 @@ fn legend(
         x += width;
     }
     Ok(y + 26)
+}
+
+/// The time between two labels, and where they stand.
+fn ticks(Range { start, end }: Range<i64>, width: u32) -> (i64, Vec<i64>) {
+    let fits = |tick: &i64| (end - start) / tick <= i64::from(width / 95);
+    let tick = TICKS.into_iter().find(fits).unwrap_or(DAY * 365);
+    let all = (start.div_euclid(tick)..=end / tick).map(|number| number * tick);
+    (tick, all.filter(|at| *at >= start).collect())
+}
+
+/// There is no half a replica.
+fn whole(replicas: f64) -> String {
+    if replicas.fract() == 0.0 {
+        replicas.to_string()
+    } else {
+        String::new()
+    }
 }
 
 fn label(second: i64, tick: i64) -> String {

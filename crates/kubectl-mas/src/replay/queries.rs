@@ -1,12 +1,14 @@
 //! The PromQL for what an autoscaler does not ask Prometheus itself: the pods of its target, their CPU and memory, its sizes. Pure.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::PerPod;
 use serde_json::json;
 
 use crate::autoscaler::Autoscaler;
 use crate::convert::{HPA, SCALED_OBJECT};
-use crate::prometheus::bracketed;
+use crate::metric::Metric;
+use crate::prometheus::{bracketed, picked};
+use crate::text::quoted;
 
 /// For each kind that kube-state-metrics knows: its replicas, and those that are ready.
 const SIZES: [(&str, &str, &str); 3] = [
@@ -34,7 +36,7 @@ const OURS: &str = "metric_autoscaler_current_replicas";
 pub(super) struct Hints {
     /// The query behind a metric that comes from an adapter. For a metric of pods, their sum
     #[arg(long = "query", value_name = "METRIC=PROMQL", value_parser = pair)]
-    pub(super) queries: Vec<(String, String)>,
+    queries: Vec<(String, String)>,
     /// A label that the series of kube-state-metrics, cAdvisor and the operator must have, such as cluster=prod
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
     labels: Vec<(String, String)>,
@@ -56,7 +58,49 @@ pub(super) struct Queries<'a> {
     pub(super) hints: &'a Hints,
 }
 
+impl Hints {
+    pub(super) fn check<'a>(&self, metrics: impl Iterator<Item = &'a Metric>) -> Result<()> {
+        let names: Vec<_> = metrics.map(Metric::name).collect();
+        for (name, _) in &self.queries {
+            ensure!(
+                names.contains(&name.as_str()),
+                "--query: there is no metric {name}; there are: {}",
+                names.join(", ")
+            );
+        }
+        Ok(())
+    }
+
+    pub(super) fn query(&self, metric: &Metric) -> Option<&str> {
+        self.queries
+            .iter()
+            .find_map(|(name, query)| (name == metric.name()).then_some(query.as_str()))
+    }
+}
+
 impl Queries<'_> {
+    /// Of any but CPU and memory: one number, and whether that is the sum of a metric of every pod.
+    pub(super) fn of_metric(self, metric: &Metric) -> Result<(String, bool)> {
+        let written = metric.spec.prometheus.as_ref();
+        let labels = written.and_then(|written| written.query.per_pod.as_ref());
+        let query = match (self.hints.query(metric), written, labels) {
+            (Some(given), ..) => given.to_owned(),
+            (None, Some(written), Some(labels)) => self.sum_of_pods(&written.query.query, labels),
+            (None, Some(written), None) => picked(&written.query.query, written.series.as_ref()),
+            (None, None, _) => {
+                let flag = quoted(&format!("{}=sum(...)", metric.name()));
+                bail!("it comes from an adapter, which has no past: give the query behind it with --query {flag}")
+            }
+        };
+        let compact: String = query.split_whitespace().collect();
+        let is_fixed = ["@start()", "@end()"].iter().any(|word| compact.contains(word));
+        ensure!(
+            !is_fixed,
+            "@ start() and @ end() mean another time in a replay: leave them out"
+        );
+        Ok((query, labels.is_some() || metric.spec.pods.is_some()))
+    }
+
     /// Selectors, the best first.
     pub(super) fn sizes(self, ours: &str) -> Vec<SizeQuery> {
         let Autoscaler { kind, name, spec, .. } = self.autoscaler;
@@ -94,18 +138,18 @@ impl Queries<'_> {
     pub(super) fn pods(self) -> String {
         let target = &self.autoscaler.spec.scale_target_ref;
         let owner = [equal("owner_kind", &target.kind), equal("owner_name", &target.name)];
-        let own = self.of_pods("kube_pod_owner", &owner);
-        let of_sets = self.of_pods("kube_pod_owner", &[equal("owner_kind", "ReplicaSet")]);
+        let own = self.pod_selector("kube_pod_owner", &owner);
+        let of_sets = self.pod_selector("kube_pod_owner", &[equal("owner_kind", "ReplicaSet")]);
         let sets = self.selector("kube_replicaset_owner", &owner);
         let sets = format!(r#"label_replace({sets}, "owner_name", "$1", "replicaset", "(.+)")"#);
-        let ended = self.of_pods("kube_pod_status_phase", &[r#"phase=~"Failed|Succeeded""#.to_owned()]);
+        let ended = self.pod_selector("kube_pod_status_phase", &[r#"phase=~"Failed|Succeeded""#.to_owned()]);
         format!(
             "max by (namespace, pod) (({own} or ({of_sets} and on (owner_name) {sets})) unless on (pod) ({ended} == 1))"
         )
     }
 
     /// How many targets Prometheus has.
-    pub(super) fn targets(self) -> String {
+    pub(super) fn scrape_targets(self) -> String {
         let given: Vec<_> = self
             .hints
             .labels
@@ -116,7 +160,7 @@ impl Queries<'_> {
     }
 
     /// The sum of a query with one series for each pod.
-    pub(super) fn sum_of_pods(self, query: &str, labels: &PerPod) -> String {
+    fn sum_of_pods(self, query: &str, labels: &PerPod) -> String {
         let renamed =
             |series, (to, from): (&str, &str)| format!(r#"label_replace({series}, "{to}", "$1", "{from}", "(.+)")"#);
         let names = [(labels.namespace_label(), "namespace"), (labels.pod_label(), "pod")];
@@ -144,14 +188,14 @@ impl Queries<'_> {
         } else {
             "container_memory_working_set_bytes"
         };
-        let series = self.of_pods(name, &[containers(container)]);
+        let series = self.pod_selector(name, &[containers(container)]);
         // The series of a container that has crashed lives on for minutes, beside that of the next one.
         let newest = format!(
             "timestamp({series}) == on (pod, container) group_left max by (pod, container) (timestamp({series}))"
         );
         let (used, pods) = if is_cpu {
             // What a pod burns while it starts is no load (R10).
-            let ready = self.of_pods("kube_pod_status_ready", &[equal("condition", "true")]);
+            let ready = self.pod_selector("kube_pod_status_ready", &[equal("condition", "true")]);
             (
                 format!("irate({series}[5m])"),
                 format!("({} unless on (pod) ({ready} == 0))", self.pods()),
@@ -168,15 +212,15 @@ impl Queries<'_> {
     /// What one pod requests, on average. An init container counts if it goes on running.
     pub(super) fn request(self, resource: &str, container: Option<&str>) -> String {
         let matchers = [equal("resource", resource), containers(container)];
-        let requests = self.of_pods("kube_pod_container_resource_requests", &matchers);
-        let of_init = self.of_pods("kube_pod_init_container_resource_requests", &matchers);
-        let sidecars = self.of_pods("kube_pod_init_container_info", &[equal("restart_policy", "Always")]);
+        let requests = self.pod_selector("kube_pod_container_resource_requests", &matchers);
+        let of_init = self.pod_selector("kube_pod_init_container_resource_requests", &matchers);
+        let sidecars = self.pod_selector("kube_pod_init_container_info", &[equal("restart_policy", "Always")]);
         let each = format!("max by (pod, container) ({requests} or ({of_init} and on (pod, container) {sidecars}))");
         format!("avg(sum by (pod) ({each}) and on (pod) {})", self.pods())
     }
 
     /// The names of its pods begin with the target's, or with most of it. That keeps the others of the namespace from being read.
-    fn of_pods(self, metric: &str, matchers: &[String]) -> String {
+    fn pod_selector(self, metric: &str, matchers: &[String]) -> String {
         let name = self.autoscaler.spec.scale_target_ref.name.chars();
         let beginning: String = name
             .take_while(|c| c.is_ascii_alphanumeric() || *c == '-')

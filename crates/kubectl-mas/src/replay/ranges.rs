@@ -7,12 +7,13 @@ use anyhow::Result;
 use autoscaler_core::{FailureClass, Quantity};
 use autoscaler_promql::When;
 use autoscaler_promql::archive::{Archive, Matrix, Refusal};
-use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+
 use jiff::SignedDuration;
 
-use super::past::{Grid, Sample};
+use super::grid::Grid;
+use super::past::Sample;
+use super::terminal::progress;
 use crate::prometheus::{scrape_interval, told};
-use crate::text::one_line;
 
 /// A day at 15 s. Prometheus refuses more than 11,000.
 const LONGEST_PART: usize = 5760;
@@ -26,13 +27,6 @@ pub(super) struct Ranges<'a> {
     pub(super) grid: Grid,
     /// Of Prometheus, a few.
     pub(super) warnings: BTreeSet<String>,
-}
-
-/// On standard error, if that is a terminal.
-pub(super) fn progress(about: &str, length: usize) -> ProgressBar {
-    let style = ProgressStyle::with_template("{msg} [{bar:30}] {percent}%").expect("the template is valid");
-    let bar = ProgressBar::new(length as u64).with_style(style.progress_chars("=> "));
-    bar.with_message(one_line(about)).with_finish(ProgressFinish::AndClear)
 }
 
 impl<'a> Ranges<'a> {

@@ -4,7 +4,8 @@ use anyhow::{Result, ensure};
 use autoscaler_core::{Quantity, Replicas, Seconds};
 use jiff::SignedDuration;
 
-use super::past::{Grid, Record, Sample, Size, Sizes, changes};
+use super::grid::Grid;
+use super::past::{Record, Sample, Size, Sizes, changes};
 use super::queries::SizeQuery;
 use super::ranges::Ranges;
 

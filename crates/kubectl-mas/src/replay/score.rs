@@ -6,8 +6,9 @@ use autoscaler_core::Bounds;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
+use super::grid::Grid;
 use super::need::Need;
-use super::past::{Grid, Size, changes, real};
+use super::past::{Size, changes, real};
 
 /// A change that goes against the one before within this time is a flap.
 const FLAP: SignedDuration = SignedDuration::from_mins(10);
@@ -42,12 +43,13 @@ impl Score {
         grid: Grid,
         steps: Range<usize>,
     ) -> Self {
-        // Pods cost while nobody records them, too: the last size that is known goes on.
+        // Pods cost while nobody records them, too: the nearest size that is known stands for them.
+        let first = sizes[steps.clone()].iter().flatten().next().copied();
         let last = |last: &mut Option<Size>, size: &Option<Size>| {
             *last = size.or(*last);
             Some(last.map(|size| size.replicas))
         };
-        let known = || sizes[steps.clone()].iter().scan(None, last).flatten();
+        let known = || sizes[steps.clone()].iter().scan(first, last).flatten();
         let at = |replicas: u32| grid.minutes(real(known().filter(|own| *own == replicas).count()));
         let beyond = needs[steps.clone()]
             .iter()
@@ -80,14 +82,7 @@ impl Score {
         }
         [score.minutes_without_data, score.short_minutes, score.short_pod_minutes] =
             [without_data, short, missing].map(|steps| grid.minutes(steps));
-        let mut last = None;
-        for (step, from, to) in changes(sizes, steps) {
-            score.changes += 1;
-            score.flaps += u32::from(
-                last.is_some_and(|(before, grew)| grew != (from < to) && step - before <= grid.steps_in(FLAP)),
-            );
-            last = Some((step, from < to));
-        }
+        (score.changes, score.flaps) = changes_and_flaps(sizes, grid, steps);
         score
     }
 
@@ -95,4 +90,15 @@ impl Score {
     pub(super) fn saving(&self, other: &Self) -> f64 {
         100.0 * (other.pod_hours - self.pod_hours) / other.pod_hours.max(f64::MIN_POSITIVE)
     }
+}
+
+fn changes_and_flaps(sizes: &[Option<Size>], grid: Grid, steps: Range<usize>) -> (u32, u32) {
+    let (mut count, mut flaps, mut last) = (0, 0, None);
+    for (step, from, to) in changes(sizes, steps) {
+        count += 1;
+        flaps +=
+            u32::from(last.is_some_and(|(before, grew)| grew != (from < to) && step - before <= grid.steps_in(FLAP)));
+        last = Some((step, from < to));
+    }
+    (count, flaps)
 }

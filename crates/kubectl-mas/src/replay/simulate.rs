@@ -197,9 +197,9 @@ impl<'a> World<'a> {
             read.reading = reading(sample, has_range, || self.past.would_know(step, metric.look_back));
             if let (Sharing::PerPod, Some(samples)) = (load.sharing, &mut read.pods) {
                 let (value, since) = (share(total.number().unwrap_or_default()), now - load.spans);
-                samples
-                    .values_mut()
-                    .for_each(|sample| *sample = PodSample { value, since });
+                for sample in samples.values_mut() {
+                    *sample = PodSample { value, since };
+                }
             }
         }
     }

@@ -6,32 +6,41 @@ use std::collections::HashMap;
 
 pub(super) use self::knobs::Knobs;
 use self::knobs::Position;
-use super::ranges::progress;
 use super::score::Score;
+use super::terminal::progress;
 
 use crate::setting::Setting;
 
-/// One search for each: a bold one, a careful one and a calm one.
-const GOALS: [Goal; 3] = [
+/// One search for each, until three have found something. The last is for short minutes that no setting shortens.
+const GOALS: [Goal; 6] = [
     Goal {
         short: 0.98,
-        may_flap: true,
+        keeps: Keeps::Nothing,
     },
     Goal {
-        short: 0.85,
-        may_flap: true,
+        short: 0.97,
+        keeps: Keeps::Targets,
     },
     Goal {
         short: 0.95,
-        may_flap: false,
+        keeps: Keeps::Flaps,
+    },
+    Goal {
+        short: 0.9,
+        keeps: Keeps::Targets,
+    },
+    Goal {
+        short: 0.85,
+        keeps: Keeps::Nothing,
+    },
+    Goal {
+        short: 1.0,
+        keeps: Keeps::Nothing,
     },
 ];
 
-/// Where no setting is less short than today, as when the maximum is too low.
-const LAST_GOAL: Goal = Goal {
-    short: 1.0,
-    may_flap: true,
-};
+/// With more, one would pass the judgement by chance.
+const MOST_FOUND: usize = 3;
 
 /// How often each knob is turned, at most.
 const ROUNDS: usize = 2;
@@ -42,7 +51,7 @@ pub(super) fn search(
     today: Score,
     replay: impl Fn(&[Setting]) -> Option<Score>,
 ) -> (Vec<Vec<Setting>>, usize) {
-    let mut search = Search {
+    let mut search = Descent {
         knobs,
         today,
         replay,
@@ -51,14 +60,13 @@ pub(super) fn search(
     let bar = progress("trying settings", GOALS.len() * ROUNDS * search.knobs.count());
     let mut found = Vec::new();
     for goal in GOALS {
+        if found.len() == MOST_FOUND {
+            break;
+        }
         let best = search
             .descend(goal, || bar.inc(1))
             .map(|best| search.knobs.settings(&best));
         found.extend(best.filter(|settings| !found.contains(settings)));
-    }
-    if found.is_empty() {
-        let best = search.descend(LAST_GOAL, || ());
-        found.extend(best.map(|best| search.knobs.settings(&best)));
     }
     (found, search.tried.len())
 }
@@ -67,18 +75,26 @@ pub(super) fn search(
 struct Goal {
     /// Of today's short minutes. Less than all: what is just as short as today here would be shorter in every other week.
     short: f64,
-    /// More often than today.
-    may_flap: bool,
+    keeps: Keeps,
 }
 
-struct Search<F> {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Keeps {
+    Nothing,
+    /// Another target may only suit the levels at which the load has rested in these weeks.
+    Targets,
+    /// No more than today.
+    Flaps,
+}
+
+struct Descent<F> {
     knobs: Knobs,
     today: Score,
     replay: F,
     tried: HashMap<Vec<Setting>, Option<Score>>,
 }
 
-impl<F: Fn(&[Setting]) -> Option<Score>> Search<F> {
+impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
     /// One knob after the other, each with the target that is best for it.
     fn descend(&mut self, goal: Goal, tick: impl Fn()) -> Option<Position> {
         let start = self.knobs.start();
@@ -103,6 +119,9 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Search<F> {
 
     /// The highest target that is not too short, and what it costs. A higher one is taken to be shorter and cheaper.
     fn with_best_target(&mut self, mut position: Position, goal: Goal) -> Option<(Position, f64)> {
+        if goal.keeps == Keeps::Targets {
+            return self.cost(&position, goal).map(|cost| (position, cost));
+        }
         let (mut fits, mut fails) = (*Knobs::PERCENT.start() - 1, *Knobs::PERCENT.end() + 1);
         let (mut stride, mut best) = (1, None::<(Position, f64)>);
         while fails - fits > 1 {
@@ -133,7 +152,7 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Search<F> {
         let tried = self.tried.entry(self.knobs.settings(position));
         let score = (*tried.or_insert_with_key(|settings| (self.replay)(settings)))?;
         let fits = score.short_minutes <= self.today.short_minutes * goal.short
-            && (goal.may_flap || score.flaps <= self.today.flaps)
+            && (goal.keeps != Keeps::Flaps || score.flaps <= self.today.flaps)
             && score.short_pod_minutes <= self.today.short_pod_minutes;
         fits.then_some(score.pod_hours)
     }

@@ -1,14 +1,17 @@
 //! An outcome in words and tables, the same for a terminal and for the page. Pure.
 
 use autoscaler_api::KIND;
-use jiff::Timestamp;
+
+use serde::Serialize;
 use serde_json::json;
 
-use super::outcome::{Name, Outcome, Search, Suggestion};
+use super::judge::{Search, Suggestion};
+use super::outcome::{Identity, Outcome};
 use super::score::Score;
 use super::trust::{EVALUATIONS_OFF, Trust};
 use crate::setting::Setting;
-use crate::text::{columns, figure, one_line, quoted};
+use crate::text::{figure, quoted};
+use crate::time::clock;
 
 const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
 
@@ -24,6 +27,14 @@ pub(super) enum Block {
     List(Vec<String>),
 }
 
+/// For `-o json`.
+#[derive(Debug, Serialize)]
+pub(super) struct Concluded<'a> {
+    pub(super) conclusion: String,
+    #[serde(flatten)]
+    pub(super) outcome: &'a Outcome,
+}
+
 /// One sentence.
 pub(super) fn conclusion(outcome: &Outcome) -> String {
     let trust = match &outcome.trust {
@@ -33,8 +44,8 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
             deviation_percent: ..1.0,
             ..
         }) => "The recorded size never changed, so it cannot confirm the replay",
-        Some(Trust { trusted: false, .. }) => "The recorded sizes do not confirm the replay, so doubt this",
-        None => "No recorded sizes confirm the replay",
+        Some(Trust { trusted: false, .. }) => "The replay does not match the recorded sizes, so take this with care",
+        None => "There are no recorded sizes to check the replay against",
     };
     let present = &outcome.present.score;
     let finding = match (&outcome.search, &outcome.changed) {
@@ -44,8 +55,9 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
                 against(&best.score, &search.present)
             ),
             None if search.rejected.is_empty() => format!(
-                "the present settings are good, for none of {} others was cheaper with no more short minutes",
-                search.tried
+                "the present settings are good for their cost: none of {} others was cheaper with no more than their {} short minutes",
+                search.tried,
+                figure(present.short_minutes)
             ),
             None => {
                 "keep the present settings, for those that were better in the first two thirds were not in the last"
@@ -67,7 +79,7 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
 
 /// What the column "changed" is.
 fn change(outcome: &Outcome) -> String {
-    let Name { kind, name, .. } = &outcome.autoscaler;
+    let Identity { kind, name, .. } = &outcome.autoscaler;
     match (
         outcome.autoscaler == outcome.present_autoscaler,
         listed(&outcome.settings),
@@ -98,7 +110,7 @@ fn against(score: &Score, present: &Score) -> String {
 
 pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
     let Outcome {
-        present_autoscaler: Name { kind, namespace, name },
+        present_autoscaler: Identity { kind, namespace, name },
         interval_seconds,
         ready_after_seconds,
         ..
@@ -113,7 +125,7 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
         ("present", Some(&outcome.present)),
         ("changed", outcome.changed.as_ref()),
     ];
-    let mut blocks = vec![Block::Conclusion(outcome.conclusion.clone())];
+    let mut blocks = vec![Block::Conclusion(conclusion(outcome))];
     blocks.extend(outcome.trust.as_ref().map(|trust| Block::Text(of_trust(trust))));
     blocks.extend([
         Block::Plot,
@@ -124,24 +136,7 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
         )),
         table(runs.into_iter().filter_map(|(title, run)| Some((title.to_owned(), run?.score))).collect()),
     ]);
-    let Score {
-        most_short_at,
-        minutes_beyond_maximum,
-        ..
-    } = outcome.present.score;
-    if let Some(time) = most_short_at {
-        let hint = (minutes_beyond_maximum > 0.0).then(|| {
-            format!(
-                " For {} minutes the maximum was too low.",
-                figure(minutes_beyond_maximum)
-            )
-        });
-        let hint = hint.unwrap_or_default();
-        blocks.push(Block::Text(format!(
-            "With the present settings, the most replicas were missing at {}.{hint}",
-            clock(time)
-        )));
-    }
+    blocks.extend(worst_moment(&outcome.present.score));
     if let Some(search) = &outcome.search {
         blocks.extend(of_search(search, &outcome.autoscaler));
     }
@@ -158,14 +153,14 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
 fn of_trust(trust: &Trust) -> String {
     let Trust {
         source,
-        replayed_changes,
+        matched_changes,
         recorded_changes,
         scrape_interval_seconds,
         ..
     } = trust;
     let [same, off, recorded] = [trust.same_size_percent, trust.deviation_percent, trust.recorded_percent].map(figure);
     let mut text = format!(
-        "A replay of the present settings makes {replayed_changes} of the {recorded_changes} recorded changes, at most {EVALUATIONS_OFF} \
+        "A replay of the present settings makes {matched_changes} of the {recorded_changes} recorded changes, at most {EVALUATIONS_OFF} \
          evaluations off as far as scrapes every {scrape_interval_seconds} s tell. It has the recorded size {same}% of the time, and is off by {off}% on average ({source})."
     );
     if trust.recorded_percent < 95.0 {
@@ -181,7 +176,7 @@ fn of_trust(trust: &Trust) -> String {
     text
 }
 
-fn of_search(search: &Search, autoscaler: &Name) -> Vec<Block> {
+fn of_search(search: &Search, autoscaler: &Identity) -> Vec<Block> {
     let Search {
         tried,
         present,
@@ -193,12 +188,14 @@ fn of_search(search: &Search, autoscaler: &Name) -> Vec<Block> {
         "{tried} settings were tried on the time before {}. The best of them are judged on the time since.",
         clock(search.unseen_since)
     );
-    let named = |settings: &[Setting]| {
-        if settings.is_empty() {
-            format!("{} {} as it is", autoscaler.kind, autoscaler.name)
-        } else {
-            listed(settings)
-        }
+    let told = |it: &Suggestion| match it.settings.as_slice() {
+        [] => format!(
+            "{} {} as it is {}",
+            autoscaler.kind,
+            autoscaler.name,
+            against(&it.score, present)
+        ),
+        settings => format!("{} {}", listed(settings), against(&it.score, present)),
     };
     let mut blocks = vec![Block::Heading("Suggestions"), Block::Text(how)];
     if !suggestions.is_empty() {
@@ -210,25 +207,11 @@ fn of_search(search: &Search, autoscaler: &Name) -> Vec<Block> {
             [("present".to_owned(), *present)].into_iter().chain(numbered).collect(),
         ));
     }
-    for (
-        Suggestion {
-            settings, patch, score, ..
-        },
-        number,
-    ) in suggestions.iter().zip(1..)
-    {
-        let [namespace, name, patch] =
-            [&autoscaler.namespace, &autoscaler.name, &json!(patch).to_string()].map(|word| quoted(word));
+    for (suggestion, number) in suggestions.iter().zip(1..) {
+        let (what, risks) = (told(suggestion), risks(&suggestion.score, present));
         blocks.extend([
-            Block::Text(format!(
-                "{number}. {} {}.{}",
-                named(settings),
-                against(score, present),
-                risks(score, present)
-            )),
-            Block::Command(format!(
-                "kubectl patch mas {name} -n {namespace} --type=json -p {patch}"
-            )),
+            Block::Text(format!("{number}. {what}.{risks}")),
+            command(suggestion, autoscaler),
         ]);
     }
     if !suggestions.is_empty() && autoscaler.kind != KIND {
@@ -237,15 +220,31 @@ fn of_search(search: &Search, autoscaler: &Name) -> Vec<Block> {
             autoscaler.kind
         )));
     }
-    let failed = |it: &Suggestion| {
-        Block::Text(format!(
-            "Not suggested: {} {}.",
-            named(&it.settings),
-            against(&it.score, present)
-        ))
-    };
-    blocks.extend(rejected.iter().map(failed));
+    blocks.extend(
+        rejected
+            .iter()
+            .map(|it| Block::Text(format!("Not suggested: {}.", told(it)))),
+    );
     blocks
+}
+
+fn command(suggestion: &Suggestion, Identity { namespace, name, .. }: &Identity) -> Block {
+    let [namespace, name, patch] = [namespace, name, &json!(suggestion.patch).to_string()].map(|word| quoted(word));
+    Block::Command(format!(
+        "kubectl patch mas {name} -n {namespace} --type=json -p {patch}"
+    ))
+}
+
+fn worst_moment(score: &Score) -> Option<Block> {
+    let (time, beyond) = (clock(score.most_short_at?), score.minutes_beyond_maximum);
+    let hint = if beyond > 0.0 {
+        format!(" For {} minutes the maximum was too low.", figure(beyond))
+    } else {
+        String::new()
+    };
+    Some(Block::Text(format!(
+        "With the present settings, the most replicas were missing at {time}.{hint}"
+    )))
 }
 
 /// What is worse than today.
@@ -292,35 +291,4 @@ fn table(scores: Vec<(String, Score)>) -> Block {
         .chain(scores.into_iter().map(|(title, _)| title))
         .collect();
     Block::Table([head].into_iter().chain(rows).collect())
-}
-
-fn clock(time: Timestamp) -> String {
-    time.strftime("%F %T").to_string()
-}
-
-pub(super) fn for_a_terminal(blocks: &[Block]) -> String {
-    let wrapped = |text: &str, first: &str, next: &str| {
-        let options = textwrap::Options::new(110)
-            .initial_indent(first)
-            .subsequent_indent(next)
-            .break_words(false);
-        textwrap::fill(
-            &one_line(text),
-            options.word_splitter(textwrap::WordSplitter::NoHyphenation),
-        ) + "\n"
-    };
-    let text = |block: &Block| match block {
-        Block::Conclusion(text) => wrapped(text, "", ""),
-        Block::Plot => String::new(),
-        Block::Heading(heading) => format!("\n{heading}:\n"),
-        Block::Text(text) => format!("\n{}", wrapped(text, "", "")),
-        Block::Table(rows) => {
-            let mut rows = rows.clone();
-            rows[0].iter_mut().for_each(|title| title.make_ascii_uppercase());
-            format!("\n{}", columns(&rows))
-        }
-        Block::Command(command) => format!("   {}\n", command.replace(char::is_control, " ")),
-        Block::List(items) => items.iter().map(|item| wrapped(item, "- ", "  ")).collect(),
-    };
-    blocks.iter().map(text).collect()
 }

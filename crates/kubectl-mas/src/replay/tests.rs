@@ -6,8 +6,9 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::choose::{Choice, choose};
+use super::grid::Grid;
 use super::outcome::Outcome;
-use super::past::{Grid, Load, Loads, Past, Record, Sample, Sharing, Size, Sizes};
+use super::past::{Load, Loads, Past, Record, Sample, Sharing, Size, Sizes};
 use super::{page, tell};
 use crate::manifest::Manifest;
 
@@ -150,7 +151,7 @@ fn the_table_counts_what_happened() {
 fn a_gap_holds_the_size_and_is_never_good() {
     let case = Case::new(&json!({}), &[], &[(10, 50), (30, -1), (10, 50)]);
     assert_eq!(case.changes(), []);
-    assert!(case.outcome(false).conclusion.ends_with("; 30 minutes have no data."));
+    assert!(tell::conclusion(&case.outcome(false)).ends_with("; 30 minutes have no data."));
 }
 
 #[test]
@@ -180,18 +181,14 @@ fn a_recorded_change_may_be_two_evaluations_and_a_scrape_late(#[case] late: usiz
     let mut sizes = case.outcome(false).present.sizes;
     sizes.rotate_right(late);
     let trust = case.recorded(sizes).outcome(false).trust.unwrap();
-    assert_eq!((trust.recorded_changes, trust.replayed_changes), (3, replayed));
+    assert_eq!((trust.recorded_changes, trust.matched_changes), (3, replayed));
 }
 
 #[test]
 fn sizes_that_other_settings_have_made_are_a_reason_to_doubt() {
     let sizes = vec![Some(Size { replicas: 4, ready: 4 }); 160];
     let outcome = Case::new(&json!({}), &[], &PEAK).recorded(sizes).outcome(false);
-    assert!(
-        outcome
-            .conclusion
-            .starts_with("The recorded sizes do not confirm the replay")
-    );
+    assert!(tell::conclusion(&outcome).starts_with("The replay does not match"));
 }
 
 #[test]
@@ -247,11 +244,7 @@ fn a_saving_is_found_although_the_maximum_makes_the_short_minutes_and_what_is_se
 #[test]
 fn settings_that_cannot_be_bettered_are_called_good() {
     let outcome = Case::new(&json!({}), &[], &[(90, 40)]).outcome(true);
-    assert!(
-        outcome.conclusion.contains("the present settings are good"),
-        "{}",
-        outcome.conclusion
-    );
+    assert!(tell::conclusion(&outcome).contains("the present settings are good"));
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(super) struct Trust {
     pub(super) scrape_interval_seconds: i64,
     pub(super) recorded_changes: usize,
     /// Those that the replay makes too, to the same size.
-    pub(super) replayed_changes: usize,
+    pub(super) matched_changes: usize,
     /// The first that it does not make.
     pub(super) first_missed: Option<Timestamp>,
     pub(super) recorded_percent: f64,
@@ -68,7 +68,7 @@ impl Trust {
             source: record.source,
             scrape_interval_seconds: record.scrape_interval.as_secs(),
             recorded_changes: recorded.len(),
-            replayed_changes: recorded.len() - missed.len(),
+            matched_changes: recorded.len() - missed.len(),
             first_missed: missed.first().map(|(step, ..)| grid.time(*step)),
             recorded_percent,
             same_size_percent: 100.0 * real(offs.iter().filter(|(_, off)| *off == 0.0).count()) / real(offs.len()),

@@ -76,7 +76,9 @@ fn take_rates(part: &mut Expr, range: Duration) {
         *vs = selector.clone();
         *part = rate;
     } else {
-        parts(part).into_iter().for_each(|inner| take_rates(inner, range));
+        for inner in parts(part) {
+            take_rates(inner, range);
+        }
     }
 }
 

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 use autoscaler_core::{Quantity, ScalingRules, SelectPolicy};
 use serde_json::{Value, json};
 
-use crate::autoscaler::{Autoscaler, field};
-use crate::setting::Setting;
+use crate::autoscaler::Autoscaler;
+use crate::setting::{Setting, field};
 
 /// No target is raised beyond so many percent of the requests.
 const HIGHEST_UTILIZATION: f64 = 90.0;
@@ -39,7 +39,7 @@ impl Knobs {
             others.map(|value| Setting::new(field, value)).collect::<Vec<_>>()
         };
         let tolerances = |field: &str, rules: &ScalingRules| {
-            let others = ["0", "0.03", "0.06", "0.1"]
+            let others = ["0", "0.03", "0.06", "0.08", "0.09", "0.095", "0.1"]
                 .into_iter()
                 .filter(|value| value.parse::<Quantity>().ok() != Some(rules.tolerance));
             others.map(|value| Setting::new(field, value)).collect()
@@ -138,17 +138,9 @@ fn policies(field: &str, today: &ScalingRules, values: &[&[(&str, u32, u32)]]) -
 fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     let mut targets = Vec::new();
     for metric in autoscaler.metrics.iter().filter(|metric| !metric.is_a_schedule()) {
-        let index = autoscaler
-            .spec
-            .metrics
-            .iter()
-            .position(|written| *written == metric.spec);
         if let Some((pointer, amount)) = metric.written_target() {
             let amount = amount.as_str().map_or_else(|| amount.to_string(), str::to_owned);
-            targets.push((
-                field(&format!("/spec/metrics/{}{pointer}", index.unwrap_or_default())),
-                amount,
-            ));
+            targets.push((field(&format!("/spec/metrics/{}{pointer}", metric.index)), amount));
         }
     }
     targets
@@ -160,7 +152,10 @@ fn scaled(amount: &str, percent: i32, is_utilization: bool) -> Option<String> {
     let today: f64 = number.parse().ok()?;
     let other = today * f64::from(percent) / 100.0;
     if is_utilization {
-        return Some(format!("{:.0}", other.min(today.max(HIGHEST_UTILIZATION)).max(1.0)));
+        return Some(format!(
+            "{:.0}",
+            other.floor().min(today.max(HIGHEST_UTILIZATION)).max(1.0)
+        ));
     }
     let rounded: f64 = format!("{other:.2e}").parse().ok()?;
     Some(format!("{rounded}{unit}"))

@@ -7,7 +7,8 @@ use autoscaler_promql::plan::Mend;
 
 use super::choose::Choice;
 use super::score::Score;
-use crate::autoscaler::{Autoscaler, Metric};
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
 use crate::text::figure;
 
 const ALWAYS: [&str; 2] = [
@@ -19,19 +20,19 @@ const WEEK_IN_MINUTES: f64 = 7.0 * 24.0 * 60.0;
 
 /// The particular before the general. `real` is the score of the record, or of what comes nearest to it.
 pub(super) fn of(choice: &Choice, real: &Score, suggests: bool) -> Vec<String> {
-    let mut limits = Vec::new();
-    for limit in choice.all().flat_map(of_autoscaler) {
-        if !limits.contains(&limit) {
-            limits.push(limit);
+    let mut caveats = Vec::new();
+    for caveat in choice.all().flat_map(of_autoscaler) {
+        if !caveats.contains(&caveat) {
+            caveats.push(caveat);
         }
     }
     if suggests && real.minutes < WEEK_IN_MINUTES * 1.5 {
-        limits.push("Whether a suggestion holds on other days: the search has seen less than a week.".to_owned());
+        caveats.push("Whether a suggestion holds on other days: the search has seen less than a week.".to_owned());
     }
-    limits.extend(ALWAYS.map(str::to_owned));
+    caveats.extend(ALWAYS.map(str::to_owned));
     let short = figure(real.short_minutes);
-    limits.push(format!("What saturated pods did not serve. In the {short} minutes with too few replicas, the load may have been higher than was measured."));
-    limits
+    caveats.push(format!("What saturated pods did not serve. In the {short} minutes with too few replicas, the load may have been higher than was measured."));
+    caveats
 }
 
 fn of_autoscaler(autoscaler: &Autoscaler) -> Vec<String> {
@@ -43,30 +44,30 @@ fn of_autoscaler(autoscaler: &Autoscaler) -> Vec<String> {
         notes,
         ..
     } = autoscaler;
-    let mut limits: Vec<_> = notes
+    let mut caveats: Vec<_> = notes
         .iter()
         .map(|note| format!("What a part of {kind} {name} does: {}.", note.text))
         .collect();
-    limits.extend(metrics.iter().filter_map(of_metric));
+    caveats.extend(metrics.iter().filter_map(of_metric));
     if spec.min_replicas == 0
         && metrics
             .iter()
             .any(|metric| metric.query.is_some() && !metric.is_a_schedule())
     {
-        limits.push("Whether its queries tell of work while there is no pod, as is assumed. If not, the operator keeps one replica.".to_owned());
+        caveats.push("Whether its queries tell of work while there is no pod, as is assumed. If not, the operator keeps one replica.".to_owned());
     }
     if spec.membership.is_some() {
-        limits.push(
+        caveats.push(
             "How long members take to join and leave. They do so one at a time, and are replayed all at once."
                 .to_owned(),
         );
     }
     if kind != KIND {
-        limits.push(format!(
+        caveats.push(format!(
             "Where a {kind} decides otherwise than the operator, whose code replays it."
         ));
     }
-    limits
+    caveats
 }
 
 fn of_metric(metric: &Metric) -> Option<String> {

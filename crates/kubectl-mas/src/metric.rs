@@ -1,0 +1,114 @@
+//! One metric of an autoscaler, and what its names and its query tell of it. Pure.
+
+use autoscaler_api::v1beta1::{self, HpaSource};
+use autoscaler_core::{MetricPolicy, TargetKind};
+use autoscaler_promql::{PlanError, PlannedQuery};
+use serde_json::Value;
+
+/// Parts of the names that exporters give to work that waits.
+const QUEUES: [&str; 13] = [
+    "enqueued",
+    "queue",
+    "queued",
+    "queues",
+    "lag",
+    "backlog",
+    "pending",
+    "waiting",
+    "depth",
+    "unacked",
+    "undelivered",
+    "visible",
+    "outstanding",
+];
+
+/// Parts of the names of times and shares, which do fall with more replicas.
+const TIMES_AND_SHARES: [&str; 9] = [
+    "percent",
+    "ratio",
+    "utilization",
+    "seconds",
+    "milliseconds",
+    "duration",
+    "latency",
+    "age",
+    "time",
+];
+
+#[derive(Debug, Clone)]
+pub(crate) struct Metric {
+    /// In `spec.metrics`.
+    pub(crate) index: usize,
+    pub(crate) spec: v1beta1::Metric,
+    pub(crate) policy: MetricPolicy,
+    pub(crate) query: Option<PlannedQuery>,
+}
+
+impl Metric {
+    pub(crate) fn name(&self) -> &str {
+        &self.policy.name
+    }
+
+    /// CPU or memory, and the one container whose it is.
+    pub(crate) fn resource(&self) -> Option<(&str, Option<&str>)> {
+        match self.spec.hpa_sources().next()? {
+            HpaSource::Resource(of) => Some((&of.name, None)),
+            HpaSource::ContainerResource(of) => Some((&of.name, Some(&of.container))),
+            HpaSource::Pods(_) | HpaSource::Object(_) | HpaSource::External(_) => None,
+        }
+    }
+
+    /// The JSON pointer of the amount of its target, and that amount.
+    pub(crate) fn written_target(&self) -> Option<(String, Value)> {
+        let amount = match self.policy.target?.kind() {
+            TargetKind::Value => "value",
+            TargetKind::AverageValue => "averageValue",
+            TargetKind::Utilization => "averageUtilization",
+        };
+        let written = serde_json::to_value(&self.spec).ok()?;
+        let sources = ["", "/resource", "/containerResource", "/pods", "/object", "/external"];
+        let mut pointers = sources.iter().map(|source| format!("{source}/target/{amount}"));
+        pointers.find_map(|pointer| written.pointer(&pointer).cloned().map(|amount| (pointer, amount)))
+    }
+
+    /// Whether it answers with an average or a ratio.
+    pub(crate) fn is_mean(&self) -> bool {
+        self.query
+            .as_ref()
+            .is_some_and(|query| query.plan().is_ok_and(|plan| plan.is_mean))
+    }
+
+    /// Whether its query reads no series, but the time.
+    pub(crate) fn is_a_schedule(&self) -> bool {
+        self.query
+            .as_ref()
+            .is_some_and(|query| query.plan() == Err(&PlanError::NoSeries))
+    }
+
+    /// Whether it counts work that waits, as far as names tell.
+    pub(crate) fn is_a_queue(&self) -> bool {
+        let leaves = self
+            .query
+            .iter()
+            .filter_map(|query| query.plan().ok())
+            .flat_map(|plan| &plan.leaves);
+        let of_query = leaves.map(|leaf| leaf.selector.name());
+        let of_adapter = [
+            self.spec
+                .external
+                .as_ref()
+                .map(|external| external.metric.name.as_str()),
+            self.spec.object.as_ref().map(|object| object.metric.name.as_str()),
+        ];
+        of_query.chain(of_adapter.into_iter().flatten()).any(|name| {
+            let name = name.to_ascii_lowercase();
+            let has = |words: &[&str]| {
+                name.split(|c: char| !c.is_ascii_alphabetic())
+                    .any(|word| words.contains(&word))
+            };
+            (has(&QUEUES) || name.ends_with("messages_ready") || name.ends_with("messagesvisible"))
+                && !has(&TIMES_AND_SHARES)
+                && !name.ends_with("_total")
+        })
+    }
+}
