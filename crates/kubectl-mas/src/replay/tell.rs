@@ -99,8 +99,8 @@ fn against(score: &Score, present: &Score) -> String {
         _ if present.pod_hours == 0.0 => format!("{} pod-hours instead of none", figure(score.pod_hours)),
         0.0 => "the same pod-hours".to_owned(),
         saving => format!(
-            "{:.1}% {} pod-hours",
-            saving.abs(),
+            "{}% {} pod-hours",
+            figure(saving.abs()),
             if saving > 0.0 { "fewer" } else { "more" }
         ),
     };
