@@ -93,7 +93,13 @@ async fn install(cluster: &Cluster) -> Result<()> {
         }
         Ok(())
     });
-    step("kubectl wait --for=condition=Ready mas --all", ready).await
+    step("kubectl wait --for=condition=Ready mas --all", ready).await?;
+    let query = format!(
+        "sum(metric_autoscaler_current_replicas offset 1s) == {}",
+        BROKERS.sizes.0 + APP.sizes.0
+    );
+    let recorded = retry(|| cluster.prometheus.value(&query));
+    step("Prometheus records their sizes", recorded).await.map(drop)
 }
 
 /// The table, until both targets are back at their floor. Returns the sizes that they have had.

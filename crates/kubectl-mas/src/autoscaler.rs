@@ -8,7 +8,7 @@ use autoscaler_promql::PlannedQuery;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::convert::{self, Draft, Note, SCALED_OBJECT};
+use crate::convert::{self, Draft, HPA, Note, SCALED_OBJECT};
 use crate::manifest::Manifest;
 use crate::metric::Metric;
 use crate::setting::{Setting, field};
@@ -33,10 +33,11 @@ impl Autoscaler {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         let mut draft = convert::draft(&manifest.object).unwrap_or_else(|| checked(manifest.object.clone()))?;
         if kind != KIND {
-            // Of triggers that do not translate, and of a pause.
-            draft
-                .notes
-                .retain(|note| note.place == "/spec/metrics" || note.text.contains("keda.sh/paused"));
+            // Of triggers that do not translate, and of a pause. Every field of an HPA has its counterpart, so one without is mistyped.
+            let is_mistyped = |note: &Note| kind == HPA && note.unknown.is_some();
+            draft.notes.retain(|note| {
+                note.place == "/spec/metrics" || note.text.contains("keda.sh/paused") || is_mistyped(note)
+            });
         }
         if kind == SCALED_OBJECT
             && let Value::Object(spec) = &mut draft.object["spec"]

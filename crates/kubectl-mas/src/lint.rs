@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use autoscaler_api::KIND;
+
 use autoscaler_promql::archive::Archive;
 use jiff::SignedDuration;
 
@@ -19,6 +19,7 @@ use self::finding::Finding;
 use self::query::Scrapes;
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
+use crate::convert::SCALED_OBJECT;
 use crate::manifest::{self, AUTOSCALERS, Manifest};
 use crate::{Output, Said, prometheus, text, time};
 
@@ -60,7 +61,8 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, said: &mut Said
     if !manifests.iter().any(Manifest::is_autoscaler) {
         ensure!(
             arguments.filename.is_empty() || !said.errors.is_empty(),
-            "there is no autoscaler in these files; directories within a directory are not read"
+            "no object has the kind {}; directories within a directory are not read",
+            AUTOSCALERS.join(" or ")
         );
         said.warnings.push("there is no autoscaler to check".to_owned());
     } else if archive.is_none() {
@@ -108,12 +110,12 @@ async fn findings(
             }
         };
         count += 1;
-        if kind == KIND {
-            let mistakes = spec::mistakes(manifest, &autoscaler);
-            findings.extend(mistakes.into_iter().map(|mistake| mistake.of(manifest)));
-        } else {
+        if kind == SCALED_OBJECT {
             let notes = autoscaler.notes.iter();
             warnings.extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
+        } else {
+            let mistakes = spec::mistakes(manifest, &autoscaler);
+            findings.extend(mistakes.into_iter().map(|mistake| mistake.of(manifest)));
         }
         let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
         for metric in &autoscaler.metrics {

@@ -19,11 +19,7 @@ async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
     };
     let env = TestEnv::with_prometheus("lint", ["a", "b"].into_iter().fold(PrometheusOptions::default(), past)).await;
     let cases = [
-        (
-            "absent",
-            "sum(rate(hit_total[10m]))",
-            json!(["NoSeries", "if no series means no load, whenMissing: Zero"]),
-        ),
+        ("absent", "sum(rate(hit_total[10m]))", json!(["NoSeries", null])),
         (
             "beyond",
             "sum(rate(hits_total[10m])) * 0 + 1200",

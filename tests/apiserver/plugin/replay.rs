@@ -13,14 +13,12 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 const STEP: Duration = Duration::from_secs(15);
 const HOUR: Duration = Duration::from_hours(1);
 
-/// The sizes of a run, one after the other.
+/// The sizes of a run, one after the other. A scrape that fails is no change.
 fn sizes(run: &Value) -> Vec<u64> {
-    run["replicas"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(|change| change[1].as_u64())
-        .collect()
+    let changes = run["replicas"].as_array().into_iter().flatten();
+    let mut sizes: Vec<_> = changes.filter_map(|change| change[1].as_u64()).collect();
+    sizes.dedup();
+    sizes
 }
 
 #[tokio::test]

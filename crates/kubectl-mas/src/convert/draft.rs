@@ -100,7 +100,11 @@ impl Draft {
     pub(super) fn note_others(&mut self, place: &str, prefix: &str, fields: &Value, known: &[&str]) {
         let names = fields.as_object().into_iter().flat_map(Map::keys);
         for name in names.filter(|name| !known.contains(&name.as_str())) {
-            self.note(place, format!("{prefix}{name} has no counterpart, and is left out"));
+            self.notes.push(Note {
+                place: place.to_owned(),
+                text: format!("{prefix}{name} has no counterpart, and is left out"),
+                unknown: Some(name.clone()),
+            });
         }
     }
 
@@ -151,7 +155,7 @@ fn ensure_rules(spec: &MetricAutoscalerSpec) -> Result<()> {
         let sources = usize::from(metric.prometheus.is_some()) + metric.hpa_sources().count();
         ensure!(
             sources == 1,
-            "spec.metrics[{index}] needs exactly one of resource, containerResource, pods, object and external"
+            "spec.metrics[{index}] needs exactly one of prometheus, resource, containerResource, pods, object and external"
         );
     }
     if spec.min_replicas == 0 {

@@ -72,10 +72,14 @@ async fn selectors(
 }
 
 fn nothing(absent: Option<String>) -> Mistake {
+    // A mistyped name must not be taken for no load.
+    let better = absent
+        .is_none()
+        .then(|| "if no series means no load, whenMissing: Zero".to_owned());
     let why =
         absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
     let message = format!("the query answers with no series right now{}", why.unwrap_or_default());
-    Mistake::new(Rule::NoSeries, QUERY, message).better("if no series means no load, whenMissing: Zero".to_owned())
+    Mistake::new(Rule::NoSeries, QUERY, message).better(better)
 }
 
 fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {

@@ -18,7 +18,7 @@ pub(super) fn refusal(manifest: &Manifest, error: &Error) -> Option<Mistake> {
     is_invalid.then(|| Mistake::new(Rule::Invalid, place, format!("{error:#}")))
 }
 
-/// Of a `MetricAutoscaler` that can.
+/// Of a `MetricAutoscaler` or an HPA that can.
 pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscaler) -> Vec<Mistake> {
     let unknown = autoscaler
         .notes
@@ -32,6 +32,9 @@ pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscal
         )
     });
     let mut mistakes: Vec<_> = unknown.collect();
+    if autoscaler.kind != KIND {
+        return mistakes;
+    }
     let versions = [v1beta1::VERSION, VERSION].map(|version| format!("{GROUP}/{version}"));
     if versions.iter().all(|version| object["apiVersion"] != *version) {
         mistakes.push(

@@ -108,6 +108,12 @@ async fn what_the_api_server_would_refuse_is_invalid() {
 }
 
 #[tokio::test]
+async fn a_mistyped_field_of_an_hpa_is_invalid() {
+    let hpa = "kind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec:\n  scaleTargetRef: {name: web}\n  maxReplicas: 3\n  minReplica: 2";
+    assert_eq!(linted(hpa).await, ["6 Invalid -"]);
+}
+
+#[tokio::test]
 async fn ours_gives_way_to_another_writer_unless_it_only_reports() {
     let hpa = "---\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec: {maxReplicas: 3, scaleTargetRef: {kind: Deployment, name: web}}";
     assert_eq!(

@@ -122,13 +122,9 @@ impl<'a> Gatherer<'a> {
                 let why = if has(Sample::Several) {
                     "its query answers with several series, and must answer with one"
                 } else {
-                    "its query answers with no number in that time"
+                    "its query answers with no number in that time: check its names and labels, --since and --until"
                 };
-                ensure!(
-                    may_be_absent && !has(Sample::Several),
-                    "{}: {why}; kubectl mas lint may tell more",
-                    about()
-                );
+                ensure!(may_be_absent && !has(Sample::Several), "{}: {why}", about());
                 self.missing.push(format!("There is no load of {}: {why}.", about()));
             } else if has(Sample::Several) {
                 self.missing.push(format!(

@@ -58,6 +58,10 @@ pub(super) fn judge(
             "--suggest needs data for more than half of the {part} of the time"
         );
     }
+    ensure!(
+        today.minutes >= 30.0,
+        "--suggest needs at least 90 minutes of the past, and better some weeks"
+    );
     let base = choice.changed.as_ref().unwrap_or(&choice.present);
     let replay = |settings: &[Setting], steps: &Range<usize>| {
         let tried = base.with(settings)?;

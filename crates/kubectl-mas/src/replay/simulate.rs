@@ -24,10 +24,9 @@ pub(super) fn simulate(
     end: usize,
 ) -> Result<Sizes> {
     let (mut sizes, grid) = (vec![None; end], past.grid);
-    let recorded = |step| {
-        past.recorded(step)
-            .map(|size| Replicas::new(size.replicas).max(policy.bounds.lowest()))
-    };
+    // From 0 replicas that it has not chosen, an autoscaler never moves (R12).
+    let lowest = policy.bounds.lowest().min(Replicas::new(1));
+    let recorded = |step| past.recorded(step).map(|size| Replicas::new(size.replicas).max(lowest));
     let needed = needs[past.first..]
         .iter()
         .flatten()

@@ -51,7 +51,8 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
     let finding = match (&outcome.search, &outcome.changed) {
         (Some(search), _) => match search.suggestions.first() {
             Some(best) => format!(
-                "in the last third, which the search has not seen, suggestion 1 {}",
+                "in the last {} hours, which the search has not seen, suggestion 1 {}",
+                figure(search.present.minutes / 60.0),
                 against(&best.score, &search.present)
             ),
             None if search.rejected.is_empty() => format!(
@@ -73,8 +74,8 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
         ),
     };
     let gaps = (present.minutes_without_data > 0.0)
-        .then(|| format!("; {} minutes have no data", figure(present.minutes_without_data)));
-    format!("{trust}: {finding}{}.", gaps.unwrap_or_default())
+        .then(|| format!(" ({} minutes have no data)", figure(present.minutes_without_data)));
+    format!("{trust}; {finding}{}.", gaps.unwrap_or_default())
 }
 
 /// What the column "changed" is.
@@ -185,7 +186,7 @@ fn of_search(search: &Search, autoscaler: &Identity) -> Vec<Block> {
         ..
     } = search;
     let how = format!(
-        "{tried} settings were tried on the time before {}. The best of them are judged on the time since.",
+        "{tried} settings were tried on the time before {}. Any that were better there are judged on the time since.",
         clock(search.unseen_since)
     );
     let told = |it: &Suggestion| match it.settings.as_slice() {

@@ -151,7 +151,7 @@ fn the_table_counts_what_happened() {
 fn a_gap_holds_the_size_and_is_never_good() {
     let case = Case::new(&json!({}), &[], &[(10, 50), (30, -1), (10, 50)]);
     assert_eq!(case.changes(), []);
-    assert!(tell::conclusion(&case.outcome(false)).ends_with("; 30 minutes have no data."));
+    assert!(tell::conclusion(&case.outcome(false)).ends_with("(30 minutes have no data)."));
 }
 
 #[test]
