@@ -58,10 +58,10 @@ async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
 
     let (code, output, errors) =
         viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
-    assert_eq!(
-        (code, errors.as_str()),
-        (1, "error: autoscalers checked: 7, findings: 6\n"),
-        "{output}"
+    // Before it there is a warning, if another test has installed the kind of KEDA.
+    assert!(
+        code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6\n"),
+        "{errors}{output}"
     );
     let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
     let found: Vec<_> = findings.iter().map(|it| json!([it["rule"], it["better"]])).collect();
