@@ -221,7 +221,7 @@ impl Source {
         if size == Size::Small {
             request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         }
-        let sent = if self.settings.url_of(text).as_str().len() <= LONGEST_URL {
+        let sent = if self.fits_a_url(text) {
             request.get_raw().await
         } else {
             request.post_raw().await
@@ -236,14 +236,10 @@ impl Source {
     fn request(&self, connection: &Connection, text: &str, namespace: &str) -> InstantQueryBuilder {
         let timeout = i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX);
         let mut request = connection.client.query(text).timeout(timeout);
-        for (name, value) in &self.settings.query_parameters {
-            request = request.query(name, value.replace(NAMESPACE, namespace));
+        for (name, value) in self.parameters(namespace) {
+            request = request.query(name, value);
         }
-        for (name, value) in self
-            .settings
-            .headers(namespace)
-            .chain(connection.credentials.iter().cloned())
-        {
+        for (name, value) in self.headers(connection, namespace) {
             request = request.header(name, value);
         }
         request
@@ -267,21 +263,31 @@ impl Source {
             ("query", text.to_owned()),
             ("timeout", format!("{}ms", self.settings.query_timeout.as_millis())),
         ]);
-        let given = self.settings.query_parameters.iter();
-        parameters.extend(given.map(|(name, value)| (*name, value.replace(NAMESPACE, namespace))));
+        parameters.extend(self.parameters(namespace));
         let url = format!("{}/api/v1/{path}", self.settings.url.as_str().trim_end_matches('/'));
         let connection = self.connections.current(&self.settings);
-        let request = if self.settings.url_of(text).as_str().len() <= LONGEST_URL {
+        let request = if self.fits_a_url(text) {
             connection.client.inner().get(url).query(&parameters)
         } else {
             connection.client.inner().post(url).form(&parameters)
         };
-        let headers = self
-            .settings
-            .headers(namespace)
-            .chain(connection.credentials.iter().cloned());
+        let headers = self.headers(&connection, namespace);
         let sent = request.headers(headers.collect()).send().await;
         self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
+    }
+
+    fn fits_a_url(&self, text: &str) -> bool {
+        self.settings.url_of(text).as_str().len() <= LONGEST_URL
+    }
+
+    fn parameters(&self, namespace: &str) -> impl Iterator<Item = (&'static str, String)> {
+        let given = self.settings.query_parameters.iter();
+        given.map(move |(name, value)| (*name, value.replace(NAMESPACE, namespace)))
+    }
+
+    fn headers(&self, connection: &Connection, namespace: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
+        let credentials = connection.credentials.iter().cloned();
+        self.settings.headers(namespace).chain(credentials)
     }
 
     /// Reads a body under the cap, counted as it arrives and after decompression.

@@ -48,8 +48,13 @@ pub(super) struct SizeQuery {
     pub(super) name: &'static str,
     pub(super) replicas: String,
     pub(super) ready: Option<String>,
-    /// It has the size that an evaluation has found, which the one before has set.
-    pub(super) is_ours: bool,
+}
+
+impl SizeQuery {
+    /// Ours has the size that an evaluation has found, which the one before has set.
+    pub(super) fn is_ours(&self) -> bool {
+        self.name == OURS
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -69,6 +74,10 @@ impl Hints {
             );
         }
         Ok(())
+    }
+
+    fn matchers(&self) -> impl Iterator<Item = String> {
+        self.labels.iter().map(|(name, value)| equal(name, value))
     }
 
     pub(super) fn query(&self, metric: &Metric) -> Option<&str> {
@@ -111,7 +120,6 @@ impl Queries<'_> {
                 name,
                 replicas: of(name),
                 ready: ready.map(of),
-                is_ours: name == OURS,
             }
         };
         let known = SIZES.into_iter().filter(|(kind, ..)| *kind == target.kind);
@@ -150,12 +158,7 @@ impl Queries<'_> {
 
     /// How many targets Prometheus has.
     pub(super) fn scrape_targets(self) -> String {
-        let given: Vec<_> = self
-            .hints
-            .labels
-            .iter()
-            .map(|(name, value)| equal(name, value))
-            .collect();
+        let given: Vec<_> = self.hints.matchers().collect();
         format!("count(up{{{}}})", given.join(", "))
     }
 
@@ -230,7 +233,7 @@ impl Queries<'_> {
     }
 
     fn selector(self, metric: &str, matchers: &[String]) -> String {
-        let given = self.hints.labels.iter().map(|(name, value)| equal(name, value));
+        let given = self.hints.matchers();
         let all = [equal("namespace", &self.autoscaler.namespace)]
             .into_iter()
             .chain(given);

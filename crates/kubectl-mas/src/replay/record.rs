@@ -31,7 +31,7 @@ pub(super) async fn read(
         let Some(mut replicas) = counts(ranges, "the recorded sizes", &query.replicas).await? else {
             continue;
         };
-        if query.is_ours {
+        if query.is_ours() {
             let late = grid.steps_in(interval.duration());
             replicas = (0..grid.steps)
                 .map(|step| replicas[step].and(replicas.get(step + late).copied().flatten().or(replicas[step])))
@@ -52,9 +52,13 @@ pub(super) async fn read(
         };
         return Ok((Some(record), ready_after));
     }
-    let looked_for = |SizeQuery { replicas, is_ours, .. }: &SizeQuery| {
-        let exporter = if *is_ours { "the operator" } else { "kube-state-metrics" };
-        format!("{replicas} from {exporter}")
+    let looked_for = |query: &SizeQuery| {
+        let exporter = if query.is_ours() {
+            "the operator"
+        } else {
+            "kube-state-metrics"
+        };
+        format!("{} from {exporter}", query.replicas)
     };
     let looked_for: Vec<_> = queries.iter().map(looked_for).collect();
     missing.push(format!(
