@@ -46,8 +46,11 @@ async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
         // The `wget` of Debian's busybox crashes if it is given a timeout.
         let load = read(ns, "cpu-and-memory", "load.yaml").replace(" -T 2", "");
         apply(ns, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
-        tokio::join!(follows_its_cpu(ns), sleeps_and_wakes(ns), adapter(ns, &real));
-        replays_its_cpu(ns, &monitoring).await;
+        tokio::join!(
+            follows_its_cpu(ns, &monitoring),
+            sleeps_and_wakes(ns),
+            adapter(ns, &real)
+        );
         real.adapter.kill();
         ns.wait_told("web", "is installed for custom.metrics.k8s.io and does not answer")
             .await;
@@ -71,42 +74,37 @@ async fn apply_files(ns: &TestNamespace, example: &str, files: &[&str]) {
     apply(ns, &files, &[IMAGES, SMALL_AND_SOON].concat()).await;
 }
 
-async fn follows_its_cpu(ns: &TestNamespace) {
-    wait_available(ns, "nginx", 5).await;
-    ns.installation
-        .kubectl(&["delete", "job/request-load", "--namespace", &ns.namespace])
-        .await;
-    wait_available(ns, "nginx", 2).await;
-    show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
-}
-
-/// From cAdvisor and kube-state-metrics alone. When a change comes depends on the machine, so that is shown and not judged.
-async fn replays_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
+/// The replay reads cAdvisor at other times than metrics-server, and how much it sees depends on the machine. So the load
+/// lasts until both have grown, and the sizes of the replay are shown, not judged.
+async fn follows_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
     let plugin = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../debug/kubectl-mas");
     let (plugin, namespace, url) = (plugin.display(), &ns.namespace, monitoring.prometheus.url());
     let replay = format!("{plugin} replay nginx -n {namespace} --prometheus {url} --since 30m");
-    patiently(
-        "the record and the replay have grown to the maximum, and shrunk",
-        DEADLINE,
-        || async {
-            let outcome: Value =
-                serde_json::from_str(&ns.installation.reader.run(&format!("{replay} -o json")).await).unwrap();
-            let has_followed = |run: &str| {
-                let mut sizes = outcome[run]["replicas"]
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .map(|change| &change[1]);
-                sizes.any(|size| size == 5) && sizes.any(|size| size == 2)
-            };
-            assert_eq!(outcome["trust"]["source"], "kube_deployment_spec_replicas");
-            (has_followed("recorded") && has_followed("present"))
-                .then_some(())
-                .ok_or(outcome.to_string())
-        },
-    )
-    .await;
+    wait_available(ns, "nginx", 5).await;
+    wait_replay(ns, &replay, "have grown", |size| size > 2).await;
+    ns.installation
+        .kubectl(&["delete", "job/request-load", "--namespace", namespace])
+        .await;
+    wait_available(ns, "nginx", 2).await;
+    show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
+    wait_replay(ns, &replay, "have shrunk", |size| size == 2).await;
     eprintln!("{}", ns.installation.reader.run(&replay).await);
+}
+
+/// Until the last size fits, both as it is recorded and as it is replayed, from cAdvisor and kube-state-metrics alone.
+async fn wait_replay(ns: &TestNamespace, replay: &str, what: &str, fits: impl Fn(u64) -> bool) {
+    // It fails while Prometheus has no load yet.
+    let command = format!("{replay} -o json 2>&1 || true");
+    patiently(&format!("the record and the replay {what}"), DEADLINE, || async {
+        let printed = ns.installation.reader.run(&command).await;
+        let outcome: Value = serde_json::from_str(&printed).unwrap_or_default();
+        let last = |run: &str| outcome[run]["replicas"].as_array()?.last()?[1].as_u64();
+        let both_fit = ["recorded", "present"].iter().all(|run| last(run).is_some_and(&fits));
+        (both_fit && outcome["trust"]["source"] == "kube_deployment_spec_replicas")
+            .then_some(())
+            .ok_or(printed)
+    })
+    .await;
 }
 
 async fn sleeps_and_wakes(ns: &TestNamespace) {

@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::Path;
 
 use autoscaler_testkit::audit::{Mark, Request};
+use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::keep_logs;
 use autoscaler_testkit::wait::{eventually, patiently};
 use futures::FutureExt;
@@ -58,6 +59,12 @@ pub(crate) async fn with_unchecked_namespace(name: &'static str, test: impl Asyn
             ),
             // What failed first is what counts.
             Err(error) => eprintln!("what there is to know of the cluster could not be kept: {error}"),
+        }
+        // Else every later test that uninstalls would wait for its namespace to go.
+        if let Some(installation) = installed()
+            && let Err(error) = RealMetrics::unregister(&installation.cluster.plane).await
+        {
+            eprintln!("the metrics APIs could not be taken away: {error}");
         }
         resume_unwind(failure);
     }

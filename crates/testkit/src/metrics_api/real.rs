@@ -56,6 +56,11 @@ impl RealMetrics {
 
     /// Ends both, and takes their APIs away.
     pub async fn end(self, plane: &ControlPlane) -> Result<(), PlaneError> {
+        Self::unregister(plane).await
+    }
+
+    /// Takes their APIs away, if they are there. While an API is registered and does not answer, no namespace can be deleted.
+    pub async fn unregister(plane: &ControlPlane) -> Result<(), PlaneError> {
         unregister(plane, &ALL).await
     }
 }

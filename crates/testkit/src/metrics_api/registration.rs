@@ -51,13 +51,13 @@ pub(super) async fn register(plane: &ControlPlane, port: u16, apis: &[(&str, &st
     Ok(())
 }
 
-/// While an API is registered and away, no namespace can be deleted.
 pub(super) async fn unregister(plane: &ControlPlane, apis: &[(&str, &str)]) -> Result<(), PlaneError> {
     let api_services: Api<APIService> = Api::all(plane.client_as_admin());
     for (group, version) in apis {
-        api_services
-            .delete(&format!("{version}.{group}"), &DeleteParams::default())
-            .await?;
+        let name = format!("{version}.{group}");
+        if api_services.get_opt(&name).await?.is_some() {
+            api_services.delete(&name, &DeleteParams::default()).await?;
+        }
     }
     Ok(())
 }
