@@ -174,7 +174,7 @@ node-packages: ## Install from Debian or Ubuntu what a real node needs and the m
 
 ##@ Looking for trouble, and for time
 
-# Such as `series:10000 hpa:200`: only those are made, and no page is written.
+# Such as `series:10000 hpa:200`: only those are made, and no page is written. The other names are plain, hpa-raised and keda.
 RUNS ?=
 RESULTS := $(BUILT)/bench
 

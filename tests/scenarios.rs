@@ -1,4 +1,4 @@
-//! Every scenario file below `tests/scenarios`, one test for each scenario. `tests/scenarios/README.md` has the language.
+//! Every scenario file below `tests/scenarios`, one test for each scenario. `tests/scenarios/README.md` has an example.
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -1,5 +1,23 @@
-# RabbitMQ 3.10 or newer. Draining, growing, shrinking and forgetting are commands there, not HTTP: a sidecar maps these URLs to
-# them. docs/reference/profiles.md has its contract.
+# RabbitMQ 3.10 or newer. It cannot be drained over HTTP, so a sidecar on port 15680 does that, like the one in examples/rabbitmq.
+# Each request does what the commands beside it do. It answers with status 200 and JSON. An error is a 500, never a guess.
+#
+#   GET /members          rabbitmqctl cluster_status
+#     members: all disk and RAM nodes, plus any node that the MQTT plugin still lists in its Raft group
+#     running: those that run; partitions: the number of nodes that see a partition
+#   GET /node             the same, rabbitmq-diagnostics check_if_node_is_quorum_critical, rabbitmqctl list_connections
+#     draining, critical: booleans; connections: the number of clients of this node
+#   GET /queues?node=N    rabbitmqctl list_queues name type members pid auto_delete exclusive
+#     classic: how many classic queues on N are neither exclusive nor auto-delete; quorum: quorum queues with a member on N
+#     short: those of them with fewer than min(3, other running nodes) members elsewhere
+#     Queues of stopped nodes count too, and streams count as quorum queues.
+#   POST /grow?without=N  rabbitmq-queues grow NODE all, for each running node except N, until `short` is 0
+#   POST /drain, /revive  rabbitmq-upgrade drain, rabbitmq-upgrade revive
+#   POST /shrink?node=N   rabbitmq-queues shrink N; it answers once no queue has a member on N
+#   POST /forget?node=N   rabbitmqctl decommission_mqtt_node N, then forget_cluster_node N; it succeeds if N is no member, too
+#   GET /ready            the readiness probe of the pod, without the credential: 503 while the broker starts or is drained
+#
+# Each POST answers {}. The commands themselves are too slow for the operator's time limits: each starts its own Erlang VM.
+# The port must be closed while the broker is stopped: that is how the operator knows it.
 #
 # What lives on one node only is lost with it: as long as there is a classic queue on the member (a persistent session of MQTT
 # is one, unless they are quorum queues), it does not leave. Queues that go with their client do not count.

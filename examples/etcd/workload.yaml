@@ -12,6 +12,17 @@ data:
   etcd.yaml: |
     auto-compaction-mode: periodic
     auto-compaction-retention: 1h
+  # With TLS, all members share a certificate for *.etcd.NAMESPACE.svc.cluster.local, with the usages `server auth` and
+  # `client auth`. Mount its Secret into both containers at /etc/etcd-tls, and let CLIENT_URL and LISTEN_CLIENT_URL begin with
+  # https. Port 2381 needs no certificate: add it to the container and to the Service etcd, and use it in readinessProbe and
+  # scrape.yaml. Then take the "# " from these lines:
+  #   client-transport-security: {client-cert-auth: true, trusted-ca-file: /etc/etcd-tls/ca.crt,
+  #     cert-file: /etc/etcd-tls/tls.crt, key-file: /etc/etcd-tls/tls.key}
+  #   listen-metrics-urls: http://0.0.0.0:2381
+  # .curlrc: |
+  #   cacert = /etc/etcd-tls/ca.crt
+  #   cert = /etc/etcd-tls/tls.crt
+  #   key = /etc/etcd-tls/tls.key
   join.sh: |
     #!/bin/sh
     # Writes the file that this member starts with. A member without data is first added to the cluster, by a member that

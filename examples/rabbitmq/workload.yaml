@@ -47,10 +47,10 @@ data:
         halt()."
     fi
     exec "$@"
-  # What it does: docs/reference/profiles.md, "The sidecar of RabbitMQ".
+  # What it does: the head of config/profiles/rabbitmq.yaml.
   sidecar.escript: |
     #!/usr/bin/env escript
-    %% Stands beside a RabbitMQ node and lets the operator drain, grow, shrink and forget over HTTP: see docs/reference/profiles.md.
+    %% Stands beside a RabbitMQ node and lets the operator drain, grow, shrink and forget over HTTP.
     %%
     %% It calls in the node what RabbitMQ's commands call there. A command itself starts an Erlang of its own, which takes a second
     %% of a processor, and each pod is asked every second while a member leaves.

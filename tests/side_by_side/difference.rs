@@ -94,17 +94,14 @@ impl Difference {
             Self::Runs => (REMEMBERED, "recommendations within a tenth of a window count as one"),
             Self::OnePath => ("One path, with or without behavior", "runs older code"),
             Self::ChangesAreKept => (REMEMBERED, "until the longest policy period has passed"),
-            Self::ForeignChanges => ("What others do to the size", "Here it is noticed"),
+            Self::ForeignChanges => ("What others do to the size", "Here the new size"),
             Self::CorrectedAndDecided => (NO_NUMBER, "the metrics count in the same evaluation"),
             Self::PodsShrinkFromSpec => (NOT_READY, "the ratio is multiplied by"),
             Self::PodsGrowFromSpec => (NOT_READY, "a metric above its target value never scales down"),
             Self::ForeignSamples => (NOT_OURS, "A sample of any other pod counts for nothing"),
             Self::YoungPods => (NOT_READY, "a pod that is younger than the query's range"),
             Self::SucceededPods => (NOT_OURS, "The HPA still counts a Succeeded pod"),
-            Self::SamplesOfRemoved => (
-                NO_NUMBER,
-                "a second shrink waits until the samples are from after the first",
-            ),
+            Self::SamplesOfRemoved => (NO_NUMBER, "a second scale down waits for samples from after the first"),
             Self::SurgeIsNoCapacity => (NOT_READY, "does not count a rollout's extra pods (surge) as capacity"),
         }
     }

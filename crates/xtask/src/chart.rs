@@ -1,4 +1,6 @@
 //! Whether the chart and `config/` install the same, as the real helm and kubectl render them.
+//!
+//! The chart's templates read the manifests of `config/` through symbolic links, and change only what the values say.
 
 use std::collections::BTreeMap;
 use std::path::Path;

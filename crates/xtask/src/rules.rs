@@ -30,7 +30,7 @@ pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
             named.note(&path, &read(&file)?);
         }
     }
-    Ok(named.violations(&headings(&page)))
+    Ok(named.violations(&titles(&page)))
 }
 
 /// The numbers found.
@@ -65,10 +65,10 @@ impl Named {
     }
 }
 
-/// `### R5a A hostile query …`
-fn headings(page: &str) -> BTreeSet<String> {
+/// `**R5a A hostile query harms no other.** …`
+fn titles(page: &str) -> BTreeSet<String> {
     page.lines()
-        .filter_map(|line| line.strip_prefix("### "))
+        .filter_map(|line| line.strip_prefix("**"))
         .filter_map(|title| rule(title.split(' ').next()?))
         .collect()
 }
@@ -127,9 +127,9 @@ mod tests {
     }
 
     #[test]
-    fn the_home_of_a_rule_is_its_heading() {
-        let page = "# The rules\n### R1 No probe\nSee R7.\n### R5a Hostile\n#### R9\n### Readings\n";
-        assert_eq!(headings(page), rules(&["R1", "R5a"]));
+    fn the_home_of_a_rule_is_its_title() {
+        let page = "# The rules\n**R1 No probe.** See R7.\n**R5a Hostile.**\n- **R9**\n**Readings** count\n";
+        assert_eq!(titles(page), rules(&["R1", "R5a"]));
     }
 
     #[test]

@@ -140,8 +140,7 @@ async fn every_object_of_the_guides_is_taken_by_the_api_server() {
 
 #[tokio::test]
 async fn members_with_tls_have_a_profile_that_says_so_and_their_certificates_mounted() {
-    const PAGE: &str = "docs/guide/stateful.md";
-    let profiles = rendered(30, &block(PAGE, "profiles/kustomization.yaml")).await;
+    let profiles = rendered(30, &overlay("profile-with-tls")).await;
     let etcd = profiles
         .iter()
         .find(|profile| profile["metadata"]["name"] == "etcd")

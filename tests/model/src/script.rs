@@ -1,4 +1,4 @@
-//! Scenario files of members: what happens to a cluster in virtual time, and what becomes of it. `scenarios/README.md` has the
+//! Scenario files of members: what happens to a cluster in virtual time, and what becomes of it. `script/parser.rs` has the
 //! language.
 //!
 //! ```text

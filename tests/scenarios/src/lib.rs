@@ -1,4 +1,4 @@
-//! Scenario files: what one autoscaler decides in virtual time. `README.md` beside this crate has the language.
+//! Scenario files: what one autoscaler decides in virtual time. `parser.rs` has the language.
 //!
 //! ```text
 //! text -> parse -> Scenario -> run -> Mismatches

@@ -1,4 +1,44 @@
-//! From text to scenarios. Strict: what the language of `README.md` does not know is refused, with its line.
+//! From text to scenarios. Strict: what this language does not know is refused, with its line.
+//!
+//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few words: write
+//! `?`, and the error message lists them. `tests/scenarios/README.md` has an example, and the order of statements.
+//!
+//! ```text
+//! policy                                          # what is left out has the default of the custom resource
+//!     bounds MIN MAX                              # required, as is one metric
+//!     interval TIME
+//!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME] [perPod]
+//!     scaleUp|scaleDown [window TIME] [tolerance N] [select ?] [pods|percent N per TIME]...
+//!     cooldown [up TIME] [down TIME]
+//!     fallback after TIME minReplicas N
+//! load TIME                                       # the time between two samples
+//!     NAME{LABEL="VALUE"} SAMPLE...               # as promtool writes them: 5  5x3  0+10x3  _  _x3  stale
+//! event TIME replicas N                           # somebody sets spec.replicas
+//! event TIME recreated N                          # another target takes the place of this one
+//! event TIME ready N|unknown|at-once|after TIME   # how many replicas are ready, or when new ones become ready
+//! event TIME rollout N of N [until TIME]          # updated replicas, all replicas, and when it counts as stuck
+//! event TIME rollout unobserved|over              # its controller has not seen the newest spec, or the rollout has ended
+//! event TIME pods ? web-0...                      # the state of these pods
+//! event TIME source answers|warns|? [for NAME]    # how Prometheus answers, for one metric or for all
+//! event TIME skew [-]TIME                         # between the clocks of the operator and the API server
+//! event TIME clock [-]TIME                        # how far ahead the clock of the next operator is
+//! event TIME mode|status ?                        # the mode; whether the API server accepts a status
+//! event TIME policy SETTING                       # replaces a setting; all but interval
+//! event TIME restart graceful|crash for TIME      # how the operator ends, and how long no other one runs
+//! at TIME N [-> N] [wants N] because WORD... [next TIME|never]
+//!     summary "TEXT"
+//! ```
+//!
+//! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy` and `mode`, and at the end of a
+//!   `restart`. An `at` at another time is an error.
+//! - **Queries** are a selector, its `rate`, or the `sum` of either.
+//! - **The target** is the StatefulSet `web` in the namespace `default`, with one pod for each replica. A metric with
+//!   `perPod` reads series such as `load{namespace="default",pod="web-0"}`. Pods that exist at 0s are a day old.
+//! - **Counts**: `4` stays at four, `4 -> 6` changes it. `wants` is the largest proposal before any limit, if that is
+//!   another count. `next` is the time at which a change that is held back may come.
+//! - **`because`** has all words that apply, in the order of the decision. `reasons.rs` says what
+//!   each means. With several metrics, prefix the metric's name: `load:above-target`. `crates/core/src/reading.rs`
+//!   explains the states of a reading and their reasons.
 
 mod policy;
 mod promql;

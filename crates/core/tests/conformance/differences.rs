@@ -1,5 +1,5 @@
 //! Where we differ from the HPA on purpose: each row with both results, by reason. `docs/reference/hpa-differences.md` has
-//! exactly these rows; see `guide`.
+//! each reason, and one of its rows; see `guide`.
 
 /// One row in which we decide otherwise.
 pub(super) struct Difference {
@@ -30,7 +30,7 @@ pub(super) const TOPICS: &[Topic] = &[
     Topic {
         heading: "Exact numbers",
         differences: &[
-            row("K5", "50 replicas at 7 % of a target of 50 %", 8, 7),
+            row("K5", "50 replicas at 7 % of requests, target 50 %", 8, 7),
             row("K6", "25 replicas at 28 % of a target of 100 %", 8, 7),
             row("K7", "100 replicas at 44 % of a target of 80 %", 56, 55),
             row("K8.1", "scaleUp 10 percent, from 100", 111, 110),
@@ -40,6 +40,7 @@ pub(super) const TOPICS: &[Topic] = &[
             row("K9.2", "scaleDown 90 percent, from 20", 1, 2),
             row("K9.4", "scaleDown 80 percent, from 10", 1, 2),
             row("K9.5", "scaleDown 30 percent, from 90", 62, 63),
+            row("K33", "3 replicas, 1 to 10 allowed, External metric at -5", 10, 1),
             row(
                 "K43",
                 "a total that asks for 3,000,000,000 replicas, 1 to 10 allowed (Object metric)",
@@ -65,7 +66,7 @@ pub(super) const TOPICS: &[Topic] = &[
             ),
             row(
                 "K28",
-                "`value` 1 and the metric at 1.95, 5 replicas of which 1 is ready",
+                "target `value` 1 and the metric at 1.95, 5 replicas of which 1 is ready",
                 2,
                 5,
             ),
@@ -146,13 +147,9 @@ pub(super) const TOPICS: &[Topic] = &[
         ],
     },
     Topic {
-        heading: "Exact numbers",
-        differences: &[row("K33", "3 replicas, 1 to 10 allowed, External metric at -5", 10, 1)],
-    },
-    Topic {
         heading: "Zero",
         differences: &[
-            row("K11", "asleep, scaleUp only in percent, the metrics ask for 30", 0, 1),
+            row("K11", "0 replicas, only `Percent` policies for scaling up, the metrics ask for 30", 0, 1),
             row("E33", "5 replicas, no load since just now, no window", 0, 1),
             row("D1.3", "the same with 1 replica, without `behavior`", 0, 1),
             row("D3.3", "the same with 1 replica", 0, 1),
@@ -161,9 +158,9 @@ pub(super) const TOPICS: &[Topic] = &[
     Topic {
         heading: "One path, with or without behavior",
         differences: &[
-            row("K14.1", "without `behavior`, from 1, the metrics ask for 100", 4, 5),
-            row("K14.2", "without `behavior`, from 2, the metrics ask for 100", 4, 6),
-            row("K14.3", "without `behavior`, from 3, the metrics ask for 100", 6, 7),
+            row("K14.1", "1 replica, no `behavior`, the metrics ask for 100", 4, 5),
+            row("K14.2", "2 replicas, no `behavior`, the metrics ask for 100", 4, 6),
+            row("K14.3", "3 replicas, no `behavior`, the metrics ask for 100", 6, 7),
             row(
                 "K17",
                 "without `behavior`, 4 replicas, 10 recommended a minute ago, 2 now",
@@ -202,7 +199,7 @@ pub(super) const TOPICS: &[Topic] = &[
             ),
             row(
                 "K45.after",
-                "5 replicas, no metric readable for 10 minutes, then one that asks for 2: the count at once",
+                "5 replicas, no metric for 10 minutes, then one that asks for 2",
                 2,
                 5,
             ),

@@ -1,8 +1,6 @@
-//! `docs/reference/hpa-differences.md` says what the tests say: its rows are the differences.
+//! `docs/reference/hpa-differences.md` says what the tests say: its examples are among the differences.
 
-use std::collections::BTreeSet;
-
-use super::differences::{Difference, TOPICS, all};
+use super::differences::{Difference, TOPICS};
 
 const GUIDE: &str = include_str!("../../../../docs/reference/hpa-differences.md");
 
@@ -20,29 +18,14 @@ fn line(difference: &Difference) -> String {
 }
 
 #[test]
-fn every_difference_stands_in_the_guide_under_its_reason() {
-    for topic in TOPICS {
-        let lines: BTreeSet<&str> = chapter(&format!("## {}", topic.heading)).collect();
-        for difference in topic.differences {
-            let line = line(difference);
-            assert!(
-                lines.contains(line.as_str()),
-                "under {:?} the guide lacks\n{line}",
-                topic.heading
-            );
-        }
-    }
-}
-
-#[test]
-fn the_guide_has_no_difference_that_is_not_one() {
-    let known: BTreeSet<String> = all().map(line).collect();
-    let told: Vec<&str> = GUIDE
-        .lines()
-        .filter(|line| line.starts_with('|') && !line.starts_with("|---") && !line.starts_with("| row "))
-        .collect();
-    assert_eq!(told.len(), known.len());
-    for line in told {
-        assert!(known.contains(line), "no test bears out\n{line}");
+fn every_reason_has_a_chapter_and_an_example_that_a_test_bears_out() {
+    let table = GUIDE.lines().filter(|line| line.starts_with('|'));
+    let examples: Vec<&str> = table.skip(2).collect();
+    assert_eq!(examples.len(), TOPICS.len());
+    for (topic, example) in TOPICS.iter().zip(examples) {
+        let heading = topic.heading;
+        assert_ne!(chapter(&format!("## {heading}")).count(), 0);
+        let is_known = topic.differences.iter().any(|difference| line(difference) == example);
+        assert!(is_known, "no test of {heading:?} bears out\n{example}");
     }
 }

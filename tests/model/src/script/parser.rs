@@ -1,4 +1,41 @@
-//! From text to scenarios. Strict: what the language of `scenarios/README.md` does not know is refused, with its line.
+//! From text to scenarios. Strict: what this language does not know is refused, with its line.
+//!
+//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few words: write
+//! `?`, and the error message lists them. `tests/scenarios/README.md` has an example, and the order of statements.
+//!
+//! ```text
+//! policy                                # each setting may be left out
+//!     bounds MIN MAX                    # default 1 5; there are never more than 5 members
+//!     ordinals from N                   # spec.ordinals.start; default 0
+//!     members leave|are-forgotten|are-shut-out   # as in VerneMQ (default), RabbitMQ, or Elasticsearch (by its exclude list)
+//!     claims none|deleted|kept          # what is left of a pod that is removed; default none
+//!     pods|sizes|quorum ?               # podManagementPolicy, and two fields of the profile; default in-order, any, one
+//! event TIME replicas N                 # somebody sets spec.replicas
+//! event TIME wish N [not-fresh]         # what the metrics ask for from now on
+//! event TIME evict|crash N              # the pod of member N is deleted, or only its process ends
+//! event TIME rejoin N                   # a member that has left joins again, with its old data
+//! event TIME delete-claim N             # the claim of a pod that is gone
+//! event TIME hold|release ? [N]         # pauses or resumes an activity, such as a leave, for one pod or all
+//! event TIME act ?                      # what becomes of the request that is sent next
+//! event TIME forget|shut-out N          # a person sets this annotation, or puts a name on the list of Elasticsearch
+//! event TIME abort|retry op-N           # a person sets this annotation; the first operation is op-1
+//! event TIME autoscaler|gate|target ?   # its state from now on
+//! event TIME progress N|unknown         # what the profile reads while a member leaves
+//! event TIME policy bounds|ordinals ... # edits this setting
+//! event TIME profile|leader|status ?    # one of "profile edited", "leader another", "status wiped"
+//! event TIME restart for TIME           # the operator is killed for this long
+//! at TIME REPLICAS members N... [unready N...] [shut-out N...] [ended leave|join|forget N ?]... NOW
+//!     summary "TEXT"                    # what a user reads of the operation
+//!     result "TEXT"                     # what a user reads of the one that ended last
+//! ```
+//!
+//! - **`ended`** names each operation that has ended since the `at` above. `NOW` is `idle ?`, `down` if no operator runs,
+//!   or an operation with what it waits for or sends, such as `leave 2 Drained waits proof`.
+//! - **Each second** the operator checks the cluster, and an `at` states the result. Then the operator's requests arrive,
+//!   and everything advances unless it is on `hold`. The times of the profile are a few seconds (`environment.rs`).
+//! - **Mistakes** of the operator, such as removing a pod before its member has left, make every later `at` fail.
+//! - **Not imitated**: clocks, and the windows and cooldowns of decisions. There is one decision each second.
+//! - `words.rs` explains each phase, each wait, and each reason why nothing begins.
 
 mod sentence;
 

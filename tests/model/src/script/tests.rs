@@ -15,15 +15,6 @@ event 0s replicas 3
 at 1s 3 members 0 1 2 idle at-goal
 ";
 
-#[test]
-fn the_example_of_the_readme_is_read_and_met() {
-    let readme = include_str!("../../scenarios/README.md");
-    let example = readme.split("```").nth(1).unwrap();
-    let scenarios = parse(example).unwrap();
-    assert_eq!(scenarios.len(), 1);
-    assert_eq!(run(&scenarios[0], Form::Uninterrupted), []);
-}
-
 #[rstest]
 #[case(
     2,
