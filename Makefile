@@ -50,7 +50,7 @@ help: ## List the targets
 .PHONY: demo
 demo: export CARGO_TERM_COLOR := auto
 demo: toolchain go ## Watch a Deployment and a StatefulSet follow PromQL on a real control plane (KEEP=1 stays up)
-	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 5 on Debian 12 with micromamba. The demo takes a minute."
+	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 6 on Debian 12 with micromamba. The demo takes a minute."
 	@$(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas
 	@$(PROGRAMS)/demo
 

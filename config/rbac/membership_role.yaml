@@ -22,6 +22,7 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
+# Whether one pod fewer is allowed.
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list]

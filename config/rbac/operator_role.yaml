@@ -26,6 +26,7 @@ rules:
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers/status]
   verbs: [patch]
+# Targets, and the owners of pods.
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
   verbs: [get, list, watch]
@@ -44,6 +45,7 @@ rules:
 - apiGroups: [keda.sh]
   resources: [scaledobjects]
   verbs: [list, watch]
+# To tell what happened, and to read why a target gets no pods.
 - apiGroups: [""]
   resources: [events]
   verbs: [create, list]

@@ -33,7 +33,7 @@ spec:
       expr: leaving.name in json.persistent['cluster.routing.allocation.exclude._name'].split(',')
     act:
       to: AnySurvivor
-      # The whole list is one text: what stands there is read first.
+      # The whole list is one text: what stands there is read first. Two writers at the same moment can undo each other.
       forEach:
         http: {path: /_cluster/settings, query: [{name: flat_settings, value: "true"}]}
         expr: >-

@@ -9,7 +9,8 @@
 //! - [`convert`]: from what was written to the core's policy, or an error that names the field.
 //! - [`schema`]: the `CustomResourceDefinition`s exactly as they are installed.
 //!
-//! Nothing here talks to a cluster.
+//! Nothing here talks to a cluster. An optional field is an `Option` with `skip_serializing_if`, and [`convert`] checks each
+//! bound again.
 
 pub mod annotations;
 pub mod autoscaler;

@@ -102,7 +102,7 @@ fn ratios(runs: &[Figures]) -> String {
     ];
     quotients(&pairs.map(|(other, size)| {
         (
-            format!("{} at {size}", other.title()),
+            format!("{} (N = {size})", other.title()),
             find(runs, other, size),
             find(runs, Plain, size),
         )

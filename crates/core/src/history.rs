@@ -8,7 +8,7 @@
 //!
 //! After an interruption a hold says `HistoryUncertain` where recommendations were missed. What is known but for its time
 //! is told as always: a change of size without a status was made at the start (R15), the open run may have gone on until
-//! then (R13), and a gap in the data that had been seen ended then.
+//! then, and a gap in the data that had been seen ended then.
 
 mod changes;
 mod codec;

@@ -88,6 +88,9 @@ pub enum Effect {
 }
 
 /// How long what was seen may be acted on when the replicas are lowered (M2).
+///
+/// A process that restarts in this time can join again, and no API prevents that. The others then forget it before the
+/// operation ends.
 pub const PROOF_LIFETIME: jiff::SignedDuration = jiff::SignedDuration::from_secs(2);
 
 /// What is waited for. Nothing but the world ends it: no attempt is ever the last one.

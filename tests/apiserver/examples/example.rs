@@ -109,7 +109,7 @@ impl Example {
         }
     }
 
-    /// What the README has `sed` do.
+    /// As `examples/README.md` says for another namespace.
     fn in_this_namespace(&self, text: &str) -> String {
         assert!(text.contains(WRITTEN_FOR), "a query without a namespace: {text}");
         text.replace(WRITTEN_FOR, &format!(r#"namespace="{}""#, self.env.namespace))

@@ -1,7 +1,7 @@
 //! R16: interrupted at every evaluation and every write, after any downtime, with writes that are late or lost, a
 //! decision is never a larger step and never an earlier shrink than that of one who knows everything.
 //!
-//! Two things are left out (`docs/decisions.md`, Memory after an interruption): cooldowns and budgets after two or more
+//! Two things are left out: cooldowns and budgets after two or more
 //! changes of size of which no status tells (their sum is noticed, R15; when they cancel each other, nothing is), for which
 //! windows hold all the same; and what follows on a fallback of which nobody knew that it began.
 

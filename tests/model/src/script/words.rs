@@ -90,7 +90,7 @@ pub const WAITS: [Row; 26] = [
     (&["soon"], "nothing: it looks again at once"),
 ];
 
-/// Why no operation is under way, in the order of the README.
+/// Why no operation is under way.
 pub const IDLES: [Row; 13] = [
     (&["at-goal"], "the cluster has the size wished for"),
     (
