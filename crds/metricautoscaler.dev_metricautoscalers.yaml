@@ -459,7 +459,7 @@ spec:
                   x-kubernetes-validations:
                   - message: "a metric needs a source: set prometheus.query"
                     rule: has(self.prometheus)
-                  - message: "with perPod set target.averageValue: what each pod should carry"
+                  - message: "with perPod, set target.averageValue: what each pod should carry"
                     rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)"
                 maxItems: 8
                 minItems: 1
@@ -1868,9 +1868,9 @@ spec:
                       put target beside prometheus; for other types of metric put it inside, as in
                       resource.target
                   - rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
-                    message: "with perPod set target.averageValue: what each pod should carry"
+                    message: "with perPod, set target.averageValue: what each pod should carry"
                   - rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"
-                    message: for a query set prometheus.maxSampleAgeSeconds
+                    message: for a query, put maxSampleAgeSeconds inside prometheus
                     fieldPath: .maxSampleAgeSeconds
                   - rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
                     message: "a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod"

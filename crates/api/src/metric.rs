@@ -19,7 +19,7 @@ use crate::quantity::{POSITIVE_MESSAGE, POSITIVE_RULE};
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.prometheus)").message("a metric needs a source: set prometheus.query"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)")
-    .message("with perPod set target.averageValue: what each pod should carry"))]
+    .message("with perPod, set target.averageValue: what each pod should carry"))]
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
     /// label of at most 63 characters, such as publish-rate.

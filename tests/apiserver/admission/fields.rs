@@ -317,7 +317,7 @@ async fn j24_a_metric_of_every_pod_is_compared_with_an_average() {
     let refusal = refused("metrics.0", per_pod(json!({"value": 5}))).await;
     assert_eq!(
         refusal,
-        ["spec.metrics[0]: Invalid value: with perPod set target.averageValue: what each pod should carry"]
+        ["spec.metrics[0]: Invalid value: with perPod, set target.averageValue: what each pod should carry"]
     );
     let stored = submit(&autoscaler_with("metrics.0", per_pod(json!({"averageValue": 5}))))
         .await

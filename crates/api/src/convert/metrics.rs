@@ -107,7 +107,7 @@ fn of_query(path: &str, name: &str, metric: &Metric, prometheus: &PrometheusQuer
     if prometheus.per_pod.is_some() && kind == TargetKind::Value {
         return Err(SpecError::new(
             path,
-            "with perPod set averageValue: what each pod should carry",
+            "with perPod, set averageValue: what each pod should carry",
         ));
     }
     amount_of(&format!("{path}.{field}"), name, kind, &amount)

@@ -273,7 +273,7 @@ fn a_metric_of_an_unknown_kind_does_not_fail_the_policy() {
 #[case(
     "metrics.0",
     json!({"name": "rate", "prometheus": {"query": "m", "perPod": {}}, "target": {"value": 1}}),
-    "spec.metrics[0].target: with perPod set averageValue: what each pod should carry"
+    "spec.metrics[0].target: with perPod, set averageValue: what each pod should carry"
 )]
 #[case("metrics.0.target", json!({}), "spec.metrics[0].target: set exactly one of value and averageValue")]
 #[case(

@@ -41,9 +41,9 @@ pub(crate) const SOURCES: [&str; 6] = [
 #[x_kube(validation = Rule::new("has(self.prometheus) == has(self.target)")
     .message("put target beside prometheus; for other types of metric put it inside, as in resource.target"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)")
-    .message("with perPod set target.averageValue: what each pod should carry"))]
+    .message("with perPod, set target.averageValue: what each pod should carry"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.maxSampleAgeSeconds)")
-    .message("for a query set prometheus.maxSampleAgeSeconds")
+    .message("for a query, put maxSampleAgeSeconds inside prometheus")
     .field_path(".maxSampleAgeSeconds"))]
 #[x_kube(validation = Rule::new("!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))")
     .message("a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod")
@@ -164,8 +164,8 @@ pub struct PrometheusMetric {
     pub source: Option<String>,
 
     /// Labels that pick one series of an answer that has many. All autoscalers with the same query then share one
-    /// request, and the checks of how old and complete its series are. Without this field, the query must answer with
-    /// one series.
+    /// request. They also share the checks of the data's age and coverage. Without this field, the query must answer
+    /// with one series.
     ///
     /// Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -32,6 +32,8 @@ Durations are in seconds, sizes in bytes. A histogram has the series `_bucket`, 
 ## Outcomes
 
 `metric_autoscaler_status_writes_total` has the outcome `written`, or a word for the error, such as `conflict`.
+An evaluation is `inert` if the autoscaler is paused, invalid or in a conflict. An operation is `overtaken` if something
+else changed the cluster meanwhile.
 
 | metric | outcomes |
 |---|---|
