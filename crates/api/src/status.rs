@@ -272,7 +272,7 @@ pub struct MembershipStatus {
     #[schemars(schema_with = "time")]
     pub aborted_at: Option<Time>,
 
-    /// Generation of the spec when the last scale down was taken back. After an edit of the spec, the next one can
+    /// Generation of the spec when the last scale down was taken back. After an edit of the spec, the next scale down can
     /// begin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aborted_generation: Option<i64>,
