@@ -1361,7 +1361,7 @@ spec:
                       maximum: 86400
                       minimum: 1
                     name:
-                      description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: made from the source, such as cpu."
+                      description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: made from what is measured, such as cpu."
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:
@@ -1725,7 +1725,7 @@ spec:
                         message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
                     resource:
                       description: |-
-                        CPU or memory of the pods, from metrics-server. Their total is compared with what they request, or their average with an amount.
+                        CPU or memory of the pods, from metrics-server. averageUtilization compares their use with what they request. averageValue compares their average use with an amount.
 
                         Example: `{name: cpu, target: {averageUtilization: 60}}`
                       type: object

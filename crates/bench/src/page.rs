@@ -29,7 +29,7 @@ const fn cost(file: &'static str, title: &'static str, of: fn(&Figures) -> Optio
 
 const COSTS: [Cost; 8] = [
     cost("step", "step of all, p99 (s)", |run| Some(run.step.p99.seconds)),
-    cost("cold-start", "cold start to all statuses (s)", |run| {
+    cost("cold-start", "cold start, until all have a status (s)", |run| {
         Some(run.cold_start.seconds)
     }),
     cost("requests-at-rest", "requests a minute at rest", |run| {
@@ -41,7 +41,7 @@ const COSTS: [Cost; 8] = [
     cost("queries", "queries a minute", |run| Some(run.rest.queries)),
     cost("cpu", "CPU at rest (s a minute)", |run| Some(run.rest.cpu_seconds)),
     cost("memory", "peak memory (MiB)", |run| Some(run.peak_mebibytes)),
-    cost("handover", "change of leader to all decisions (s)", |run| {
+    cost("handover", "change of leader, until all are decided (s)", |run| {
         run.handover_to_decisions
     }),
 ];

@@ -50,14 +50,14 @@ pub(crate) const SOURCES: [&str; 6] = [
     .field_path(".activationValue"))]
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
-    /// label of at most 63 characters, such as publish-rate. Default: made from the source, such as cpu.
+    /// label of at most 63 characters, such as publish-rate. Default: made from what is measured, such as cpu.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_METRIC_NAME))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
         .message("name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"))]
     pub name: Option<String>,
 
-    /// Optional, as a HorizontalPodAutoscaler has it. It must agree with the source that is set.
+    /// Optional, as a HorizontalPodAutoscaler has it. It must agree with the field that is set, such as resource.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricType")]
     pub r#type: Option<MetricType>,
@@ -67,8 +67,8 @@ pub struct Metric {
     #[schemars(with = "PrometheusMetric")]
     pub prometheus: Option<PrometheusMetric>,
 
-    /// CPU or memory of the pods, from metrics-server. Their total is compared with what they request, or their average
-    /// with an amount.
+    /// CPU or memory of the pods, from metrics-server. averageUtilization compares their use with what they request.
+    /// averageValue compares their average use with an amount.
     ///
     /// Example: `{name: cpu, target: {averageUtilization: 60}}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
