@@ -80,7 +80,7 @@ spec:
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. Without value, it is the whole part."
+                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
@@ -127,7 +127,7 @@ spec:
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. Without value, it is the whole part."
+                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
@@ -220,7 +220,7 @@ spec:
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. Without value, it is the whole part."
+                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
@@ -315,7 +315,7 @@ spec:
                                       items:
                                         properties:
                                           name:
-                                            description: "The text before the '=': a template. Without value, it is the whole part."
+                                            description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                             maxLength: 1024
                                             minLength: 1
                                             type: string
@@ -362,7 +362,7 @@ spec:
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. Without value, it is the whole part."
+                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
@@ -454,7 +454,7 @@ spec:
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. Without value, it is the whole part."
+                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
@@ -553,7 +553,7 @@ spec:
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. Without value, it is the whole part."
+                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -634,7 +634,7 @@ spec:
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. Without value, it is the whole part."
+                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -681,7 +681,7 @@ spec:
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. Without value, it is the whole part."
+                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -771,7 +771,7 @@ spec:
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. Without value, it is the whole part."
+                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
@@ -846,9 +846,7 @@ spec:
                 properties:
                   container:
                     description: >-
-                      Name of the container in which the member runs. When this container is stopped,
-                      the member is stopped. Without a name, all containers of the pod must be
-                      stopped. The same applies if the pod has no container with this name.
+                      Name of the container in which the member runs. The member counts as stopped when this container is not running. If no container is named, none of the pod's containers may be running. The same applies if the pod has no container with this name.
                     maxLength: 63
                     minLength: 1
                     type: string
@@ -965,7 +963,7 @@ spec:
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. Without value, it is the whole part."
+                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -1048,7 +1046,7 @@ spec:
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. Without value, it is the whole part."
+                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -1133,7 +1131,7 @@ spec:
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. Without value, it is the whole part."
+                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -1256,7 +1254,7 @@ spec:
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. Without value, it is the whole part."
+                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -1301,7 +1299,7 @@ spec:
                     - message: "promql is asked of Prometheus: leave out `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                   leaving:
-                    description: "Whether the member may be leaving for good, because a step with commits has begun. It is leaving if any of these questions is true. It is not leaving if all of them are false. Default: unknown. The operator then always assumes that such a step may have had an effect. Required if a step commits and is not repeatable."
+                    description: "Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these questions is true. It is not leaving if all of them are false. Default: unknown. The operator then always assumes that such a step may have had an effect. Required if a step commits and is not repeatable."
                     items:
                       properties:
                         expr:
@@ -1338,7 +1336,7 @@ spec:
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. Without value, it is the whole part."
+                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
                                     maxLength: 1024
                                     minLength: 1
                                     type: string

@@ -141,8 +141,9 @@ pub struct MemberAccess {
     #[schemars(range(min = 1, max = 65_535))]
     pub port: i32,
 
-    /// Name of the container in which the member runs. When this container is stopped, the member is stopped. Without a
-    /// name, all containers of the pod must be stopped. The same applies if the pod has no container with this name.
+    /// Name of the container in which the member runs. The member counts as stopped when this container is not running.
+    /// If no container is named, none of the pod's containers may be running. The same applies if the pod has no
+    /// container with this name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_METRIC_NAME))]
     pub container: Option<String>,
@@ -222,7 +223,7 @@ pub struct SubjectQuestions {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<Question>,
 
-    /// Whether the member may be leaving for good, because a step with commits has begun. It is leaving if any of these
+    /// Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these
     /// questions is true. It is not leaving if all of them are false. Default: unknown. The operator then always
     /// assumes that such a step may have had an effect. Required if a step commits and is not repeatable.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -90,7 +90,7 @@ pub struct HttpRequest {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct QueryPart {
-    /// The text before the '=': a template. Without value, it is the whole part.
+    /// The text before the '=': a template. If `value` is not set, only the name is sent.
     #[schemars(length(min = 1, max = MAX_TEMPLATE))]
     pub name: String,
 
