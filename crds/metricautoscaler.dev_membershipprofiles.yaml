@@ -40,14 +40,14 @@ spec:
               and are forgotten.
             properties:
               drain:
-                description: "The steps that make a member leave, in this order. Default: none. The operator then only waits until drained is true."
+                description: "The steps that make a member leave, in this order. Default: none. The operator then only waits until `drained` is true."
                 items:
                   properties:
                     act:
                       description: The request that carries out the step.
                       properties:
                         forEach:
-                          description: "Sends the request once for each item of a list. Just before, the operator asks the receiver of the request for this list. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                          description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
                           properties:
                             expr:
                               description: "An expression that gives the items: a list of at most 32 objects or texts."
@@ -85,7 +85,7 @@ spec:
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                        description: "The text after the '=': a template. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -132,7 +132,7 @@ spec:
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                    description: "The text after the '=': a template. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -195,7 +195,7 @@ spec:
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                           properties:
                             body:
                               description: "The body, in JSON: a template. Default: none."
@@ -225,7 +225,7 @@ spec:
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                    description: "The text after the '=': a template. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -282,7 +282,7 @@ spec:
                           description: The request that undoes the step. The operator may send it several times.
                           properties:
                             forEach:
-                              description: "Sends the request once for each item of a list. Just before, the operator asks the receiver of the request for this list. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                              description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
                               properties:
                                 expr:
                                   description: "An expression that gives the items: a list of at most 32 objects or texts."
@@ -320,7 +320,7 @@ spec:
                                             minLength: 1
                                             type: string
                                           value:
-                                            description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                            description: "The text after the '=': a template. Default: none."
                                             maxLength: 1024
                                             type: string
                                         required:
@@ -367,7 +367,7 @@ spec:
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                        description: "The text after the '=': a template. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -429,7 +429,7 @@ spec:
                               minLength: 1
                               type: string
                             http:
-                              description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                              description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                               properties:
                                 body:
                                   description: "The body, in JSON: a template. Default: none."
@@ -459,7 +459,7 @@ spec:
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                        description: "The text after the '=': a template. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -528,7 +528,7 @@ spec:
                     minLength: 1
                     type: string
                   http:
-                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                     properties:
                       body:
                         description: "The body, in JSON: a template. Default: none."
@@ -558,7 +558,7 @@ spec:
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                              description: "The text after the '=': a template. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -601,7 +601,7 @@ spec:
                 description: "The request that makes the other members forget a member whose pod is gone but which they still list. Default: none. The others then forget it by themselves, or a person must remove it."
                 properties:
                   forEach:
-                    description: "Sends the request once for each item of a list. Just before, the operator asks the receiver of the request for this list. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                    description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
                     properties:
                       expr:
                         description: "An expression that gives the items: a list of at most 32 objects or texts."
@@ -639,7 +639,7 @@ spec:
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                  description: "The text after the '=': a template. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -686,7 +686,7 @@ spec:
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                              description: "The text after the '=': a template. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -746,7 +746,7 @@ spec:
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                           properties:
                             body:
                               description: "The body, in JSON: a template. Default: none."
@@ -776,7 +776,7 @@ spec:
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                    description: "The text after the '=': a template. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -846,7 +846,7 @@ spec:
                 properties:
                   container:
                     description: >-
-                      Name of the container in which the member runs. The member counts as stopped when this container is not running. If no container is named, none of the pod's containers may be running. The same applies if the pod has no container with this name.
+                      Name of the container in which the member runs. The member counts as stopped when this container is not running. If the name is left out or matches no container, the member counts as stopped when no container of the pod is running.
                     maxLength: 63
                     minLength: 1
                     type: string
@@ -938,7 +938,7 @@ spec:
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                         properties:
                           body:
                             description: "The body, in JSON: a template. Default: none."
@@ -968,7 +968,7 @@ spec:
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                  description: "The text after the '=': a template. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -1021,7 +1021,7 @@ spec:
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                         properties:
                           body:
                             description: "The body, in JSON: a template. Default: none."
@@ -1051,7 +1051,7 @@ spec:
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                  description: "The text after the '=': a template. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -1106,7 +1106,7 @@ spec:
                     minLength: 1
                     type: string
                   http:
-                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                     properties:
                       body:
                         description: "The body, in JSON: a template. Default: none."
@@ -1136,7 +1136,7 @@ spec:
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                              description: "The text after the '=': a template. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -1193,7 +1193,7 @@ spec:
                 description: "The allowed sizes of the cluster. The operator rounds the wanted size up to an allowed one. If there is none up to maxReplicas, it rounds down. On the way, the cluster has each size in between for a short time. Default: any size."
                 properties:
                   allowed:
-                    description: "Which sizes are allowed: any, odd ones, or those in list."
+                    description: "Which sizes are allowed: any, odd ones, or those in `list`."
                     enum:
                     - Any
                     - Odd
@@ -1229,7 +1229,7 @@ spec:
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                         properties:
                           body:
                             description: "The body, in JSON: a template. Default: none."
@@ -1259,7 +1259,7 @@ spec:
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                  description: "The text after the '=': a template. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -1311,7 +1311,7 @@ spec:
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads members, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
                           properties:
                             body:
                               description: "The body, in JSON: a template. Default: none."
@@ -1341,7 +1341,7 @@ spec:
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none. The part is then only its name, like a flag."
+                                    description: "The text after the '=': a template. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -1463,7 +1463,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Name of the condition. The description of conditions lists them.
+                      description: Name of the condition. The description of `conditions` lists the names.
                       maxLength: 316
                       minLength: 1
                       type: string

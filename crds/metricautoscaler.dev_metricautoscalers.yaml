@@ -587,7 +587,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Name of the condition. The description of conditions lists them.
+                      description: Name of the condition. The description of `conditions` lists the names.
                       maxLength: 316
                       minLength: 1
                       type: string
@@ -2025,7 +2025,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Name of the condition. The description of conditions lists them.
+                      description: Name of the condition. The description of `conditions` lists the names.
                       maxLength: 316
                       minLength: 1
                       type: string

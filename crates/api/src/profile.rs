@@ -83,8 +83,8 @@ pub struct MembershipProfileSpec {
     #[schemars(with = "Vec<ProfileGate>", length(min = 1, max = MAX_STEPS))]
     pub gates: Option<Vec<ProfileGate>>,
 
-    /// The steps that make a member leave, in this order. Default: none. The operator then only waits until drained is
-    /// true.
+    /// The steps that make a member leave, in this order. Default: none. The operator then only waits until `drained`
+    /// is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<ProfileStep>", length(min = 1, max = MAX_STEPS))]
     pub drain: Option<Vec<ProfileStep>>,
@@ -142,8 +142,8 @@ pub struct MemberAccess {
     pub port: i32,
 
     /// Name of the container in which the member runs. The member counts as stopped when this container is not running.
-    /// If no container is named, none of the pod's containers may be running. The same applies if the pod has no
-    /// container with this name.
+    /// If the name is left out or matches no container, the member counts as stopped when no container of the pod is
+    /// running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_METRIC_NAME))]
     pub container: Option<String>,

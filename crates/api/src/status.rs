@@ -358,7 +358,7 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
                     "enum": ["True", "False", "Unknown"],
                 },
                 "type": {
-                    "description": "Name of the condition. The description of conditions lists them.",
+                    "description": "Name of the condition. The description of `conditions` lists the names.",
                     "type": "string",
                     "minLength": 1,
                     "maxLength": 316,

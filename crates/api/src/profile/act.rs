@@ -81,9 +81,9 @@ pub struct Act {
     /// second time.
     pub to: Recipient,
 
-    /// Sends the request once for each item of a list. Just before, the operator asks the receiver of the request for
-    /// this list. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty,
-    /// nothing is sent. Default: the request is sent once.
+    /// Sends the request once for each item of a list. The operator first gets this list from the same member. The
+    /// request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent.
+    /// Default: the request is sent once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_each: Option<ForEach>,
 

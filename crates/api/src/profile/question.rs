@@ -34,7 +34,7 @@ pub struct Question {
     pub of: Option<Asked>,
 
     /// The request to the member. The expression reads the answer as json and status. Default: no request. The
-    /// expression then reads members, the list that the asked member gives.
+    /// expression then reads `members`, the list that the asked member gives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpRequest>,
 
@@ -94,7 +94,7 @@ pub struct QueryPart {
     #[schemars(length(min = 1, max = MAX_TEMPLATE))]
     pub name: String,
 
-    /// The text after the '=': a template. Default: none. The part is then only its name, like a flag.
+    /// The text after the '=': a template. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_TEMPLATE))]
     pub value: Option<String>,

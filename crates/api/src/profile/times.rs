@@ -20,7 +20,7 @@ use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("(self.allowed == 'List') == has(self.list)").message("set list if and only if allowed is List"))]
 pub struct SizeRule {
-    /// Which sizes are allowed: any, odd ones, or those in list.
+    /// Which sizes are allowed: any, odd ones, or those in `list`.
     pub allowed: AllowedSizes,
 
     /// The allowed sizes, in ascending order. Only with allowed: List.
