@@ -165,7 +165,7 @@ spec:
 
                             Leaving: the member that leaves.
 
-                            AnySurvivor: the first of the other members that still has this member in its list. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                            AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
                           enum:
                           - Leaving
                           - AnySurvivor
@@ -400,7 +400,7 @@ spec:
 
                                 Leaving: the member that leaves.
 
-                                AnySurvivor: the first of the other members that still has this member in its list. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                                AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
                               enum:
                               - Leaving
                               - AnySurvivor
@@ -411,8 +411,7 @@ spec:
                           type: object
                         endsWithPod:
                           description: >-
-                            Whether the effect of the step is only in the memory of the pod. It then ends
-                            with the pod. Default false.
+                            Whether the effect of the step is only in-memory state, which ends with the pod. Default false.
                           type: boolean
                         residue:
                           description: |-
@@ -719,7 +718,7 @@ spec:
 
                       Leaving: the member that leaves.
 
-                      AnySurvivor: the first of the other members that still has this member in its list. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                      AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
                     enum:
                     - Leaving
                     - AnySurvivor

@@ -63,7 +63,7 @@ pub struct StepUndo {
     /// The request that undoes the step. The operator may send it several times.
     pub act: Act,
 
-    /// Whether the effect of the step is only in the memory of the pod. It then ends with the pod. Default false.
+    /// Whether the effect of the step is only in-memory state, which ends with the pod. Default false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_with_pod: Option<bool>,
 }
@@ -76,7 +76,7 @@ pub struct Act {
     ///
     /// Leaving: the member that leaves.
     ///
-    /// AnySurvivor: the first of the other members that still has this member in its list. If none lists it, the first
+    /// AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first
     /// other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a
     /// second time.
     pub to: Recipient,
