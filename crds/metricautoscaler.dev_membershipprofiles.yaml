@@ -417,7 +417,7 @@ spec:
                           description: |-
                             Whether something of the step is left. The operator undoes the step until it knows that nothing is left.
 
-                            An effect can outlive the pod: for example, the member's name stays on a list of nodes that get no data. The next pod has the same name. For such a step, set `of: EachSurvivor` here, and `to: AnySurvivor` in `act`. The operator then also undoes the step after a leave, and before it adds a pod of that name.
+                            An effect can outlive the pod: for example, the member's name stays on a list of members that must not be given data. The next pod has the same name. For such a step, set `of: EachSurvivor` here, and `to: AnySurvivor` in `act`. The operator then also undoes the step after a leave, and before it adds a pod of that name.
                           properties:
                             expr:
                               description: |-

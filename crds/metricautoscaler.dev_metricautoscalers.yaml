@@ -761,8 +761,7 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no
-                  change waits for a time.
+                  The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the wait is unknown.
                 format: date-time
                 type: string
               notReadySince:
@@ -2215,8 +2214,7 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no
-                  change waits for a time.
+                  The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the wait is unknown.
                 format: date-time
                 type: string
               notReadySince:

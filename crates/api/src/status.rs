@@ -114,7 +114,8 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipStatus>,
 
-    /// The earliest time at which a change that now waits can be made. Absent if no change waits for a time.
+    /// The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the
+    /// wait is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub next_change_time: Option<Time>,

@@ -50,7 +50,7 @@ pub struct Args {
     #[arg(long, env = "PROMETHEUS_HEADER", value_name = "NAME=VALUE", hide_env_values = true)]
     pub prometheus_header: Vec<String>,
 
-    /// Header whose value is secret and stands in a file, such as `Authorization=/etc/secrets/login/header`. The operator
+    /// Header whose secret value is read from a file, such as `Authorization=/etc/secrets/login/header`. The operator
     /// reads the file again when it changes. Repeat it like `--prometheus-header`.
     #[arg(long, env = "PROMETHEUS_HEADER_FILE", value_name = "NAME=FILE")]
     pub prometheus_header_file: Vec<String>,
