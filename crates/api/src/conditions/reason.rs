@@ -323,7 +323,7 @@ reasons! {
     /// The proof that the member has left is not complete. Another member does not answer or still lists it, or it is
     /// unknown whether the member still serves clients.
     NOT_PROVEN = "NotProven", UNDER_WAY, "Wait. If this reason stays, look at the member that the message names.";
-    /// No member is left that can confirm that this one has left. All pods that knew it were replaced.
+    /// No other member can confirm that this one has left. All pods that knew this member were replaced.
     NOBODY_AFFIRMS = "NobodyAffirms", UNDER_WAY,
         "Look at the cluster by hand. The operator keeps the pod, because it may be the only one with data.";
     /// The member has left the cluster but still serves clients alone. So its pod is kept.
