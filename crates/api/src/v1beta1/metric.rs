@@ -34,9 +34,9 @@ pub(crate) const SOURCES: [&str; 6] = [
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1")
-    .message("a metric needs exactly one source: prometheus, resource, containerResource, pods, object or external"))]
+    .message("a metric needs exactly one of prometheus, resource, containerResource, pods, object or external"))]
 #[x_kube(validation = Rule::new("!has(self.type) || (self.type == 'Prometheus' ? has(self.prometheus) : self.type == 'Resource' ? has(self.resource) : self.type == 'ContainerResource' ? has(self.containerResource) : self.type == 'Pods' ? has(self.pods) : self.type == 'Object' ? has(self.object) : has(self.external))")
-    .message("type names another source than the one that is set: leave type out, or make the two agree")
+    .message("type does not match the field that is set: leave type out, or make the two agree")
     .field_path(".type"))]
 #[x_kube(validation = Rule::new("has(self.prometheus) == has(self.target)")
     .message("put target beside prometheus; for other types of metric put it inside, as in resource.target"))]
