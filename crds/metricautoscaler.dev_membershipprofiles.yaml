@@ -1217,7 +1217,7 @@ spec:
                 description: "What a member says about itself while it leaves or joins. Default: nothing. The operator then knows only that a stopped member serves no clients."
                 properties:
                   idle:
-                    description: "Whether the member has no clients (or no data) left. Default: unknown. A member that has left then keeps its pod until the member is stopped."
+                    description: "Whether the member has no clients (or no data) left. Without this field, a member that has left keeps its pod until the member is stopped."
                     properties:
                       expr:
                         description: |-
@@ -1298,7 +1298,7 @@ spec:
                     - message: "promql is asked of Prometheus: leave out `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                   leaving:
-                    description: "Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these questions is true. It is not leaving if all of them are false. Default: unknown. The operator then always assumes that such a step may have had an effect. Required if a step commits and is not repeatable."
+                    description: "Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these questions is true. It is not leaving if all of them are false. Without this field, the operator always assumes that such a step may have had an effect. Required if a step commits and is not repeatable."
                     items:
                       properties:
                         expr:

@@ -101,7 +101,7 @@ impl Difference {
             Self::ForeignSamples => (NOT_OURS, "A sample of any other pod counts for nothing"),
             Self::YoungPods => (NOT_READY, "a pod that is younger than the query's range"),
             Self::SucceededPods => (NOT_OURS, "The HPA still counts a Succeeded pod"),
-            Self::SamplesOfRemoved => (NO_NUMBER, "a second scale down waits for samples from after the first"),
+            Self::SamplesOfRemoved => (NO_NUMBER, "samples taken after the previous scale down"),
             Self::SurgeIsNoCapacity => (NOT_READY, "does not count a rollout's extra pods (surge) as capacity"),
         }
     }

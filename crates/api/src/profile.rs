@@ -218,14 +218,14 @@ pub struct MembershipQuestions {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct SubjectQuestions {
-    /// Whether the member has no clients (or no data) left. Default: unknown. A member that has left then keeps its pod until
+    /// Whether the member has no clients (or no data) left. Without this field, a member that has left keeps its pod until
     /// the member is stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<Question>,
 
     /// Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these
-    /// questions is true. It is not leaving if all of them are false. Default: unknown. The operator then always
-    /// assumes that such a step may have had an effect. Required if a step commits and is not repeatable.
+    /// questions is true. It is not leaving if all of them are false. Without this field, the operator always assumes
+    /// that such a step may have had an effect. Required if a step commits and is not repeatable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Question>", length(min = 1, max = MAX_STEPS))]
     pub leaving: Option<Vec<Question>>,

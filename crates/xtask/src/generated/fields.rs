@@ -34,7 +34,7 @@ pub(super) const AUTOSCALER: Page = Page {
 `metricautoscaler.dev/v1beta1`, namespaced, short name `mas`, in category `all`. The same text is in
 `kubectl explain mas.spec` and `kubectl explain mas.spec.metrics`.
 
-`v1alpha1` is served too, and each of its objects is valid in `v1beta1`. It has only `prometheus` metrics, each with a
+`v1alpha1` is served too, and each of its objects is valid in `v1beta1`. `v1alpha1` has only `prometheus` metrics, each with a
 `name`, and no `minReplicas: 0`.
 
 Durations are whole seconds. Quantities are those of Kubernetes: integers, or strings such as `60m`, `1e3`, `2Gi`.
