@@ -845,7 +845,7 @@ spec:
                 properties:
                   container:
                     description: >-
-                      Name of the container in which the member runs. The member counts as stopped when this container is not running. If the name is left out or matches no container, the member counts as stopped when no container of the pod is running.
+                      Name of the container in which the member runs. The member counts as stopped when this container is not running and the port refuses connections. If the name is left out or matches no container, the operator looks at all containers of the pod.
                     maxLength: 63
                     minLength: 1
                     type: string

@@ -2,6 +2,7 @@
 //!
 //! The examples are changed as in `example.rs`; nothing waits for windows of minutes, and the load on the CPU is small.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use autoscaler_testkit::metrics_api::{RealMetrics, contract};
@@ -75,32 +76,33 @@ async fn apply_files(ns: &TestNamespace, example: &str, files: &[&str]) {
 }
 
 /// The replay reads cAdvisor at other times than metrics-server, and how much it sees depends on the machine. So the load
-/// lasts until both have grown, and the sizes of the replay are shown, not judged.
+/// lasts until the replay has grown too, and how far it grows is shown, not judged.
 async fn follows_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
     let plugin = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../debug/kubectl-mas");
     let (plugin, namespace, url) = (plugin.display(), &ns.namespace, monitoring.prometheus.url());
     let replay = format!("{plugin} replay nginx -n {namespace} --prometheus {url} --since 30m");
     wait_available(ns, "nginx", 5).await;
-    wait_replay(ns, &replay, "have grown", |size| size > 2).await;
+    wait_replay(ns, &replay, 5, 3..=5).await;
     ns.installation
         .kubectl(&["delete", "job/request-load", "--namespace", namespace])
         .await;
     wait_available(ns, "nginx", 2).await;
     show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
-    wait_replay(ns, &replay, "have shrunk", |size| size == 2).await;
+    wait_replay(ns, &replay, 2, 2..=2).await;
     eprintln!("{}", ns.installation.reader.run(&replay).await);
 }
 
-/// Until the last size fits, both as it is recorded and as it is replayed, from cAdvisor and kube-state-metrics alone.
-async fn wait_replay(ns: &TestNamespace, replay: &str, what: &str, fits: impl Fn(u64) -> bool) {
+/// Until the record and the replay end with these sizes, from cAdvisor and kube-state-metrics alone.
+async fn wait_replay(ns: &TestNamespace, replay: &str, recorded: u64, replayed: RangeInclusive<u64>) {
     // It fails while Prometheus has no load yet.
-    let command = format!("{replay} -o json 2>&1 || true");
-    patiently(&format!("the record and the replay {what}"), DEADLINE, || async {
+    let command = format!("{replay} -o json 2>replay.errors || cat replay.errors");
+    let what = format!("the record ends with {recorded}, and the replay with {replayed:?}");
+    patiently(&what, DEADLINE, || async {
         let printed = ns.installation.reader.run(&command).await;
         let outcome: Value = serde_json::from_str(&printed).unwrap_or_default();
         let last = |run: &str| outcome[run]["replicas"].as_array()?.last()?[1].as_u64();
-        let both_fit = ["recorded", "present"].iter().all(|run| last(run).is_some_and(&fits));
-        (both_fit && outcome["trust"]["source"] == "kube_deployment_spec_replicas")
+        let fits = last("recorded") == Some(recorded) && last("present").is_some_and(|size| replayed.contains(&size));
+        (fits && outcome["trust"]["source"] == "kube_deployment_spec_replicas")
             .then_some(())
             .ok_or(printed)
     })

@@ -95,7 +95,7 @@ impl Difference {
             Self::OnePath => ("One path, with or without behavior", "runs older code"),
             Self::ChangesAreKept => (REMEMBERED, "until the longest policy period has passed"),
             Self::ForeignChanges => ("What others do to the size", "Here the new size"),
-            Self::CorrectedAndDecided => (NO_NUMBER, "the metrics count in the same evaluation"),
+            Self::CorrectedAndDecided => (NO_NUMBER, "also applies the metrics"),
             Self::PodsShrinkFromSpec => (NOT_READY, "the ratio is multiplied by"),
             Self::PodsGrowFromSpec => (NOT_READY, "a metric above its target value never scales down"),
             Self::ForeignSamples => (NOT_OURS, "A sample of any other pod counts for nothing"),

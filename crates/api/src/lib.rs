@@ -9,8 +9,9 @@
 //! - [`convert`]: from what was written to the core's policy, or an error that names the field.
 //! - [`schema`]: the `CustomResourceDefinition`s exactly as they are installed.
 //!
-//! Nothing here talks to a cluster. An optional field is an `Option` with `skip_serializing_if`, and [`convert`] checks each
-//! bound again.
+//! An optional field is an `Option` with `skip_serializing_if`, and [`convert`] checks each bound again.
+//!
+//! Nothing here talks to a cluster.
 
 pub mod annotations;
 pub mod autoscaler;

@@ -141,9 +141,9 @@ pub struct MemberAccess {
     #[schemars(range(min = 1, max = 65_535))]
     pub port: i32,
 
-    /// Name of the container in which the member runs. The member counts as stopped when this container is not running.
-    /// If the name is left out or matches no container, the member counts as stopped when no container of the pod is
-    /// running.
+    /// Name of the container in which the member runs. The member counts as stopped when this container is not running
+    /// and the port refuses connections. If the name is left out or matches no container, the operator looks at all
+    /// containers of the pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_METRIC_NAME))]
     pub container: Option<String>,

@@ -149,7 +149,12 @@ pub(super) const TOPICS: &[Topic] = &[
     Topic {
         heading: "Zero",
         differences: &[
-            row("K11", "0 replicas, only `Percent` policies for scaling up, the metrics ask for 30", 0, 1),
+            row(
+                "K11",
+                "0 replicas, only `Percent` policies for scaling up, the metrics ask for 30",
+                0,
+                1,
+            ),
             row("E33", "5 replicas, no load since just now, no window", 0, 1),
             row("D1.3", "the same with 1 replica, without `behavior`", 0, 1),
             row("D3.3", "the same with 1 replica", 0, 1),

@@ -1,9 +1,9 @@
 //! R16: interrupted at every evaluation and every write, after any downtime, with writes that are late or lost, a
 //! decision is never a larger step and never an earlier shrink than that of one who knows everything.
 //!
-//! Two things are left out: cooldowns and budgets after two or more
-//! changes of size of which no status tells (their sum is noticed, R15; when they cancel each other, nothing is), for which
-//! windows hold all the same; and what follows on a fallback of which nobody knew that it began.
+//! Two things are left out. One is cooldowns and budgets after two or more changes of size of which no status tells: their
+//! sum is noticed (R15), but when they cancel each other, nothing is. Windows hold all the same. The other is what follows on
+//! a fallback of which nobody knew that it began.
 
 use autoscaler_core::decision::Basis;
 use autoscaler_core::{Direction, LimitCause, Policy, Reading, Replicas};
