@@ -1,9 +1,8 @@
 //! From text to scenarios. Strict: what this language does not know is refused, with its line.
 //!
 //! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few words: write
-//! `?`, and the error message lists them or points to `words.rs`.
-//! `tests/scenarios/README.md` has the order of statements, and
-//! `scenarios/leaving.scale` has examples.
+//! `?`, and the error message lists them or points to `words.rs`. `tests/scenarios/README.md` has the order of statements,
+//! and `scenarios/leaving.scale` has examples.
 //!
 //! ```text
 //! policy                                # each setting may be left out
