@@ -274,8 +274,8 @@ reasons! {
 
     /// No member is leaving or joining.
     STABLE = "Stable", &[(MembershipStable, True)], "";
-    /// The last scale down was taken back, so the next one waits: 5 minutes, or 10 minutes after the second in a row.
-    /// If cooldown.scaleDownSeconds is longer, it waits for that.
+    /// The last scale down was taken back, so the next one waits 5 minutes. If two in a row were taken back, it waits
+    /// 10 minutes. If cooldown.scaleDownSeconds is longer, it waits for that.
     BACKING_OFF = "BackingOff", &[(MembershipStable, True)],
         "Wait, or set the annotation metricautoscaler.dev/retry as the message says.";
     /// Three scale downs in a row were taken back. No other begins by itself.
