@@ -411,7 +411,8 @@ spec:
                           type: object
                         endsWithPod:
                           description: >-
-                            Whether the effect of the step is only in-memory state, which ends with the pod. Default false.
+                            Whether the effect of the step is only in-memory state, which ends with the
+                            pod. Default false.
                           type: boolean
                         residue:
                           description: |-
@@ -845,7 +846,10 @@ spec:
                 properties:
                   container:
                     description: >-
-                      Name of the container in which the member runs. The member counts as stopped when this container is not running and the port refuses connections. If the name is left out or matches no container, the operator looks at all containers of the pod.
+                      Name of the container in which the member runs. The member counts as stopped
+                      when this container is not running and the port refuses connections. If the name is
+                      left out or matches no container, the operator looks at all containers of the
+                      pod.
                     maxLength: 63
                     minLength: 1
                     type: string
@@ -1217,7 +1221,9 @@ spec:
                 description: "What a member says about itself while it leaves or joins. Default: nothing. The operator then knows only that a stopped member serves no clients."
                 properties:
                   idle:
-                    description: "Whether the member has no clients (or no data) left. Without this field, a member that has left keeps its pod until the member is stopped."
+                    description: >-
+                      Whether the member has no clients (or no data) left. Without this field, a
+                      member that has left keeps its pod until the member is stopped.
                     properties:
                       expr:
                         description: |-
@@ -1298,7 +1304,11 @@ spec:
                     - message: "promql is asked of Prometheus: leave out `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                   leaving:
-                    description: "Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these questions is true. It is not leaving if all of them are false. Without this field, the operator always assumes that such a step may have had an effect. Required if a step commits and is not repeatable."
+                    description: >-
+                      Whether the member may be leaving for good, because a step that commits has
+                      begun. It is leaving if any of these questions is true. It is not leaving if all of
+                      them are false. Without this field, the operator always assumes that such a step
+                      may have had an effect. Required if a step commits and is not repeatable.
                     items:
                       properties:
                         expr:

@@ -710,7 +710,7 @@ spec:
                   abortedGeneration:
                     description: >-
                       Generation of the spec when the last scale down was taken back. After an edit
-                      of the spec, the next one can begin.
+                      of the spec, the next scale down can begin.
                     format: int64
                     type: integer
                   aborts:
@@ -761,7 +761,8 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the wait is unknown.
+                  The earliest time at which a change that now waits can be made. Absent if no
+                  change waits, or if the end of the wait is unknown.
                 format: date-time
                 type: string
               notReadySince:
@@ -1699,7 +1700,7 @@ spec:
                           minLength: 1
                         series:
                           description: |-
-                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request, and the checks of how old and complete its series are. Without this field, the query must answer with one series.
+                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must answer with one series.
 
                             Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
                           type: object
@@ -1821,8 +1822,8 @@ spec:
                           answer divided by the replicas)
                     type:
                       description: >-
-                        Optional, as a HorizontalPodAutoscaler has it. It must agree with the source
-                        that is set.
+                        Optional, as a HorizontalPodAutoscaler has it. It must agree with the field
+                        that is set, such as resource.
                       type: string
                       enum:
                       - Prometheus
@@ -1858,7 +1859,9 @@ spec:
                       - Zero
                   x-kubernetes-validations:
                   - rule: "[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1"
-                    message: "a metric needs exactly one of prometheus, resource, containerResource, pods, object or external"
+                    message: >-
+                      a metric needs exactly one of prometheus, resource, containerResource, pods,
+                      object or external
                   - rule: "!has(self.type) || (self.type == 'Prometheus' ? has(self.prometheus) : self.type == 'Resource' ? has(self.resource) : self.type == 'ContainerResource' ? has(self.containerResource) : self.type == 'Pods' ? has(self.pods) : self.type == 'Object' ? has(self.object) : has(self.external))"
                     message: "type does not match the field that is set: leave type out, or make the two agree"
                     fieldPath: .type
@@ -2163,7 +2166,7 @@ spec:
                   abortedGeneration:
                     description: >-
                       Generation of the spec when the last scale down was taken back. After an edit
-                      of the spec, the next one can begin.
+                      of the spec, the next scale down can begin.
                     format: int64
                     type: integer
                   aborts:
@@ -2214,7 +2217,8 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the wait is unknown.
+                  The earliest time at which a change that now waits can be made. Absent if no
+                  change waits, or if the end of the wait is unknown.
                 format: date-time
                 type: string
               notReadySince:
