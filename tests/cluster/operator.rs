@@ -10,6 +10,9 @@ use crate::installation::{DEADLINE, Installation};
 
 pub(crate) const NAMESPACE: &str = "metric-autoscaler";
 
+/// The selector of its pods.
+pub(crate) const OPERATORS: &str = "app.kubernetes.io/name=metric-autoscaler";
+
 const OPERATOR: &str = "deployment/metric-autoscaler";
 
 /// A running pod.
@@ -50,7 +53,7 @@ impl Installation {
             let lease = lease.map_err(|error| error.to_string())?;
             let holder = lease["spec"]["holderIdentity"].as_str().unwrap_or_default();
             let holder = holder.split_once('_').map_or(holder, |(pod, _)| pod).to_owned();
-            let pods = self.pods(NAMESPACE, "app.kubernetes.io/name=metric-autoscaler").await;
+            let pods = self.pods(NAMESPACE, OPERATORS).await;
             let named = format!("{holder:?} of {pods:?}");
             pods.into_iter().find(|pod| pod.name == holder).ok_or(named)
         })

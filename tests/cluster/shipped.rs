@@ -8,7 +8,7 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use crate::installation::{DEADLINE, built};
-use crate::operator::NAMESPACE;
+use crate::operator::{NAMESPACE, OPERATORS};
 use crate::test_namespace::with_namespace;
 
 /// What an archive of `make image` says of the image, by the chain of its digests (OCI image-layout).
@@ -90,9 +90,7 @@ async fn the_two_replicas_run_on_two_nodes_and_prometheus_scrapes_both() {
         installation.restart_operator().await;
         installation.install().await;
         eventually("two replicas are left, on two nodes", DEADLINE, || async {
-            let pods = installation
-                .pods(NAMESPACE, "app.kubernetes.io/name=metric-autoscaler")
-                .await;
+            let pods = installation.pods(NAMESPACE, OPERATORS).await;
             let nodes: BTreeSet<&String> = pods.iter().map(|pod| &pod.node).collect();
             if (pods.len(), nodes.len()) == (2, 2) {
                 Ok(())

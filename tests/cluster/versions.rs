@@ -6,7 +6,7 @@
 use autoscaler_testkit::wait::{eventually, patiently};
 
 use crate::installation::{DEADLINE, PREVIOUS, repository};
-use crate::operator::{NAMESPACE, Pod};
+use crate::operator::{NAMESPACE, OPERATORS, Pod};
 use crate::test_namespace::{TestNamespace, with_namespace};
 
 #[tokio::test]
@@ -22,9 +22,7 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
         installation.keep_both_versions(true).await;
         installation.reader.run("kubectl apply -k mine").await;
         eventually("a pod of this version stands by", DEADLINE, || async {
-            let pods = installation
-                .pods(NAMESPACE, "app.kubernetes.io/name=metric-autoscaler")
-                .await;
+            let pods = installation.pods(NAMESPACE, OPERATORS).await;
             let is_new = |pod: &Pod| pod.image != PREVIOUS;
             pods.iter().any(is_new).then_some(()).ok_or(format!("{pods:?}"))
         })
@@ -113,14 +111,18 @@ async fn this_version_takes_it_up(ns: &TestNamespace) {
         .await;
 }
 
-/// Whoever leads ends, until it is a pod of this version.
+/// All pods of the version before end, and others replace them. Those have not watched the Lease for as long as the pod of this
+/// version, so it is the first that may take it. If only the leader ended, chance would decide.
 async fn hand_over(ns: &TestNamespace) {
     eventually("this version leads", DEADLINE, || async {
         let leader = ns.installation.leader().await;
         if leader.image != PREVIOUS {
             return Ok(());
         }
-        let end = ["delete", "pod", &leader.name, "--namespace", NAMESPACE];
+        let pods = ns.installation.pods(NAMESPACE, OPERATORS).await;
+        let previous = pods.iter().filter(|pod| pod.image == PREVIOUS);
+        let mut end = vec!["delete", "pod", "--ignore-not-found", "--namespace", NAMESPACE];
+        end.extend(previous.map(|pod| pod.name.as_str()));
         ns.installation.kubectl(&end).await;
         Err(format!("{leader:?}"))
     })
