@@ -77,14 +77,11 @@ static REGISTRY: Module = Module {
     ldflags: "-s -w",
 };
 
-// Like the next one, the newest that builds with the Go of the others.
+// Like the next one, the newest that builds with the Go of the others. It shares its libraries with Prometheus.
 static KUBE_STATE_METRICS: Module = Module {
-    folder: "kube-state-metrics",
     version: "v2.20.0",
-    go_mod: include_str!("../../tools/kube-state-metrics/go.mod"),
-    go_sum: include_str!("../../tools/kube-state-metrics/go.sum"),
-    tags: "",
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=2.20.0",
+    ..PROMETHEUS
 };
 
 static KEDA: Module = Module {
