@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::bare_client;
 use crate::cluster::{Cluster, OPERATOR, PER_REPLICA};
 use crate::contender::Contender;
-use crate::figures::{Figures, Rest, Step, Time};
+use crate::figures::{CpuSeconds, Figures, Rest, Step, Time};
 use crate::requests::Requests;
 use crate::running::{self, Adapter};
 use crate::usage::Usage;
@@ -77,7 +77,7 @@ impl Experiment {
         figures.rest = self.rest_with_a_late_scrape(&second).await?;
 
         let leaders = self.leaders().await?;
-        figures.step = self.step(DEADLINE).await?;
+        figures.step = self.step(&[second.process.pid()], DEADLINE).await?;
         ensure!(!figures.step.last.is_extrapolated, "the step has not ended");
         figures.step.given_up = Some(
             second
@@ -125,7 +125,7 @@ impl Experiment {
             rest: self.rest(&pids, Some(&adapter), 2 * INTERVAL).await?,
             // It evaluates all in one burst. With this lead the step comes halfway between two.
             moving_requests: Some(self.moving(1, INTERVAL / 2, INTERVAL).await?),
-            step: self.step(patience).await?,
+            step: self.step(&pids, patience).await?,
             peak_mebibytes: Usage::of(&pids)?.peak_mebibytes,
             ..Figures::default()
         })
@@ -177,10 +177,10 @@ impl Experiment {
         })
     }
 
-    async fn step(&self, limit: Duration) -> Result<Step> {
+    async fn step(&self, pids: &[u32], limit: Duration) -> Result<Step> {
         let mut requests = self.requests()?;
         self.cluster.step_to(STEP_TO).await;
-        let began = Timestamp::now();
+        let (began, used) = (Timestamp::now(), self.cpu_seconds(pids)?);
         let asked = match self.cluster.contender {
             Contender::Series => Some(
                 timeout(limit, self.next_query())
@@ -197,7 +197,17 @@ impl Experiment {
             median: percentile(50)?,
             p99: percentile(99)?,
             last: percentile(100)?,
+            cpu_seconds: self.cpu_seconds(pids)?.since(&used),
             ..Step::default()
+        })
+    }
+
+    fn cpu_seconds(&self, contender: &[u32]) -> Result<CpuSeconds> {
+        let Cluster { plane, prometheus, .. } = &self.cluster;
+        Ok(CpuSeconds {
+            control_plane: Usage::of(&[plane.api_server.pid(), plane.etcd.pid()])?.cpu_seconds,
+            prometheus: Usage::of(&[prometheus.server.pid()])?.cpu_seconds,
+            contender: Usage::of(contender)?.cpu_seconds,
         })
     }
 

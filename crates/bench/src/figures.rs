@@ -14,6 +14,7 @@ use crate::contender::Contender;
 pub(crate) struct Figures {
     pub(crate) contender: Contender,
     pub(crate) size: u32,
+    pub(crate) began: Timestamp,
     /// The whole run.
     pub(crate) took: f64,
     /// From the start of the process until each autoscaler has a status.
@@ -52,6 +53,26 @@ pub(crate) struct Step {
     /// Requests to the API server that got no answer.
     pub(crate) given_up: Option<f64>,
     pub(crate) changes_of_leader: Option<f64>,
+    pub(crate) cpu_seconds: CpuSeconds,
+}
+
+/// Who has used the cores.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct CpuSeconds {
+    /// The API server and etcd.
+    pub(crate) control_plane: f64,
+    pub(crate) prometheus: f64,
+    pub(crate) contender: f64,
+}
+
+impl CpuSeconds {
+    pub(crate) fn since(&self, earlier: &Self) -> Self {
+        Self {
+            control_plane: self.control_plane - earlier.control_plane,
+            prometheus: self.prometheus - earlier.prometheus,
+            contender: self.contender - earlier.contender,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]

@@ -15,11 +15,11 @@ mod usage;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
 
 use anyhow::{Context, Result};
 use autoscaler_testkit::metrics_api::Keda;
 use clap::{Parser, ValueEnum};
+use jiff::Timestamp;
 
 use crate::contender::Contender;
 
@@ -75,9 +75,9 @@ async fn measure(operator: &Path, results: &Path, runs: Vec<(Contender, u32)>) -
     fs::create_dir_all(results)?;
     for (contender, size) in runs {
         println!("{}, {size} autoscalers", contender.title());
-        let began = Instant::now();
+        let began = Timestamp::now();
         let mut figures = Box::pin(experiment::run(contender, size, operator)).await?;
-        figures.took = began.elapsed().as_secs_f64();
+        (figures.began, figures.took) = (began, Timestamp::now().duration_since(began).as_secs_f64());
         println!("  {}", serde_json::to_string(&figures)?);
         figures.save(results)?;
     }

@@ -7,7 +7,6 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::metrics_api::Keda;
-use jiff::Timestamp;
 
 use crate::contender::Contender::{self, Hpa, HpaRaised, Plain, Series};
 use crate::figures::{Figures, Time};
@@ -186,7 +185,7 @@ fn machine(runs: &[Figures]) -> Result<String> {
     }
     Ok(format!(
         "Measured on {} in {:.0} minutes, on {} cores ({}) with {gibibytes:.0} GiB.\nVersions: ours {}, {}, KEDA {}.",
-        Timestamp::now().strftime("%F"),
+        runs.first().context("nothing was measured")?.began.strftime("%F"),
         runs.iter().map(|run| run.took).sum::<f64>() / 60.0,
         std::thread::available_parallelism()?,
         model.unwrap_or(std::env::consts::ARCH),
