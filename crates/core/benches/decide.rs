@@ -1,11 +1,8 @@
 //! How long one decision takes: three metrics, one of them of a hundred pods, ten rate policies, and as much memory as a history
 //! can hold.
 //!
-//! The aim is 20 us: a tick of ten thousand autoscalers is then 0.2 s of one core. `make bench` measures it. Nothing fails by
-//! it, because how fast the machine is proves nothing about the code.
-//!
-//! Medians of 100 samples on two cores: `hold` 6.7 us, `grow` 7.1 us, `shrink` 7.5 us, `explain` 1.2 us, `store_and_load` 22 us.
-//! Beside other work on the same cores the first three take 11 to 14 us.
+//! The aim is 20 us: a tick of ten thousand autoscalers is then 0.2 s of one core. `docs/benchmarks.md` has the figure. Nothing fails
+//! by it, because how fast the machine is proves nothing about the code.
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples, WarmUp};
 use autoscaler_core::policy::GROWTH_SETTLE;
