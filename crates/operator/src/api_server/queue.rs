@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep};
 
 /// Requests in flight at once, each on a connection of its own. A thousand at once take longer than 16 at a time.
 pub(crate) const PLACES: usize = 16;
@@ -80,7 +80,11 @@ pub(crate) struct Backlog {
 
 /// See the module. Clones are the same queue.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Queue(Arc<Mutex<State>>);
+pub(crate) struct Queue {
+    state: Arc<Mutex<State>>,
+    /// Held by the one who looks for the end of a surge.
+    lookout: Arc<tokio::sync::Mutex<()>>,
+}
 
 /// Since when somebody waits, and a number that nobody else has.
 type Age = (Instant, u64);
@@ -134,20 +138,30 @@ pub(crate) struct Place {
 impl Queue {
     /// Waits for a place. `since` is earlier than now for whoever comes back with a newer decision.
     pub(crate) async fn enter(&self, priority: Priority, since: Instant) -> Place {
-        let (give, mut given) = oneshot::channel();
+        let (give, given) = oneshot::channel();
         let place = Place {
             age: self.lock().enter(priority, since, give),
             queue: self.clone(),
             priority,
         };
-        // The end of a surge is no event: whoever yields has to look.
-        while timeout(SURGE.1, &mut given).await.is_err() {
-            self.lock().give_places();
+        tokio::select! {
+            biased;
+            _ = given => {}
+            () = self.look_out(), if priority.yields() => {}
         }
         while let Some(until) = self.paused_until() {
             tokio::time::sleep_until(until).await;
         }
         place
+    }
+
+    /// The end of a surge is no event, so one of those who yield looks for it, for all. Never returns.
+    async fn look_out(&self) {
+        let _alone = self.lookout.lock().await;
+        loop {
+            self.lock().give_places();
+            sleep(SURGE.1).await;
+        }
     }
 
     /// The API server has asked not to be asked for so long. It sees one client, so everybody waits.
@@ -176,7 +190,7 @@ impl Queue {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

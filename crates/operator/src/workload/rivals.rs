@@ -5,6 +5,7 @@
 
 mod claim;
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,6 +37,8 @@ const FIRST_LIST: Duration = Duration::from_secs(10);
 /// A target, whatever version it is named in.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct TargetKey {
+    /// A hash of `name`. It comes first, so that `==` rejects most keys at once: each evaluation scans its namespace.
+    hash: u64,
     group: String,
     kind: String,
     name: String,
@@ -50,6 +53,7 @@ impl TargetKey {
     fn new(api_version: &str, kind: &str, name: &str) -> Self {
         let (group, _) = split_api_version(api_version);
         Self {
+            hash: BuildHasherDefault::<DefaultHasher>::new().hash_one(name),
             group: group.to_owned(),
             kind: kind.to_owned(),
             name: name.to_owned(),

@@ -1,6 +1,7 @@
 //! One answer for many (R30): each picks its series by labels, from an index that is made once.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, Hash, Hasher, RandomState};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use autoscaler_core::{Failure, FailureClass};
@@ -29,8 +30,9 @@ pub(crate) struct Indexed {
 #[derive(Debug)]
 struct Index {
     names: Vec<String>,
-    /// The positions of the series, ordered by their values of these labels.
-    order: Vec<usize>,
+    hasher: RandomState,
+    /// For each series the hash of its values of these labels, and its position. Ordered, so a search reads no labels.
+    order: Vec<(u64, usize)>,
     /// The labels that no series has.
     unknown: Vec<String>,
 }
@@ -49,14 +51,16 @@ impl Indexed {
             return Answer::clone(&self.whole);
         };
         let index = self.index(series, pick);
-        let compare =
-            |position: &usize| values(&series[*position], &index.names).cmp(pick.0.values().map(String::as_str));
-        let first = index.order.partition_point(|position| compare(position).is_lt());
+        let wanted = || pick.0.values().map(String::as_str);
+        let sought = hash(&index.hasher, wanted());
+        let first = index.order.partition_point(|(found, _)| *found < sought);
         let picked = index.order[first..]
             .iter()
-            .take_while(|position| compare(position).is_eq());
+            .take_while(|(found, _)| *found == sought)
+            .map(|(_, position)| &series[*position])
+            .filter(|series| values(series, &index.names).eq(wanted()));
         Answer {
-            value: Value::Vector(picked.map(|position| series[*position].clone()).collect()),
+            value: Value::Vector(picked.cloned().collect()),
             warned: self.whole.warned,
         }
     }
@@ -86,11 +90,18 @@ impl Indexed {
             return Arc::clone(index);
         }
         let names: Vec<String> = pick.0.keys().cloned().collect();
-        let mut order: Vec<usize> = (0..series.len()).collect();
-        order.sort_by(|one, other| values(&series[*one], &names).cmp(values(&series[*other], &names)));
+        let hasher = RandomState::new();
+        let hashed = series.iter().map(|one| hash(&hasher, values(one, &names)));
+        let mut order: Vec<_> = hashed.zip(0..).collect();
+        order.sort_unstable();
         let is_unknown = |name: &&String| series.iter().all(|one| one.labels.get(name).is_none());
         let unknown = names.iter().filter(is_unknown).cloned().collect();
-        let index = Arc::new(Index { names, order, unknown });
+        let index = Arc::new(Index {
+            names,
+            hasher,
+            order,
+            unknown,
+        });
         indexes.push(Arc::clone(&index));
         index
     }
@@ -98,6 +109,12 @@ impl Indexed {
 
 fn values<'a>(series: &'a Series, names: &'a [String]) -> impl Iterator<Item = &'a str> {
     names.iter().map(|name| series.labels.get(name).unwrap_or_default())
+}
+
+fn hash<'a>(hasher: &RandomState, values: impl Iterator<Item = &'a str>) -> u64 {
+    let mut state = hasher.build_hasher();
+    values.for_each(|value| value.hash(&mut state));
+    state.finish()
 }
 
 #[cfg(test)]

@@ -103,3 +103,12 @@ async fn r28_a_status_waits_for_the_end_of_a_surge_but_a_minute_at_most() {
         );
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn r28_the_end_of_a_surge_is_seen_although_the_first_who_waited_has_left() {
+    let queue = Queue::default();
+    (0..SURGE.0).for_each(|_| drop(free_place(&queue, ScaleDown).unwrap()));
+    let status = |patience| tokio::time::timeout(patience, queue.enter(Status, Instant::now()));
+    let (first, second) = tokio::join!(status(SURGE.1 / 4), status(SURGE.1 * 2));
+    assert_eq!((first.is_ok(), second.is_ok()), (false, true));
+}
