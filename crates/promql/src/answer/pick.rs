@@ -91,8 +91,8 @@ impl Indexed {
         }
         let names: Vec<String> = pick.0.keys().cloned().collect();
         let hasher = RandomState::new();
-        let hashed = series.iter().map(|one| hash(&hasher, values(one, &names)));
-        let mut order: Vec<_> = hashed.zip(0..).collect();
+        let key = |one| hash(&hasher, values(one, &names));
+        let mut order: Vec<_> = series.iter().map(key).zip(0..).collect();
         order.sort_unstable();
         let is_unknown = |name: &&String| series.iter().all(|one| one.labels.get(name).is_none());
         let unknown = names.iter().filter(is_unknown).cloned().collect();

@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_of_one_module_share_a_folder_and_other_modules_do_not() {
+    fn programs_that_are_built_alike_share_a_folder_and_others_do_not() {
         let folder = |program| {
             GoBuild::of(program)
                 .cached(Path::new("/cache"))
