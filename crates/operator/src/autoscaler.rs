@@ -277,7 +277,7 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
     match &snapshot.parsed {
-        Ok(spec) => CompiledSpec::of(spec, min_interval),
+        Ok(spec) => CompiledSpec::of(&spec.whole()?, min_interval),
         Err(error) => Err(error.clone()),
     }
 }

@@ -62,7 +62,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         let permit = permit(context, autoscaler).await;
         autoscaler.catch_up();
         let evaluation = Box::pin(evaluate(context, autoscaler, attempt > 1, stop));
-        let Some(plan) = permit.hold(evaluation).await else {
+        let Some(plan) = permit.hold(evaluation, context.rivals.completed()).await else {
             return EvaluationOutcome::Abandoned;
         };
         autoscaler

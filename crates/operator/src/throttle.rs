@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 /// Evaluations with one source that begin at once.
 const PERMITS: usize = 512;
@@ -43,25 +43,37 @@ impl Throttle {
 
 impl Permit {
     /// Runs an evaluation, and passes the permit on when that has ended or is slow.
-    pub(crate) async fn hold<T>(self, mut evaluation: Pin<Box<impl Future<Output = T>>>) -> T {
-        let in_time = timeout(LONGEST_HOLD, &mut evaluation).await;
-        drop(self.0);
-        match in_time {
-            Ok(ended) => ended,
-            Err(_) => evaluation.await,
+    ///
+    /// Its time begins when the autoscalers are `listed`: until then most evaluations can only wait.
+    pub(crate) async fn hold<T>(
+        self,
+        mut evaluation: Pin<Box<impl Future<Output = T>>>,
+        listed: impl Future<Output = ()>,
+    ) -> T {
+        let is_slow = async {
+            listed.await;
+            sleep(LONGEST_HOLD).await;
+        };
+        tokio::select! {
+            biased;
+            ended = &mut evaluation => return ended,
+            () = is_slow => drop(self.0),
         }
+        evaluation.await
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::iter::repeat_n;
+
     use futures::future::join_all;
-    use tokio::time::{Instant, sleep};
+    use tokio::time::{Instant, sleep_until};
 
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn r31_slow_evaluations_begin_a_second_apart_and_delay_no_other_source() {
+    /// In which second each of these evaluations begins, if each takes ten, and all are listed after so many.
+    async fn beginnings(sources: impl Iterator<Item = &str>, listed: u64) -> Vec<u64> {
         let (throttle, start) = (Throttle::default(), Instant::now());
         let began = async |source| {
             let evaluation = async {
@@ -69,13 +81,24 @@ mod tests {
                 sleep(Duration::from_secs(10)).await;
                 began
             };
-            throttle.permit(source).await.hold(Box::pin(evaluation)).await
+            let listed = sleep_until(start + Duration::from_secs(listed));
+            throttle.permit(source).await.hold(Box::pin(evaluation), listed).await
         };
-        let sources = std::iter::repeat_n("slow", 2 * PERMITS + 1).chain(["other"]);
-        let mut seconds = join_all(sources.map(began)).await;
+        join_all(sources.map(began)).await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r31_slow_evaluations_begin_a_second_apart_and_delay_no_other_source() {
+        let mut seconds = beginnings(repeat_n("slow", 2 * PERMITS + 1).chain(["other"]), 0).await;
         assert_eq!(seconds.pop(), Some(0));
         let count = |second| seconds.iter().filter(|began| **began == second).count();
         assert_eq!([0, 1, 2].map(count), [PERMITS, PERMITS, 1]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r31_evaluations_do_not_pile_up_while_the_autoscalers_are_listed() {
+        let seconds = beginnings(repeat_n("any", PERMITS + 1), 7).await;
+        assert_eq!(seconds[PERMITS - 1..], [0, 8]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,12 +1,14 @@
 //! One version of an autoscaler, as the API server has it: parsed, and nothing done about it.
 
-use autoscaler_api::v1beta1::{self, MetricAutoscalerSpec};
-use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations};
+mod spec;
+
+use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 
 use crate::api_server::FIELD_MANAGER;
+pub(crate) use spec::KeptSpec;
 
 /// One version of an autoscaler, as the watch delivered it.
 #[derive(Debug)]
@@ -34,7 +36,7 @@ pub(crate) struct Snapshot {
     /// The version of the API in which it is written to.
     pub version: &'static str,
     /// What is wanted, or what is wrong with it.
-    pub parsed: Result<MetricAutoscalerSpec, SpecError>,
+    pub parsed: Result<KeptSpec, SpecError>,
     /// What is to be scaled, even where the rest of the spec cannot be read.
     pub reference: Option<ScaleTargetRef>,
     /// Something of the status cannot be read.
@@ -76,10 +78,7 @@ impl Snapshot {
 
     /// Parses an object leniently. None for an object without identity, which no API server sends.
     pub(crate) fn of(object: &DynamicObject) -> Option<Self> {
-        let (metadata, mut parsed) = (&object.metadata, v1beta1::parse(object));
-        if let Ok(spec) = &mut parsed.spec {
-            spec.metrics.shrink_to_fit();
-        }
+        let (metadata, parsed) = (&object.metadata, v1beta1::parse(object));
         Some(Self {
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
@@ -92,7 +91,7 @@ impl Snapshot {
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
             requests: Requests::of(object),
             version: version(object),
-            parsed: parsed.spec,
+            parsed: parsed.spec.map(|spec| KeptSpec::of(spec, &object.data["spec"])),
             reference: parsed.reference,
             is_status_lost: parsed.status_error.is_some(),
             status: parsed.status.map(Box::new),
@@ -106,7 +105,7 @@ impl Snapshot {
     }
 
     /// What is wanted, if it could be read.
-    pub(crate) fn spec(&self) -> Option<&MetricAutoscalerSpec> {
+    pub(crate) fn spec(&self) -> Option<&KeptSpec> {
         self.parsed.as_ref().ok()
     }
 

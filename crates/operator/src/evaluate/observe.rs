@@ -4,7 +4,6 @@
 mod sole_writer;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_api::v1beta1::MetricAutoscalerSpec;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Readiness, Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
@@ -12,7 +11,7 @@ use autoscaler_core::{Details, Observation, Replicas, Rollout, Standing, Target,
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::api_server::snapshot::Snapshot;
+use crate::api_server::snapshot::{KeptSpec, Snapshot};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
@@ -40,7 +39,7 @@ pub(crate) struct Input<'a> {
 
 impl Input<'_> {
     /// For a spec that has compiled.
-    fn parsed(&self) -> &MetricAutoscalerSpec {
+    fn parsed(&self) -> &KeptSpec {
         self.snapshot.spec().expect("what is compiled was parsed")
     }
 
@@ -190,10 +189,12 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     let went_on = memory.rollout_since.map(|(at, _)| at);
     if let Some(lasting) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
         let note = lasting.describe(&context.targets, &namespace, &reference.name, &target);
-        spec.notes.extend(note.await);
+        spec.notes.extend(Box::pin(note).await);
     }
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
-        watch_pods(context, watch, &namespace, &target).await.map(Some)
+        Box::pin(watch_pods(context, watch, &namespace, &target))
+            .await
+            .map(Some)
     } else {
         *watch = None;
         Ok(None)
@@ -304,8 +305,9 @@ fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<R
 /// The target from the watch; live if the watch contradicts what we know, for it may lag behind a write of ours.
 async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) -> Result<TargetView, TargetError> {
     let (context, namespace) = (input.context, &input.snapshot.namespace);
+    let live = || Box::pin(context.targets.live(&context.guard, reference, namespace));
     if input.is_anew {
-        return context.targets.live(&context.guard, reference, namespace).await;
+        return live().await;
     }
     let watched = context.targets.watched(&context.guard, reference, namespace).await?;
     let same = memory.target_uid.as_deref().is_none_or(|uid| uid == watched.uid);
@@ -317,7 +319,7 @@ async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) 
     {
         return Ok(watched);
     }
-    context.targets.live(&context.guard, reference, namespace).await
+    live().await
 }
 
 impl From<TargetError> for Obstacle {

@@ -16,6 +16,7 @@ use jiff::Timestamp;
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::runtime::watcher;
 use kube::{Client, discovery};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::api_server::cache::{Cache, Listing, Trouble};
@@ -132,6 +133,7 @@ pub(crate) struct Rivals {
     horizontal_pod_autoscalers: Cache<Claim>,
     scaled_objects: Cache<Claim>,
     ours: Cache<Contender>,
+    began: Instant,
 }
 
 impl Rivals {
@@ -146,6 +148,7 @@ impl Rivals {
             horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
             scaled_objects: Cache::new(Claim::of_scaled_object),
             ours: Cache::new(|_| None),
+            began: Instant::now(),
         });
         let hpas = ApiResource::from_gvk(&hpa());
         let api = dynamic(client, &hpas, namespace);
@@ -206,6 +209,11 @@ impl Rivals {
     /// All of ours that there were at the beginning have entered.
     pub(crate) fn complete(&self) {
         self.ours.complete();
+    }
+
+    /// Waits for that, but only in the first seconds of the term: the list may never end.
+    pub(crate) async fn completed(&self) {
+        self.ours.settled(FIRST_LIST.saturating_sub(self.began.elapsed())).await;
     }
 
     /// Who has precedence over `me` on the target. Nobody is said to have it before all rivals are known: right after a

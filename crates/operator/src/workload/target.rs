@@ -197,7 +197,8 @@ impl Targets {
             version
         };
         let wanted = GroupVersionKind::gvk(group, version, &reference.kind);
-        match Kind::discover(&self.client, &self.discovery, &wanted, self.namespace.as_deref()).await {
+        let discovery = Kind::discover(&self.client, &self.discovery, &wanted, self.namespace.as_deref());
+        match Box::pin(discovery).await {
             Ok(kind) => {
                 let kind = Arc::new(kind);
                 kind.clone().watch(&self.client, self.stop.clone());

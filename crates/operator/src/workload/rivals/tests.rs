@@ -117,6 +117,7 @@ async fn r22_keda_that_is_removed_has_precedence_no_more_and_may_come_back() {
 #[tokio::test(start_paused = true)]
 async fn r22_nobody_acts_before_all_rivals_are_known() {
     let rivals = Rivals {
+        began: Instant::now(),
         horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
         scaled_objects: Cache::new(Claim::of_scaled_object),
         ours: Cache::new(|_| None),
@@ -138,6 +139,7 @@ async fn r22_nobody_acts_before_all_rivals_are_known() {
 #[tokio::test(start_paused = true)]
 async fn r22_e78_a_writer_of_another_target_is_no_rival() {
     let rivals = Rivals {
+        began: Instant::now(),
         horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
         scaled_objects: Cache::new(Claim::of_scaled_object),
         ours: Cache::new(|_| None),
@@ -168,4 +170,14 @@ fn r22_the_older_one_wins_and_then_the_smaller_uid() {
     assert!(contender(1, "b").beats(&contender(2, "a")));
     assert!(contender(1, "a").beats(&contender(1, "b")));
     assert!(!contender(1, "a").beats(&contender(1, "a")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn r31_a_list_of_ours_that_never_ends_is_waited_for_once() {
+    let (server, (_, guard)) = (server(), ScriptedServer::clock_and_guard());
+    let rivals = Rivals::watch(&server.client(), &guard, None, &CancellationToken::new());
+    for _ in 0..2 {
+        rivals.completed().await;
+        assert_eq!(rivals.began.elapsed().as_secs(), FIRST_LIST.as_secs());
+    }
 }
