@@ -102,6 +102,14 @@ impl Installation {
         self.reader.run("kubectl delete -k mine").await;
     }
 
+    /// Takes the release of the chart away, and waits until its pods are gone.
+    ///
+    /// The default way to wait, in Helm 4.2, may stop before its watches have listed anything, and then fails on what is still there.
+    pub(crate) async fn uninstall_chart(&self) {
+        let command = "helm uninstall metric-autoscaler -n metric-autoscaler --wait=legacy --cascade foreground";
+        self.reader.run(command).await;
+    }
+
     /// Further files of values for the release of the chart.
     pub(crate) async fn set_values(&self, files: impl IntoIterator<Item = String>) {
         let mut command = format!("helm upgrade metric-autoscaler {CHART} -n metric-autoscaler --reuse-values --wait");

@@ -43,9 +43,7 @@ async fn what_is_published_is_verified_and_installed_as_its_notes_say() {
             name.starts_with("registry.example.com/team/") && notes.contains(digest),
             "{image}"
         );
-        maintainer
-            .run("helm uninstall metric-autoscaler -n metric-autoscaler --wait --cascade foreground")
-            .await;
+        ns.installation.uninstall_chart().await;
     })
     .await;
 }

@@ -37,7 +37,8 @@ async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
         assert_eq!(ns.get("metricautoscaler", "new").await["spec"], spec);
         assert_eq!(ns.sizes("web"), [3]);
         ns.nothing_was_forbidden();
-        reader.run("helm uninstall metric-autoscaler -n metric-autoscaler --wait --cascade foreground\nkubectl delete -f dist/crds.yaml").await;
+        ns.installation.uninstall_chart().await;
+        reader.run("kubectl delete -f dist/crds.yaml").await;
     })
     .await;
 }
