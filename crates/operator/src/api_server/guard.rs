@@ -18,6 +18,9 @@ use crate::clock::{BootTime, Clock};
 /// How long a call waits in the queue if its caller has no place yet. Evaluations that wait longer count as overdue.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
+/// How long the queue pauses when a connection fails. That takes no time, so thousands that wait would otherwise all fail at once.
+const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
+
 /// Why a call did not succeed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CallError {
@@ -316,7 +319,13 @@ impl ApiGuard {
                 Places::Queued | Places::Held { .. } => None,
             };
             allowed()?;
-            call.await.map_err(|source| CallError::Api {
+            let answer = call.await;
+            if let (Err(kube::Error::Service(_) | kube::Error::HyperError(_)), Places::Held { .. }) =
+                (&answer, &guard.places)
+            {
+                self.queue.pause(OUTAGE_PAUSE);
+            }
+            answer.map_err(|source| CallError::Api {
                 what,
                 source: Box::new(source),
             })
@@ -378,6 +387,21 @@ mod tests {
         let writes = join_all((0..=3 * PLACES).map(|_| guard.write("write", slow()))).await;
         let refused: Vec<_> = writes.into_iter().filter_map(Result::err).collect();
         assert!(matches!(refused[..], [CallError::NotLeader { .. }]), "{refused:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r28_an_outage_fails_a_few_requests_each_second_and_the_others_wait() {
+        const OUTAGE: u32 = 5;
+        let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(Clock::simulated(0)));
+        let back = Instant::now() + OUTAGE * OUTAGE_PAUSE;
+        let call = async || {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            let refused = || kube::Error::Service("connection refused".into());
+            (Instant::now() >= back).then_some(()).ok_or_else(refused)
+        };
+        let reads = join_all((0..1_000).map(|_| guard.read("read", call()))).await;
+        let failed = reads.iter().filter(|read| read.is_err()).count();
+        assert_eq!(failed, OUTAGE as usize * PLACES);
     }
 
     #[tokio::test(start_paused = true)]

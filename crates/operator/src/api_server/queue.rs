@@ -164,7 +164,7 @@ impl Queue {
         }
     }
 
-    /// The API server has asked not to be asked for so long. It sees one client, so everybody waits.
+    /// Nothing is sent for so long. The API server sees one client, so everybody waits.
     pub(crate) fn pause(&self, duration: Duration) {
         let mut state = self.lock();
         let until = Instant::now() + duration.min(LONGEST_PAUSE);
