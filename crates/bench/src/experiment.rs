@@ -1,4 +1,4 @@
-//! One run: a cold start, rest, a step of all, and a load that moves. Of ours also a change of leader.
+//! One run: a cold start, rest, a step of all, and a load that moves. Of ours also a change of leader, and new lists.
 
 use std::path::Path;
 use std::time::Duration;
@@ -31,6 +31,12 @@ const DEADLINE: Duration = Duration::from_mins(6);
 /// How long the HPA is, after a start and after a step. It may need many minutes, at an even pace: the rest is extrapolated.
 const FIRST_PASS: Duration = Duration::from_secs(75);
 const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The size that has to fit the shipped limit of memory, new lists included.
+const LARGEST: u32 = 10_000;
+
+/// Objects in one page of the operator's lists.
+const PAGE: u32 = 100;
 
 pub(crate) async fn run(contender: Contender, size: u32, operator: &Path) -> Result<Figures> {
     let cluster = Box::pin(Cluster::start(contender, size)).await?;
@@ -89,6 +95,9 @@ impl Experiment {
             // A value is written once a minute at most (R24). The statuses of the step come before.
             figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
         }
+        if self.size >= LARGEST {
+            timeout(DEADLINE, self.force_new_lists()).await??;
+        }
         figures.peak_mebibytes = peak.max(Usage::of(&[second.process.pid()])?.peak_mebibytes);
         if cluster.contender == Contender::Series {
             drop(second);
@@ -106,10 +115,10 @@ impl Experiment {
         let mut requests = self.requests()?;
         let created = Timestamp::now();
         self.cluster.create_autoscalers().await?;
-        let (began, first_pass, patience) = match self.cluster.contender {
-            // It is at work from the first one on, and its pace is not even.
-            Contender::Keda => (created, DEADLINE, DEADLINE),
-            _ => (Timestamp::now(), FIRST_PASS, PATIENCE),
+        let (began, first_pass, patience, period) = match self.cluster.contender {
+            // It is at work from the first one on, its pace is not even, and it polls every 30 s.
+            Contender::Keda => (created, DEADLINE, DEADLINE, 2 * INTERVAL),
+            _ => (Timestamp::now(), FIRST_PASS, PATIENCE, INTERVAL),
         };
         let controller = running::hpa_controller(&self.cluster)?;
         let pids = [adapter.pids(), vec![controller.pid()]].concat();
@@ -122,7 +131,7 @@ impl Experiment {
         }
         Ok(Figures {
             cold_start: Time::of_rank(self.size, began, &decided)?,
-            rest: self.rest(&pids, Some(&adapter), 2 * INTERVAL).await?,
+            rest: self.rest(&pids, Some(&adapter), period).await?,
             // It evaluates all in one burst. With this lead the step comes halfway between two.
             moving_requests: Some(self.moving(1, INTERVAL / 2, INTERVAL).await?),
             step: self.step(&pids, patience).await?,
@@ -237,6 +246,21 @@ impl Experiment {
         let mut requests = self.requests()?;
         sleep(window).await;
         Ok(f64::from(requests.count(|_| true)?) / minutes(window))
+    }
+
+    /// Kills the API server and starts it again. Returns when the operator has listed all autoscalers and Deployments anew.
+    async fn force_new_lists(&self) -> Result<()> {
+        let (plane, mut requests) = (&self.cluster.plane, self.requests()?);
+        // A watch that has seen the newest revision would simply go on.
+        plane.run(&["create", "namespace", "newer"]).await?;
+        plane.api_server.start().await?;
+        let is_a_page = |line: &str| line.contains(r#""verb":"list""#) && line.contains(r#""code":200"#);
+        let mut pages = 0;
+        while pages < 2 * self.size / PAGE {
+            pages += requests.count(is_a_page)?;
+            sleep(Duration::from_secs(2)).await;
+        }
+        Ok(())
     }
 
     /// How often the lease has changed hands.

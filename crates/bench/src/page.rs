@@ -119,14 +119,17 @@ fn bare_client(runs: &[Figures]) -> String {
         let times = |seconds: f64| format!("**{:.2}** ({seconds:.1} s)", seconds / bare);
         let from_the_query = run.step.asked.map(|asked| times(last - asked)).unwrap_or_default();
         let troubles = [run.step.given_up, run.step.changes_of_leader].map(maybe);
+        let used = &run.step.cpu_seconds;
+        let used = [used.control_plane, used.prometheus, used.contender].map(number);
         Some(cells(
             run,
-            [format!("{bare:.1} s"), times(last), from_the_query]
+            [format!("{bare:.1} s"), times(last), from_the_query, used.join(" / ")]
                 .into_iter()
                 .chain(troubles),
         ))
     };
-    let head = " | N | bare client | from the step | from the first query | requests given up | changes of leader";
+    let head = " | N | bare client | from the step | from the first query \
+                | CPU s: API server and etcd / Prometheus / ours | requests given up | changes of leader";
     table(head, runs.iter().filter(|run| run.contender.is_ours()).filter_map(row))
 }
 
