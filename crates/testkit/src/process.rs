@@ -21,7 +21,7 @@ use crate::wait::within;
 /// Lines of the log that an error quotes.
 const TAIL: usize = 12;
 
-/// For every thread to stop: long enough for a machine with many more threads than processors.
+/// For every thread to stop or end: long enough for a machine with many more threads than processors.
 const STOPPING: Duration = Duration::from_secs(5);
 
 /// `sh` gives background jobs /dev/null as standard input, hence descriptor 3. The guard leads a process group of its own, so
@@ -253,11 +253,15 @@ impl Process {
     /// others go on answering (signal(7): group stop).
     pub fn pause(&self) -> Result<(), ProcessError> {
         self.signal(Signal::STOP)?;
+        self.wait_until(is_stopped);
+        Ok(())
+    }
+
+    fn wait_until(&self, holds: fn(Pid) -> bool) {
         let end = Instant::now() + STOPPING;
-        while !is_stopped(self.pid) && Instant::now() < end {
+        while !holds(self.pid) && Instant::now() < end {
             thread::sleep(Duration::from_millis(1));
         }
-        Ok(())
     }
 
     /// SIGCONT.
@@ -273,6 +277,8 @@ impl Process {
             // It may have ended meanwhile: then there is nothing to kill.
             let _ = kill_process_group(group, Signal::KILL);
             let _ = guard.wait();
+            // A large child outlives its guard, and holds its ports until then.
+            self.wait_until(is_dead);
         }
     }
 
@@ -339,8 +345,16 @@ impl Drop for Process {
     }
 }
 
-/// All threads have state T in /proc. Where there is no /proc, nobody can tell.
 fn is_stopped(pid: Pid) -> bool {
+    all_threads_are(pid, ['T', 't'])
+}
+
+fn is_dead(pid: Pid) -> bool {
+    all_threads_are(pid, ['Z', 'X'])
+}
+
+/// In one of these states of /proc. Where there is no /proc, nobody can tell.
+fn all_threads_are(pid: Pid, wanted: [char; 2]) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else {
         return true;
     };
@@ -350,7 +364,7 @@ fn is_stopped(pid: Pid) -> bool {
     // The state follows the name, which is in parentheses and may hold anything.
     states.all(|stat| {
         let state = stat.rsplit_once(')').map_or("", |(_, rest)| rest.trim_start());
-        state.starts_with(['T', 't'])
+        state.starts_with(wanted)
     })
 }
 
