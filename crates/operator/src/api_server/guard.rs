@@ -12,13 +12,14 @@ use kube::core::Status;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
+use super::client::is_unreachable;
 use super::queue::{PLACES, Place, Priority, Queue};
 use crate::clock::{BootTime, Clock};
 
 /// How long a call waits in the queue if its caller has no place yet. Evaluations that wait longer count as overdue.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
-/// How long the queue pauses when a connection fails. That takes no time, so thousands that wait would otherwise all fail at once.
+/// How long the queue pauses when no connection can be made. A refusal comes at once, so without a pause all that wait would fail.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a call did not succeed.
@@ -320,9 +321,7 @@ impl ApiGuard {
             };
             allowed()?;
             let answer = call.await;
-            if let (Err(kube::Error::Service(_) | kube::Error::HyperError(_)), Places::Held { .. }) =
-                (&answer, &guard.places)
-            {
+            if answer.as_ref().is_err_and(is_unreachable) {
                 self.queue.pause(OUTAGE_PAUSE);
             }
             answer.map_err(|source| CallError::Api {
@@ -341,8 +340,11 @@ impl ApiGuard {
 mod tests {
     use futures::FutureExt;
     use futures::future::join_all;
+    use tokio::net::TcpSocket;
 
     use super::*;
+    use crate::api_server::client;
+    use crate::metrics::Metrics;
 
     async fn never() -> Result<(), kube::Error> {
         std::future::pending().await
@@ -390,18 +392,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r28_an_outage_fails_a_few_requests_each_second_and_the_others_wait() {
-        const OUTAGE: u32 = 5;
-        let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(Clock::simulated(0)));
-        let back = Instant::now() + OUTAGE * OUTAGE_PAUSE;
-        let call = async || {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-            let refused = || kube::Error::Service("connection refused".into());
-            (Instant::now() >= back).then_some(()).ok_or_else(refused)
-        };
-        let reads = join_all((0..1_000).map(|_| guard.read("read", call()))).await;
-        let failed = reads.iter().filter(|read| read.is_err()).count();
-        assert_eq!(failed, OUTAGE as usize * PLACES);
+    async fn r28_a_refused_connection_pauses_the_queue() {
+        // Bound, and not listening.
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let config = kube::Config::new(format!("http://{}", socket.local_addr().unwrap()).parse().unwrap());
+        let clock = Clock::simulated(0);
+        let guard = ApiGuard::new(Duration::from_mins(1), Fence::closed(clock.clone()));
+        let client = client::connect(&config, &clock, &Metrics::new(&clock).0, guard.queue()).unwrap();
+        guard.read("read", client.apiserver_version()).await.unwrap_err();
+        let began = Instant::now();
+        // An answer that is cut short may be that of one request alone.
+        let cut = std::future::ready(Err::<(), _>(kube::Error::Service("unexpected end".into())));
+        guard.read("read", cut).await.unwrap_err();
+        guard.read("read", std::future::ready(Ok(()))).await.unwrap();
+        assert_eq!(began.elapsed(), OUTAGE_PAUSE);
     }
 
     #[tokio::test(start_paused = true)]
