@@ -247,8 +247,11 @@ impl<V: Clone> Cache<V> {
             // It had begun, so it has told all there was: something on the way may cut what is silent for long.
             self.works();
         }
-        self.note(words(error));
-        if forbidden {
+        let words = words(error);
+        let is_repeated = self.trouble().is_some_and(|before| before.words() == words);
+        self.note(words);
+        // An API server that has just started refuses everybody for a moment, so one refusal does not end trust in a copy.
+        if forbidden && (is_repeated || !self.listed.load(Ordering::Relaxed)) {
             self.first.send_replace(First::Forbidden);
         }
     }

@@ -33,6 +33,11 @@ impl Trouble {
         }
     }
 
+    /// What the last error said.
+    pub(super) fn words(&self) -> &str {
+        &self.words
+    }
+
     /// Whether the watch must be working again.
     pub(super) fn is_over(&self, now: Instant) -> bool {
         now.duration_since(self.last) > QUIET

@@ -105,6 +105,20 @@ async fn a_watch_that_is_refused_for_a_while_is_relied_on_again_once_it_is_not()
 }
 
 #[tokio::test(start_paused = true)]
+async fn one_refusal_by_an_api_server_that_starts_is_no_missing_right() {
+    let server = server(Watch::Refused(403));
+    let targets = targets(&server);
+    let _ = seen(&targets).await;
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    assert_eq!(server.asked(&format!("watch {DEPLOYMENTS}")), 1);
+    server.let_watch(DEPLOYMENTS, Watch::Silent);
+    for _ in 0..15 {
+        assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
+        pass(1).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_watch_that_is_cut_now_and_then_but_can_be_begun_again_is_relied_on() {
     let server = server(Watch::Cut(Duration::from_secs(45)));
     let targets = targets(&server);
