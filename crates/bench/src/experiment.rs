@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use autoscaler_testkit::exporter::Shape;
 use autoscaler_testkit::operator::Operator;
 use autoscaler_testkit::process::Signal;
@@ -32,7 +32,7 @@ const DEADLINE: Duration = Duration::from_mins(6);
 const FIRST_PASS: Duration = Duration::from_secs(75);
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The size that has to fit the shipped limit of memory, new lists included.
+/// So many autoscalers must fit the shipped memory limit, new lists included.
 const LARGEST: u32 = 10_000;
 
 /// Objects in one page of the operator's lists.
@@ -80,7 +80,12 @@ impl Experiment {
         self.all_decided(&second).await;
         figures.handover_to_decisions = Some(began.elapsed().as_secs_f64());
         timeout(DEADLINE, self.requests()?.calm(|_| true)).await??;
-        figures.rest = self.rest_with_a_late_scrape(&second).await?;
+        // The second evaluation after a start is not earlier.
+        sleep(INTERVAL / 3).await;
+        figures.rest = match cluster.contender {
+            Contender::Plain => self.rest_with_a_late_scrape(&second).await?,
+            _ => self.rest(&[second.process.pid()], None, INTERVAL).await?,
+        };
 
         let leaders = self.leaders().await?;
         figures.step = self.step(&[second.process.pid()], DEADLINE).await?;
@@ -94,9 +99,9 @@ impl Experiment {
         if cluster.contender == Contender::Plain {
             // A value is written once a minute at most (R24). The statuses of the step come before.
             figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
-        }
-        if self.size >= LARGEST {
-            timeout(DEADLINE, self.force_new_lists()).await??;
+            if self.size >= LARGEST {
+                self.force_new_lists().await?;
+            }
         }
         figures.peak_mebibytes = peak.max(Usage::of(&[second.process.pid()])?.peak_mebibytes);
         if cluster.contender == Contender::Series {
@@ -118,6 +123,8 @@ impl Experiment {
         let (began, first_pass, patience, period) = match self.cluster.contender {
             // It is at work from the first one on, its pace is not even, and it polls every 30 s.
             Contender::Keda => (created, DEADLINE, DEADLINE, 2 * INTERVAL),
+            // No wait that we can afford would see the end of its first pass.
+            Contender::Hpa if self.size > 1_000 => (Timestamp::now(), PATIENCE, PATIENCE, INTERVAL),
             _ => (Timestamp::now(), FIRST_PASS, PATIENCE, INTERVAL),
         };
         let controller = running::hpa_controller(&self.cluster)?;
@@ -133,7 +140,7 @@ impl Experiment {
             cold_start: Time::of_rank(self.size, began, &decided)?,
             rest: self.rest(&pids, Some(&adapter), period).await?,
             // It evaluates all in one burst. With this lead the step comes halfway between two.
-            moving_requests: Some(self.moving(1, INTERVAL / 2, INTERVAL).await?),
+            moving_requests: Some(self.moving(1, INTERVAL / 2, period).await?),
             step: self.step(&pids, patience).await?,
             peak_mebibytes: Usage::of(&pids)?.peak_mebibytes,
             ..Figures::default()
@@ -156,8 +163,6 @@ impl Experiment {
 
     /// Requests are counted over two intervals before too, in the first of which scrapes fail.
     async fn rest_with_a_late_scrape(&self, operator: &Operator) -> Result<Rest> {
-        // The second evaluation after a start is not earlier.
-        sleep(INTERVAL / 3).await;
         let mut requests = self.requests()?;
         for is_failing in [true, false] {
             self.cluster.exporter.fail(is_failing);
@@ -250,16 +255,23 @@ impl Experiment {
 
     /// Kills the API server and starts it again. Returns when the operator has listed all autoscalers and Deployments anew.
     async fn force_new_lists(&self) -> Result<()> {
-        let (plane, mut requests) = (&self.cluster.plane, self.requests()?);
+        let (plane, leaders) = (&self.cluster.plane, self.leaders().await?);
+        let kinds = [
+            ("metricautoscalers", self.requests()?),
+            ("deployments", self.requests()?),
+        ];
         // A watch that has seen the newest revision would simply go on.
         plane.run(&["create", "namespace", "newer"]).await?;
         plane.api_server.start().await?;
-        let is_a_page = |line: &str| line.contains(r#""verb":"list""#) && line.contains(r#""code":200"#);
-        let mut pages = 0;
-        while pages < 2 * self.size / PAGE {
-            pages += requests.count(is_a_page)?;
-            sleep(Duration::from_secs(2)).await;
+        for (resource, mut requests) in kinds {
+            let listed = timeout(DEADLINE, requests.pages(resource, self.size / PAGE)).await;
+            listed.with_context(|| format!("the {resource} were not listed anew"))??;
         }
+        // A new term begins with nothing, and would need less memory.
+        ensure!(
+            self.leaders().await? <= leaders,
+            "the lease ran out while the API server started"
+        );
         Ok(())
     }
 

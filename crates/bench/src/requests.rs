@@ -55,7 +55,7 @@ impl Requests {
     }
 
     /// How many there were since the last look, of those whose line in the log counts.
-    pub(crate) fn count(&mut self, counts: fn(&str) -> bool) -> Result<u32> {
+    pub(crate) fn count(&mut self, counts: impl Fn(&str) -> bool) -> Result<u32> {
         Ok(self.lines()?.iter().filter(|line| counts(line)).count().try_into()?)
     }
 
@@ -84,6 +84,17 @@ impl Requests {
         }
         times.sort();
         Ok(times)
+    }
+
+    /// Waits until so many pages of lists of a resource have been read.
+    pub(crate) async fn pages(&mut self, resource: &str, count: u32) -> Result<()> {
+        let marks = [r#""verb":"list""#, r#""code":200"#, &format!("/{resource}?")];
+        let mut pages = 0;
+        while pages < count {
+            pages += self.count(|line| marks.iter().all(|mark| line.contains(mark)))?;
+            sleep(POLL).await;
+        }
+        Ok(())
     }
 
     /// Waits until at most one that counts is sent in some seconds, such as a renewal of the lease.
