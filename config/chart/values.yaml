@@ -80,7 +80,7 @@ env: {}
 
 # One leads, and the others stand by.
 replicas: 2
-# The limits are enough for 5,000 autoscalers.
+# The limits are enough for 10,000 simple autoscalers.
 resources:
   requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
   limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}

@@ -60,7 +60,7 @@ spec:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
-        # The limits are enough for 5,000 autoscalers; see docs/guide/operate.md for more.
+        # The limits are enough for 10,000 simple autoscalers; see docs/guide/operate.md.
         resources:
           requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
           limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}
