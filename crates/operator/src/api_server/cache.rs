@@ -4,7 +4,6 @@ mod trouble;
 
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
@@ -31,7 +30,7 @@ pub(crate) enum Listing {
     Done,
     /// The watch has been failing for so long that the copy may be old.
     Stale(Trouble),
-    /// The API server refuses the watch.
+    /// The API server refuses the first list, or keeps refusing the watch.
     Forbidden,
 }
 
@@ -47,7 +46,6 @@ enum First {
 pub(crate) struct Cache<V> {
     project: Projection<V>,
     first: watch::Sender<First>,
-    listed: AtomicBool,
     trouble: Mutex<Option<Trouble>>,
     objects: RwLock<ByNamespace<V>>,
 }
@@ -67,7 +65,6 @@ impl<V: Clone> Cache<V> {
         Self {
             project: Box::new(project),
             first: watch::Sender::new(First::Pending),
-            listed: AtomicBool::default(),
             trouble: Mutex::default(),
             objects: RwLock::default(),
         }
@@ -78,8 +75,8 @@ impl<V: Clone> Cache<V> {
         let (first, trouble) = (*self.first.borrow(), self.trouble());
         match (first, trouble) {
             (First::Pending, trouble) => Listing::Pending(trouble),
-            (First::Forbidden, None) if self.listed.load(Ordering::Relaxed) => Listing::Done,
             (First::Forbidden, _) => Listing::Forbidden,
+            (First::Done, Some(trouble)) if trouble.lacks_right() => Listing::Forbidden,
             (First::Done, Some(trouble)) if trouble.is_lasting() => Listing::Stale(trouble),
             (First::Done, _) => Listing::Done,
         }
@@ -196,7 +193,6 @@ impl<V: Clone> Cache<V> {
                     if events.is_well() {
                         self.works();
                     }
-                    self.listed.store(true, Ordering::Relaxed);
                     *self.write() = std::mem::take(&mut listed);
                     self.complete();
                 }
@@ -222,8 +218,12 @@ impl<V: Clone> Cache<V> {
 
     /// Nothing can be watched for now, and why.
     pub(crate) fn note(&self, words: String) {
+        self.note_trouble(words, false);
+    }
+
+    fn note_trouble(&self, words: String, is_forbidden: bool) {
         let mut trouble = self.latest_trouble();
-        *trouble = Some(Trouble::after(trouble.as_ref(), words, Instant::now()));
+        *trouble = Some(Trouble::after(trouble.as_ref(), words, is_forbidden, Instant::now()));
     }
 
     fn keep(&self, objects: &mut ByNamespace<V>, object: &DynamicObject) {
@@ -247,11 +247,8 @@ impl<V: Clone> Cache<V> {
             // It had begun, so it has told all there was: something on the way may cut what is silent for long.
             self.works();
         }
-        let words = words(error);
-        let is_repeated = self.trouble().is_some_and(|before| before.words() == words);
-        self.note(words);
-        // An API server that has just started refuses everybody for a moment, so one refusal does not end trust in a copy.
-        if forbidden && (is_repeated || !self.listed.load(Ordering::Relaxed)) {
+        self.note_trouble(words(error), forbidden);
+        if forbidden && *self.first.borrow() == First::Pending {
             self.first.send_replace(First::Forbidden);
         }
     }

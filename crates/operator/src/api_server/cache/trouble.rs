@@ -14,28 +14,34 @@ const QUIET: Duration = Duration::from_secs(90);
 /// A watch that has failed for so long is not trusted any more.
 const LASTING: Duration = Duration::from_mins(1);
 
+/// An API server that has just started forbids everything until it has read the roles, which takes less than this.
+const STARTING: Duration = Duration::from_secs(5);
+
 /// Errors of a watch without one that works in between.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Trouble {
     words: String,
     since: Instant,
     last: Instant,
+    /// Since when every error has been a 403.
+    forbidden_since: Option<Instant>,
 }
 
 impl Trouble {
     /// One more error, after those before.
-    pub(super) fn after(before: Option<&Self>, words: String, now: Instant) -> Self {
+    pub(super) fn after(before: Option<&Self>, words: String, is_forbidden: bool, now: Instant) -> Self {
         let before = before.filter(|before| !before.is_over(now));
         Self {
             words,
             since: before.map_or(now, |before| before.since),
             last: now,
+            forbidden_since: is_forbidden.then(|| before.and_then(|before| before.forbidden_since).unwrap_or(now)),
         }
     }
 
-    /// What the last error said.
-    pub(super) fn words(&self) -> &str {
-        &self.words
+    /// Whether it has been forbidden for so long that a right must be missing.
+    pub(super) fn lacks_right(&self) -> bool {
+        self.forbidden_since.is_some_and(|since| self.last - since >= STARTING)
     }
 
     /// Whether the watch must be working again.

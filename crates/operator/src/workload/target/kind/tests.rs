@@ -105,12 +105,12 @@ async fn a_watch_that_is_refused_for_a_while_is_relied_on_again_once_it_is_not()
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_refusal_by_an_api_server_that_starts_is_no_missing_right() {
+async fn refusals_by_an_api_server_that_starts_are_no_missing_right() {
     let server = server(Watch::Refused(403));
     let targets = targets(&server);
     let _ = seen(&targets).await;
-    tokio::time::sleep(Duration::from_millis(100)).await;
-    assert_eq!(server.asked(&format!("watch {DEPLOYMENTS}")), 1);
+    pass(3).await;
+    assert_eq!(server.asked(&format!("watch {DEPLOYMENTS}")), 3);
     server.let_watch(DEPLOYMENTS, Watch::Silent);
     for _ in 0..15 {
         assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
