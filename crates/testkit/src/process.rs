@@ -269,7 +269,7 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    /// SIGKILL to the child and everything it started, and waits until they are gone.
+    /// SIGKILL to the child and everything it started, and waits until the child is gone.
     pub fn kill(&self) {
         let mut guard = self.guard();
         if guard.try_wait().ok().flatten().is_none() {

@@ -93,7 +93,7 @@ pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: 
     Ok(Client::new(service, config.default_namespace.clone()))
 }
 
-/// Whether no connection could be made, which is true for all requests alike.
+/// Whether no connection could be made, so that the request itself is not to blame.
 pub(super) fn is_unreachable(error: &kube::Error) -> bool {
     let is_connect = hyper_util::client::legacy::Error::is_connect;
     matches!(error, kube::Error::Service(cause) if cause.downcast_ref().is_some_and(is_connect))

@@ -19,7 +19,7 @@ use crate::clock::{BootTime, Clock};
 /// How long a call waits in the queue if its caller has no place yet. Evaluations that wait longer count as overdue.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
-/// How long the queue pauses when no connection can be made. A refusal comes at once, so without a pause all that wait would fail.
+/// How long the queue pauses when no connection can be made. A refused connection fails at once, and so would all that wait.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a call did not succeed.
@@ -321,7 +321,8 @@ impl ApiGuard {
             };
             allowed()?;
             let answer = call.await;
-            if answer.as_ref().is_err_and(is_unreachable) {
+            // Who does not wait in the queue must not keep it paused.
+            if answer.as_ref().is_err_and(is_unreachable) && !matches!(self.places, Places::Own(_)) {
                 self.queue.pause(OUTAGE_PAUSE);
             }
             answer.map_err(|source| CallError::Api {
@@ -405,8 +406,14 @@ mod tests {
         // An answer that is cut short may be that of one request alone.
         let cut = std::future::ready(Err::<(), _>(kube::Error::Service("unexpected end".into())));
         guard.read("read", cut).await.unwrap_err();
-        guard.read("read", std::future::ready(Ok(()))).await.unwrap();
         assert_eq!(began.elapsed(), OUTAGE_PAUSE);
+        guard
+            .of_members()
+            .read("read", client.apiserver_version())
+            .await
+            .unwrap_err();
+        let next = guard.read("read", std::future::ready(Ok(())));
+        assert!(next.now_or_never().is_some(), "neither has paused it");
     }
 
     #[tokio::test(start_paused = true)]
