@@ -97,7 +97,7 @@ impl Experiment {
         );
         figures.step.changes_of_leader = Some(self.leaders().await? - leaders);
         if cluster.contender == Contender::Plain {
-            // A value is written once a minute at most (R24). The statuses of the step come before.
+            // A value is written once a minute at most (R24). The lead is for the statuses of the step.
             figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
             if self.size >= LARGEST {
                 self.force_new_lists().await?;
