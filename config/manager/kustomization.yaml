@@ -12,4 +12,4 @@ configMapGenerator:
 # What `make image` builds, on nodes that have it. Yours has the name of a registry.
 images:
 - name: localhost/metric-autoscaler
-  newTag: 0.1.0
+  newTag: 0.2.0

@@ -77,7 +77,7 @@ async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
             source["metadata"]["name"]
         );
         sources.push(source["data"].clone());
-        assert_eq!(container["image"], "registry.example.com/metric-autoscaler:0.1.0");
+        assert_eq!(container["image"], "registry.example.com/metric-autoscaler:0.2.0");
         let namespace = if number == 4 { "shop" } else { "metric-autoscaler" };
         assert_eq!(deployment["metadata"]["namespace"], namespace);
         let policies = objects
