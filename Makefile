@@ -57,6 +57,21 @@ demo: toolchain go ## Watch a Deployment and a StatefulSet follow PromQL on a re
 .PHONY: test
 test: test-unit test-apiserver test-side-by-side ## Run the tests: units, properties, and the suites on the real binaries (clusters: test-cluster)
 
+##@ The two tiers of tests
+
+# Defines the shell function `each TARGET...`, which runs every target even if one fails, and prints the seconds of each.
+EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
+	$(MAKE) --no-print-directory --keep-going $$suite || code=1; echo "make $$suite took $$((SECONDS - began)) s"; done; return $$code; }
+
+.PHONY: test-ci
+test-ci: ## The checks and suites that CI runs on every push (about 40 minutes on a fresh machine)
+	@$(call packages,ip,iproute2)
+	@$(EACH); each fmt-check deny verify lint test test-membership test-oldest
+
+.PHONY: test-all
+test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
+	@$(EACH); each test test-oldest test-cluster model-check release test-release
+
 ##@ Parts of them
 
 .PHONY: toolchain
@@ -141,8 +156,7 @@ else
 	@# a leader that is paused for too long says nothing, and has to be paused anew.
 	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
-	each() { local suite began code=0; for suite; do began=$$SECONDS; \
-		$(MAKE) --no-print-directory --keep-going $$suite || code=1; echo "make $$suite took $$((SECONDS - began)) s"; done; return $$code; }; \
+	$(EACH); \
 	each test-nodes $(AFTER_NODES) >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
 	each $(BESIDE) || failed=1; \
 	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \

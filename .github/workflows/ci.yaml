@@ -19,10 +19,7 @@ jobs:
       with: {init-shell: none}
     - run: rustup toolchain install
     - name: Make room
-      # Docker's containerd conflicts with Ubuntu's, which the nodes use.
-      run: |
-        sudo rm -rf /usr/local/lib/android /usr/share/dotnet
-        sudo apt-get remove --yes containerd.io
+      run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
     - name: Test
-      # The nodes need root.
+      # The tests of the testkit's isolation need root.
       run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run

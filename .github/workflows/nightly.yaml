@@ -1,0 +1,25 @@
+name: Nightly
+on:
+  schedule: [{cron: "17 2 * * *"}]
+  workflow_dispatch:
+permissions: {contents: read}
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+    - uses: actions/checkout@v5
+      with: {fetch-depth: 0, persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: "1.26", cache: false}
+    - uses: mamba-org/setup-micromamba@v2
+      with: {init-shell: none}
+    - run: rustup toolchain install
+    - name: Make room
+      # Docker's containerd conflicts with Ubuntu's, which the nodes use.
+      run: |
+        sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+        sudo apt-get remove --yes containerd.io
+    - name: Test
+      # The nodes need root.
+      run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" CARGO_INCREMENTAL=0 make test-all
