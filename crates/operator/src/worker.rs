@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use crate::act::Acted;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::CompiledSpec;
+use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
@@ -193,10 +193,10 @@ impl<'a> Worker<'a> {
 fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 {
     let mut hasher = DefaultHasher::new();
     let first = spec.as_ref().ok().and_then(|spec| spec.metrics.first());
-    match first.map(|metric| (&metric.query, &metric.api)) {
-        Some((Some(query), _)) => query.text().hash(&mut hasher),
-        Some((None, Some(_))) => snapshot.namespace.hash(&mut hasher),
-        Some((None, None)) | None => snapshot.uid.hash(&mut hasher),
+    match first {
+        Some(CompiledMetric::Query(metric)) => metric.query.text().hash(&mut hasher),
+        Some(CompiledMetric::Api { .. }) => snapshot.namespace.hash(&mut hasher),
+        Some(CompiledMetric::Unknown { .. }) | None => snapshot.uid.hash(&mut hasher),
     }
     hasher.finish()
 }

@@ -52,20 +52,34 @@ pub(crate) struct CompiledSpec {
     pub notes: Vec<String>,
 }
 
-/// One metric, ready to be asked for.
+/// One metric of the spec, by the kind of its source.
 #[derive(Debug, Clone)]
-pub(crate) struct CompiledMetric {
-    /// Its name.
+pub(crate) enum CompiledMetric {
+    /// A PromQL query.
+    Query(QueryMetric),
+    /// A metric from one of the Kubernetes metrics APIs.
+    Api {
+        name: String,
+        api: ApiMetric,
+        /// The maximum age of a usable sample.
+        max_sample_age: SignedDuration,
+    },
+    /// A metric of a kind that this version of the operator does not know (R23).
+    Unknown { name: String },
+}
+
+/// A metric that the operator reads with a PromQL query.
+#[derive(Debug, Clone)]
+pub(crate) struct QueryMetric {
+    /// The name of the metric.
     pub name: String,
-    /// Its PromQL query, if it has one.
-    pub query: Option<PlannedQuery>,
-    /// The name of the source that the query goes to.
+    /// The parsed query.
+    pub query: PlannedQuery,
+    /// The name of the source that receives the query.
     pub source: String,
-    /// What it is in a metrics API. A metric with neither this nor a query is of a kind that this version does not know.
-    pub api: Option<ApiMetric>,
-    /// The largest age of a sample.
+    /// The maximum age of a usable sample.
     pub max_sample_age: SignedDuration,
-    /// The labels that tell pods apart, if it answers with one series for each.
+    /// The labels that identify a pod, if the query returns one series for each pod.
     pub per_pod: Option<PodLabels>,
 }
 
@@ -74,12 +88,12 @@ impl CompiledSpec {
     pub(crate) fn of(spec: &MetricAutoscalerSpec, min_interval: Duration) -> Result<Self, SpecError> {
         // Less than half an interval, so that no evaluation is given the answer of the one before.
         let shared_for = LONGEST_SHARED.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
-        let compile = |metric| CompiledMetric::of(metric, shared_for);
+        let compile = |metric| CompiledMetric::new(metric, shared_for);
         let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(compile).collect();
+        let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
         let look_back = |name: &str| {
-            let metric = metrics.iter().find(|metric| metric.name == name);
-            let query = metric.and_then(|metric| metric.query.as_ref());
-            query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
+            let metric = queries().find(|metric| metric.name == name);
+            metric.map_or(Seconds::ZERO, |metric| metric.query.look_back_seconds())
         };
         let mut policy = v1beta1::policy(spec, look_back)?;
         let wanted = Duration::from_secs(u64::from(policy.interval.get()));
@@ -90,7 +104,7 @@ impl CompiledSpec {
             format!("intervalSeconds is below the operator's minimum: evaluated every {seconds} s")
         });
         Ok(Self {
-            flaws: metrics.iter().filter_map(only_grows).collect(),
+            flaws: queries().filter_map(only_grows).collect(),
             policy,
             metrics,
             interval,
@@ -98,10 +112,19 @@ impl CompiledSpec {
         })
     }
 
+    /// Returns the metrics that are PromQL queries.
+    pub(crate) fn queries(&self) -> impl Iterator<Item = &QueryMetric> {
+        self.metrics.iter().filter_map(CompiledMetric::as_query)
+    }
+
+    /// Returns the metric with this name, if it is a PromQL query.
+    pub(crate) fn query(&self, name: &str) -> Option<&QueryMetric> {
+        self.queries().find(|metric| metric.name == name)
+    }
+
     /// The name of the source of each query.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
-        let queries = self.metrics.iter().filter(|metric| metric.query.is_some());
-        queries.map(|metric| metric.source.as_str())
+        self.queries().map(|metric| metric.source.as_str())
     }
 
     /// Whether the pods of the target have to be known.
@@ -110,20 +133,20 @@ impl CompiledSpec {
         let sleeps = self.policy.bounds.sleeps_after().is_some();
         self.metrics
             .iter()
-            .any(|metric| metric.is_of_pods() || sleeps && metric.query.is_some())
+            .any(|metric| metric.is_of_pods() || sleeps && metric.as_query().is_some())
     }
 
     /// Whether a query could not be planned for a reason that passes, such as a limit on threads: it is to be compiled
     /// again, for how far it looks back is not known either.
     pub(crate) fn is_unfinished(&self) -> bool {
-        let mut queries = self.metrics.iter().filter_map(|metric| metric.query.as_ref());
-        queries.any(|query| query.plan().is_err_and(PlanError::is_passing))
+        self.queries()
+            .any(|metric| metric.query.plan().is_err_and(PlanError::is_passing))
     }
 }
 
 /// That a metric can never ask for fewer replicas.
-fn only_grows(metric: &CompiledMetric) -> Option<String> {
-    let counter = metric.query.as_ref()?.plan().ok()?.counter.as_ref()?;
+fn only_grows(metric: &QueryMetric) -> Option<String> {
+    let counter = metric.query.plan().ok()?.counter.as_ref()?;
     let name = &metric.name;
     Some(format!(
         "the query of metric {name} reads a counter, {counter}, which only grows: read rate({counter}[5m]) instead"
@@ -131,33 +154,54 @@ fn only_grows(metric: &CompiledMetric) -> Option<String> {
 }
 
 impl CompiledMetric {
-    /// Whether it has one number for each pod.
-    pub(crate) fn is_of_pods(&self) -> bool {
-        self.per_pod.is_some() || self.api.as_ref().is_some_and(ApiMetric::is_of_pods)
+    fn new((name, metric): &(String, Metric), shared_for: Duration) -> Self {
+        let name = name.clone();
+        if let Some(prometheus) = &metric.prometheus {
+            return Self::Query(QueryMetric::new(name, metric, prometheus, shared_for));
+        }
+        let Some(api) = metric.hpa_sources().next().map(ApiMetric::from) else {
+            return Self::Unknown { name };
+        };
+        let given = metric.max_sample_age_seconds;
+        Self::Api {
+            name,
+            max_sample_age: given.map_or(api.max_sample_age(), |age| SignedDuration::from_secs(age.into())),
+            api,
+        }
     }
 
-    fn of((name, metric): &(String, Metric), shared_for: Duration) -> Self {
-        let Some(PrometheusMetric {
+    /// Returns the name of the metric.
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Self::Query(QueryMetric { name, .. }) | Self::Api { name, .. } | Self::Unknown { name } => name,
+        }
+    }
+
+    /// Returns the query variant, if the metric is a PromQL query.
+    pub(crate) fn as_query(&self) -> Option<&QueryMetric> {
+        match self {
+            Self::Query(metric) => Some(metric),
+            Self::Api { .. } | Self::Unknown { .. } => None,
+        }
+    }
+
+    /// Returns whether the metric has one value for each pod.
+    pub(crate) fn is_of_pods(&self) -> bool {
+        match self {
+            Self::Query(metric) => metric.per_pod.is_some(),
+            Self::Api { api, .. } => api.is_of_pods(),
+            Self::Unknown { .. } => false,
+        }
+    }
+}
+
+impl QueryMetric {
+    fn new(name: String, metric: &Metric, prometheus: &PrometheusMetric, shared_for: Duration) -> Self {
+        let PrometheusMetric {
             query: prometheus,
             source,
             series,
-        }) = &metric.prometheus
-        else {
-            let api = metric.hpa_sources().next().map(ApiMetric::from);
-            let given = metric
-                .max_sample_age_seconds
-                .map(|age| SignedDuration::from_secs(age.into()));
-            return Self {
-                name: name.clone(),
-                query: None,
-                source: DEFAULT.to_owned(),
-                max_sample_age: given
-                    .or(api.as_ref().map(ApiMetric::max_sample_age))
-                    .unwrap_or_default(),
-                api,
-                per_pod: None,
-            };
-        };
+        } = prometheus;
         let planned = PlannedQuery::new(&prometheus.query, prometheus.look_back());
         let planned = match series {
             Some(labels) => planned.with_pick(Pick(labels.clone()), shared_for),
@@ -171,10 +215,9 @@ impl CompiledMetric {
         };
         let max_sample_age = prometheus.max_sample_age(query.look_back_seconds()).duration();
         Self {
-            name: name.clone(),
-            query: Some(query),
+            name,
+            query,
             source: source.as_deref().unwrap_or(DEFAULT).to_owned(),
-            api: None,
             max_sample_age,
             per_pod: prometheus.per_pod.as_ref().map(|labels| PodLabels {
                 pod: labels.pod_label().to_owned(),

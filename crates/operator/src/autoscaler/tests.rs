@@ -77,8 +77,11 @@ async fn r1_a_query_that_could_not_be_planned_for_want_of_a_thread_is_planned_ag
     let (clock, _) = clock_ahead(SignedDuration::ZERO);
     let mut autoscaler = autoscaler(&Value::Null, Continuity::Unbroken, &clock);
     let unfinished = PlannedQuery::with_plan("sum(load)", Err(PlanError::NotPlanned), None);
-    autoscaler.spec.as_mut().unwrap().metrics[0].query = Some(unfinished);
+    let spec::CompiledMetric::Query(metric) = &mut autoscaler.spec.as_mut().unwrap().metrics[0] else {
+        panic!("the metric is not a query");
+    };
+    metric.query = unfinished;
     assert!(!autoscaler.catch_up(), "nothing was edited");
     let spec = autoscaler.spec.as_ref().unwrap();
-    assert!(spec.metrics[0].query.as_ref().unwrap().plan().is_ok());
+    assert!(spec.queries().next().unwrap().query.plan().is_ok());
 }

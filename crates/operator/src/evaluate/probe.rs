@@ -28,8 +28,8 @@ async fn would_wake(context: &Context, seen: &Seen, decision: &Decision) -> Opti
     let addresses: Vec<String> = pods.iter().flat_map(OwnPod::addresses).collect();
     let deadline = Patience::begin(context, seen.spec.interval).deadline;
     let names = own_pods(seen).map(|pods| pods.names);
-    let totals = seen.spec.metrics.iter().filter(|metric| !metric.is_of_pods());
-    let queries = totals.filter_map(|metric| seen.sources.client(&metric.source).ok().zip(metric.query.as_ref()));
+    let totals = seen.spec.queries().filter(|metric| metric.per_pod.is_none());
+    let queries = totals.filter_map(|metric| Some((seen.sources.client(&metric.source).ok()?, &metric.query)));
     let queries: Vec<_> = queries.collect();
     let asked = queries
         .iter()
@@ -53,8 +53,12 @@ async fn probe(
     reading: &Reading,
     deadline: Instant,
 ) -> Reading {
-    match (seen.sources.client(&metric.source), &metric.query) {
-        (Ok(prometheus), Some(query)) if reading.is_unprobed() => {
+    let CompiledMetric::Query(metric) = metric else {
+        return reading.clone();
+    };
+    match seen.sources.client(&metric.source) {
+        Ok(prometheus) if reading.is_unprobed() => {
+            let query = &metric.query;
             let replicas = seen.observation.replicas;
             let (changes, look_back) = (&decision.history.changes, query.look_back());
             let probe = ProbeContext {

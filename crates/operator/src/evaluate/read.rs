@@ -7,7 +7,7 @@ use futures::future::join_all;
 
 use super::observe::Seen;
 use super::patience::Patience;
-use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
+use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
 use crate::metrics_api::{ApiMetric, When};
 use crate::workload::pods::OwnPod;
@@ -23,7 +23,7 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
     };
     let own = pods.as_ref().ok().and_then(Option::as_deref).unwrap_or_default();
     let read = async |metric: &CompiledMetric| {
-        let unasked = |reading| MetricReading::one(metric.name.as_str(), reading);
+        let unasked = |reading| MetricReading::one(metric.name(), reading);
         let answer = match pods {
             _ if metric.is_of_pods() && target.replicas == Some(Replicas::ZERO) => {
                 unasked(Reading::Missing { source_proven: false })
@@ -42,9 +42,9 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
     let mut details = requests(spec, &mut readings, own);
     if target.replicas == Some(Replicas::ZERO) {
         for (metric, answer) in spec.metrics.iter().zip(&readings) {
-            if let (Reading::NotANumber { .. }, Some(query), Ok(source)) =
-                (&answer.reading, &metric.query, sources.client(&metric.source))
-                && source.is_infinite(query, when.deadline).await
+            if let (Reading::NotANumber { .. }, CompiledMetric::Query(metric)) = (&answer.reading, metric)
+                && let Ok(source) = sources.client(&metric.source)
+                && source.is_infinite(&metric.query, when.deadline).await
             {
                 details.infinite.push(metric.name.clone());
             }
@@ -55,24 +55,35 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
 
 /// What one metric says now.
 async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[OwnPod], when: When) -> MetricReading {
-    let Seen { sources, namespace, .. } = seen;
-    let failed = |failure| MetricReading::one(metric.name.as_str(), Reading::Failed(failure));
-    if let Some(api) = &metric.api {
-        let answer = match context.metrics_api.ask(api, namespace, when).await {
-            Ok(answer) => answer,
-            Err(failure) => return failed(failure),
-        };
-        let (reading, pods) = api.read(&answer, pods, metric.max_sample_age, when.now);
-        return MetricReading {
-            name: metric.name.clone(),
-            reading,
-            pods,
-        };
+    let failed = |failure| MetricReading::one(metric.name(), Reading::Failed(failure));
+    match metric {
+        CompiledMetric::Query(metric) => read_query(seen, metric, pods, when).await,
+        CompiledMetric::Api {
+            name,
+            api,
+            max_sample_age,
+        } => {
+            let answer = match context.metrics_api.ask(api, &seen.namespace, when).await {
+                Ok(answer) => answer,
+                Err(failure) => return failed(failure),
+            };
+            let (reading, pods) = api.read(&answer, pods, *max_sample_age, when.now);
+            MetricReading {
+                name: name.clone(),
+                reading,
+                pods,
+            }
+        }
+        CompiledMetric::Unknown { .. } => failed(Failure::of(FailureClass::UnknownMetricKind)),
     }
-    let (prometheus, query) = match (sources.client(&metric.source), &metric.query) {
-        (Ok(prometheus), Some(query)) => (prometheus, query),
-        (Err(failure), Some(_)) => return failed(failure),
-        (_, None) => return failed(Failure::of(FailureClass::UnknownMetricKind)),
+}
+
+/// Sends the query of a metric to its source.
+async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: When) -> MetricReading {
+    let (query, namespace) = (&metric.query, &seen.namespace);
+    let prometheus = match seen.sources.client(&metric.source) {
+        Ok(prometheus) => prometheus,
+        Err(failure) => return MetricReading::one(metric.name.as_str(), Reading::Failed(failure)),
     };
     let Some(labels) = &metric.per_pod else {
         return MetricReading::one(metric.name.as_str(), prometheus.read(query, when.deadline).await);
@@ -97,11 +108,19 @@ fn requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[OwnPod]
     let mut details = Details::default();
     let kinds = spec.policy.metrics.iter().map(|metric| Some(metric.target?.kind()));
     for ((metric, kind), answer) in spec.metrics.iter().zip(kinds).zip(readings) {
-        let (Some(ApiMetric::Resource(resource)), Some(TargetKind::Utilization)) = (&metric.api, kind) else {
+        let (
+            CompiledMetric::Api {
+                name,
+                api: ApiMetric::Resource(resource),
+                ..
+            },
+            Some(TargetKind::Utilization),
+        ) = (metric, kind)
+        else {
             continue;
         };
         match resource.requests(pods) {
-            Ok(pods) => drop(details.pods.insert(metric.name.clone(), pods)),
+            Ok(pods) => drop(details.pods.insert(name.clone(), pods)),
             Err(_) if matches!(answer.reading, Reading::Failed(_)) => {}
             Err(failure) => answer.reading = Reading::Failed(failure),
         }

@@ -207,8 +207,8 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
 
 /// Which series was looked for, if there is not exactly one.
 fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
-    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
-    let Pick(labels) = metric.query.as_ref()?.pick()?;
+    let metric = seen.spec.query(&step.metric)?;
+    let Pick(labels) = metric.query.pick()?;
     matches!(step.reading, Reading::Missing { .. } | Reading::TooMany { .. }).then(|| {
         let labels: Vec<_> = labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
         format!("only series with {} count (prometheus.series)", labels.join(", "))
@@ -217,9 +217,9 @@ fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
 
 /// That a target can hardly ever ask for more than a few replicas, because an average is divided by them again.
 fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
-    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
+    let metric = seen.spec.query(&step.metric)?;
     let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.per_pod.is_none();
-    let is_mean = metric.query.as_ref()?.plan().ok()?.is_mean;
+    let is_mean = metric.query.plan().ok()?.is_mean;
     let hint = "the query answers with an average or a ratio, and averageValue divides it by the replicas once more: use value";
     (is_divided && is_mean).then(|| hint.to_owned())
 }
@@ -228,8 +228,8 @@ fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
 fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     /// The sentence may name a selector of any length.
     const MAX_SENTENCE: usize = 256;
-    let metric = seen.spec.metrics.iter().find(|metric| metric.name == step.metric)?;
-    let query = metric.query.as_ref()?;
+    let metric = seen.spec.query(&step.metric)?;
+    let query = &metric.query;
     let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
     match step.reading {
         // A text that is not sent has said why.
