@@ -31,14 +31,11 @@ pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&Metric) -> Second
         let metric = spec.metrics.iter().find(|metric| metric.name == name);
         metric.map_or(Seconds::ZERO, &look_back)
     };
-    policy_of(&spec.clone().into(), look_back_of)
+    v1beta1::policy(&spec.clone().into(), look_back_of)
 }
 
 /// The policy of a spec of either version.
-pub(crate) fn policy_of(
-    spec: &v1beta1::MetricAutoscalerSpec,
-    look_back: impl Fn(&str) -> Seconds,
-) -> Result<Policy, SpecError> {
+pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
     let behavior = spec.behavior.clone().unwrap_or_default();
     membership(spec)?;
     Ok(Policy {
@@ -62,7 +59,7 @@ pub(crate) fn policy_of(
 }
 
 /// Only the pods of a `StatefulSet` have an order.
-fn membership(spec: &v1beta1::MetricAutoscalerSpec) -> Result<(), SpecError> {
+fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     let target = &spec.scale_target_ref;
     if spec.membership.is_none() {
         return Ok(());
@@ -79,7 +76,7 @@ fn membership(spec: &v1beta1::MetricAutoscalerSpec) -> Result<(), SpecError> {
     Ok(())
 }
 
-fn bounds(spec: &v1beta1::MetricAutoscalerSpec) -> Result<Bounds, SpecError> {
+fn bounds(spec: &v1beta1::Spec) -> Result<Bounds, SpecError> {
     let max = replicas("spec.maxReplicas", spec.max_replicas)?;
     if spec.min_replicas == 0 {
         let given = spec
@@ -159,7 +156,7 @@ fn rate_policies(path: &str, policies: &[ScalingPolicy]) -> Result<Vec<RatePolic
     policies.iter().enumerate().map(convert).collect()
 }
 
-fn cooldown(spec: &v1beta1::MetricAutoscalerSpec) -> Result<Cooldown, SpecError> {
+fn cooldown(spec: &v1beta1::Spec) -> Result<Cooldown, SpecError> {
     let given = spec.cooldown.clone().unwrap_or_default();
     let length = |field, given: Option<i32>| {
         seconds(
@@ -175,7 +172,7 @@ fn cooldown(spec: &v1beta1::MetricAutoscalerSpec) -> Result<Cooldown, SpecError>
     })
 }
 
-fn fallback(spec: &v1beta1::MetricAutoscalerSpec) -> Result<Option<Fallback>, SpecError> {
+fn fallback(spec: &v1beta1::Spec) -> Result<Option<Fallback>, SpecError> {
     let Some(given) = &spec.fallback else { return Ok(None) };
     let path = "spec.fallback.minReplicas";
     let min_replicas = replicas(path, given.min_replicas)?;

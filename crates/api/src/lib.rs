@@ -1,6 +1,7 @@
 //! The custom resources that users and admins write, and the words that the operator answers with.
 //!
 //! - [`v1beta1`]: the autoscaler as people write it, with the metrics of a `HorizontalPodAutoscaler`.
+//!   [`v1beta1::Spec`] has all its fields.
 //! - [`MetricAutoscaler`]: the same in `v1alpha1`, with PromQL queries alone; its doc comments are the text of `kubectl explain`.
 //! - [`annotations`]: what people write on it besides.
 //! - [`MembershipProfile`]: how one kind of clustered system lets members go and takes them in.

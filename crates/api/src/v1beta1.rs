@@ -9,10 +9,12 @@ mod metric;
 mod names;
 mod renamed;
 pub(crate) mod source;
+mod spec;
 
 use autoscaler_core::{Policy, Seconds};
 use kube::core::DynamicObject;
 use kube::{CustomResource, ResourceExt};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use metric::SERIES_OR_PER_POD;
@@ -21,12 +23,11 @@ pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,
 };
+pub use spec::Spec;
 
 use crate::autoscaler::{fifteen, one};
 use crate::parse::{Parsed, parse_as};
-use crate::{
-    Behavior, Cooldown, Fallback, Membership, MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, convert,
-};
+use crate::{Behavior, Cooldown, Fallback, Membership, MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError};
 
 /// The name of this version.
 pub const VERSION: &str = "v1beta1";
@@ -34,7 +35,8 @@ pub const VERSION: &str = "v1beta1";
 /// Where an export of `autoscaling/v1` has all metrics but CPU.
 const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
 
-/// The workload to scale, the limits, and the metrics that decide.
+/// The workload to scale, the limits, and the metrics that decide: the fields of release 0.1.0. Newer fields are only in
+/// [`Spec`].
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -83,18 +85,22 @@ pub struct MetricAutoscalerSpec {
 impl MetricAutoscalerSpec {
     /// The metrics with their names: those given, and those made from the source.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
-        let mut metrics: Vec<Metric> = Vec::new();
-        for metric in &self.metrics {
-            // A HorizontalPodAutoscaler may say the same twice.
-            if metric.name.is_some() || !metrics.contains(metric) {
-                metrics.push(metric.clone());
-            }
-        }
-        if metrics.is_empty() {
-            metrics.push(Metric::default_cpu());
-        }
-        names::of(&metrics).into_iter().zip(metrics).collect()
+        named_metrics(&self.metrics)
     }
+}
+
+fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
+    let mut metrics: Vec<Metric> = Vec::new();
+    for metric in written {
+        // A HorizontalPodAutoscaler may list the same metric twice.
+        if metric.name.is_some() || !metrics.contains(metric) {
+            metrics.push(metric.clone());
+        }
+    }
+    if metrics.is_empty() {
+        metrics.push(Metric::default_cpu());
+    }
+    names::of(&metrics).into_iter().zip(metrics).collect()
 }
 
 impl From<crate::MetricAutoscalerSpec> for MetricAutoscalerSpec {
@@ -126,13 +132,16 @@ impl From<crate::MetricAutoscalerSpec> for MetricAutoscalerSpec {
     }
 }
 
-/// Parses one object of either version.
+/// Parses one object of either version. [`Spec::parse`] also reads the fields that are newer than release 0.1.0.
 pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
-    let mut parsed = parse_as::<MetricAutoscalerSpec>(object, &metric::SOURCES);
+    parse_spec(object)
+}
+
+fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
+    let mut parsed = parse_as(object, &metric::SOURCES);
+    let has_metrics = object.data.pointer("/spec/metrics/0").is_some();
     // No rule of a definition sees annotations, and the default would take the place of these metrics in silence.
-    if object.annotations().contains_key(METRICS_OF_V1)
-        && parsed.spec.as_ref().is_ok_and(|spec| spec.metrics.is_empty())
-    {
+    if object.annotations().contains_key(METRICS_OF_V1) && parsed.spec.is_ok() && !has_metrics {
         let why = format!(
             "is empty, and the annotation {METRICS_OF_V1} is not read: export the HPA by kubectl get hpa.v2.autoscaling"
         );
@@ -144,7 +153,7 @@ pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
 /// The policy of a spec. `look_back` tells how far the query of a metric looks back: that needs a parser of PromQL, which this
 /// crate is not.
 pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
-    convert::policy_of(spec, look_back)
+    Spec::from(spec.clone()).policy(look_back)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
-use autoscaler_api::v1beta1::{self, MetricAutoscalerSpec};
+use autoscaler_api::v1beta1::{self, Spec};
 use autoscaler_core::{ChangeCause, History, Policy, Seconds};
 use autoscaler_promql::PlannedQuery;
 use jiff::Timestamp;
@@ -21,7 +21,7 @@ pub(crate) struct Autoscaler {
     pub(crate) name: String,
     /// As a `MetricAutoscaler`.
     pub(crate) object: Value,
-    pub(crate) spec: MetricAutoscalerSpec,
+    pub(crate) spec: Spec,
     pub(crate) policy: Policy,
     pub(crate) metrics: Vec<Metric>,
     /// What was written, and is not followed.
@@ -83,7 +83,7 @@ impl Autoscaler {
     }
 
     fn compile(kind: String, namespace: String, name: String, Draft { object, notes }: Draft) -> Result<Self> {
-        let spec: MetricAutoscalerSpec = serde_json::from_value(object["spec"].clone())?;
+        let spec: Spec = serde_json::from_value(object["spec"].clone())?;
         let plan = |(name, metric): (String, v1beta1::Metric)| {
             let query = metric.query().map(|of| PlannedQuery::new(&of.query, of.look_back()));
             (name, metric, query)
@@ -95,7 +95,7 @@ impl Autoscaler {
                 .find_map(|(own, _, query)| query.as_ref().filter(|_| own == name));
             query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
         };
-        let policy = v1beta1::policy(&spec, look_back)?;
+        let policy = spec.policy(look_back)?;
         let index = |own: &v1beta1::Metric| {
             spec.metrics
                 .iter()

@@ -42,7 +42,7 @@ struct Problem {
 
 impl Report {
     pub(crate) fn of(object: &DynamicObject) -> Self {
-        let mut status = autoscaler_api::v1beta1::parse(object).status.unwrap_or_default();
+        let mut status = autoscaler_api::v1beta1::Spec::parse(object).status.unwrap_or_default();
         let mut problems = problems(&status);
         if status.observed_generation != object.metadata.generation {
             let message = "no operator has evaluated the present spec".to_owned();

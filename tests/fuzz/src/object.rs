@@ -13,9 +13,9 @@ pub fn run(input: &[u8]) {
     let alpha = parse(&object)
         .spec
         .and_then(|spec| policy(&spec, |_| Seconds::new(300)));
-    let beta = v1beta1::parse(&object)
+    let beta = v1beta1::Spec::parse(&object)
         .spec
-        .and_then(|spec| v1beta1::policy(&spec, |_| Seconds::new(300)));
+        .and_then(|spec| spec.policy(|_| Seconds::new(300)));
     for policy in [alpha, beta].into_iter().flatten() {
         assert!(policy.bounds.min() <= policy.bounds.max(), "{policy:?}");
     }

@@ -13,7 +13,7 @@ use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, Whe
 
 /// The policy of each metric. `look_back` tells how far a query looks back.
 pub(super) fn policies(
-    spec: &v1beta1::MetricAutoscalerSpec,
+    spec: &v1beta1::Spec,
     look_back: impl Fn(&str) -> Seconds,
 ) -> Result<Vec<MetricPolicy>, SpecError> {
     let metrics = spec.named_metrics();

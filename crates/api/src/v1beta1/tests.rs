@@ -14,16 +14,19 @@ fn object(spec: &Value) -> DynamicObject {
     .unwrap()
 }
 
-fn spec_with(mut fields: Value) -> Result<MetricAutoscalerSpec, SpecError> {
+fn spec_with(mut fields: Value) -> Result<Spec, SpecError> {
     let mut spec = json!({
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 10,
     });
     spec.as_object_mut().unwrap().append(fields.as_object_mut().unwrap());
-    parse(&object(&spec)).spec
+    let parsed = Spec::parse(&object(&spec)).spec;
+    let released = parse(&object(&spec)).spec;
+    assert_eq!(released.map(Spec::from), parsed, "the type of release 0.1.0 differs");
+    parsed
 }
 
 fn policy_with(fields: Value) -> Result<Policy, SpecError> {
-    policy(&spec_with(fields)?, |_| Seconds::new(60))
+    spec_with(fields)?.policy(|_| Seconds::new(60))
 }
 
 #[test]
@@ -65,7 +68,7 @@ fn what_the_definition_lets_pass_is_refused_by_its_field(#[case] metric: Value, 
 #[test]
 fn a_metric_of_a_later_version_is_known_by_its_name_alone() {
     let spec = spec_with(json!({"metrics": [{"name": "new", "laser": {"target": 5}}]})).unwrap();
-    let policy = policy(&spec, |_| Seconds::ZERO).unwrap();
+    let policy = spec.policy(|_| Seconds::ZERO).unwrap();
     assert_eq!(
         (policy.metrics[0].name.as_str(), policy.metrics[0].target),
         ("new", None)

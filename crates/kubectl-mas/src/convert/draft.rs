@@ -1,7 +1,7 @@
 //! An autoscaler in the making, with notes on what did not translate. What is the same whatever it was made from.
 
 use anyhow::{Context, Result, bail, ensure};
-use autoscaler_api::v1beta1::{self, Metric, MetricAutoscalerSpec, VERSION};
+use autoscaler_api::v1beta1::{Metric, Spec, VERSION};
 use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
@@ -116,8 +116,8 @@ impl Draft {
                 rules.retain(|_, rule| *rule != json!([]));
             }
         }
-        let spec = v1beta1::parse(&serde_json::from_value(self.object.clone())?).spec?;
-        v1beta1::policy(&spec, |_| Seconds::ZERO)?;
+        let spec = Spec::parse(&serde_json::from_value(self.object.clone())?).spec?;
+        spec.policy(|_| Seconds::ZERO)?;
         ensure_rules(&spec)?;
         let mut written = self.spec().take();
         self.keep_read("/spec", &mut written, &json!(spec));
@@ -150,7 +150,7 @@ impl Draft {
 }
 
 /// What only the definition checks, as far as an old object can break it.
-fn ensure_rules(spec: &MetricAutoscalerSpec) -> Result<()> {
+fn ensure_rules(spec: &Spec) -> Result<()> {
     for (index, metric) in spec.metrics.iter().enumerate() {
         let sources = usize::from(metric.prometheus.is_some()) + metric.hpa_sources().count();
         ensure!(

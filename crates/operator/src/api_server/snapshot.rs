@@ -78,7 +78,7 @@ impl Snapshot {
 
     /// Parses an object leniently. None for an object without identity, which no API server sends.
     pub(crate) fn of(object: &DynamicObject) -> Option<Self> {
-        let (metadata, parsed) = (&object.metadata, v1beta1::parse(object));
+        let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
         Some(Self {
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,

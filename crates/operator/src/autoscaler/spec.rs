@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::{Metric, MetricAutoscalerSpec, PrometheusMetric};
-use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan, v1beta1};
+use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
+use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan};
 use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels};
 use jiff::SignedDuration;
@@ -85,7 +85,7 @@ pub(crate) struct QueryMetric {
 
 impl CompiledSpec {
     /// Compiles a spec.
-    pub(crate) fn of(spec: &MetricAutoscalerSpec, min_interval: Duration) -> Result<Self, SpecError> {
+    pub(crate) fn of(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
         // Less than half an interval, so that no evaluation is given the answer of the one before.
         let shared_for = LONGEST_SHARED.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
         let compile = |metric| CompiledMetric::new(metric, shared_for);
@@ -95,7 +95,7 @@ impl CompiledSpec {
             let metric = queries().find(|metric| metric.name == name);
             metric.map_or(Seconds::ZERO, |metric| metric.query.look_back_seconds())
         };
-        let mut policy = v1beta1::policy(spec, look_back)?;
+        let mut policy = spec.policy(look_back)?;
         let wanted = Duration::from_secs(u64::from(policy.interval.get()));
         let interval = wanted.max(min_interval);
         policy.interval = Seconds::new(u32::try_from(interval.as_secs().max(1)).unwrap_or(u32::MAX));

@@ -1,6 +1,6 @@
 //! A spec as it is kept between two edits. Parsed, a single metric takes a kilobyte, and only compiling reads it.
 
-use autoscaler_api::v1beta1::{self, MetricAutoscalerSpec};
+use autoscaler_api::v1beta1::Spec;
 use autoscaler_api::{Membership, Mode, ScaleTargetRef, SpecError};
 use kube::core::{DynamicObject, ObjectMeta};
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ pub(crate) struct KeptSpec {
 
 impl KeptSpec {
     /// `written` is what `parsed` was read from.
-    pub(super) fn of(parsed: MetricAutoscalerSpec, written: &Value) -> Self {
+    pub(super) fn of(parsed: Spec, written: &Value) -> Self {
         Self {
             scale_target_ref: parsed.scale_target_ref,
             mode: parsed.mode,
@@ -28,7 +28,7 @@ impl KeptSpec {
     }
 
     /// All of it, parsed again.
-    pub(crate) fn whole(&self) -> Result<MetricAutoscalerSpec, SpecError> {
+    pub(crate) fn whole(&self) -> Result<Spec, SpecError> {
         let written: Value =
             serde_json::from_str(&self.text).map_err(|error| SpecError::new("spec", error.to_string()))?;
         let object = DynamicObject {
@@ -36,6 +36,6 @@ impl KeptSpec {
             metadata: ObjectMeta::default(),
             data: json!({"spec": written}),
         };
-        v1beta1::parse(&object).spec
+        Spec::parse(&object).spec
     }
 }

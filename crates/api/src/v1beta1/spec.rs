@@ -1,0 +1,94 @@
+//! The complete spec of `v1beta1`, which later releases extend with new fields.
+
+use autoscaler_core::{Policy, Seconds};
+use kube::core::DynamicObject;
+use serde::{Deserialize, Serialize};
+
+use super::{Metric, MetricAutoscalerSpec, named_metrics, parse_spec};
+use crate::autoscaler::{fifteen, one};
+use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
+
+/// The spec of a `MetricAutoscaler`, with every field that this release supports.
+///
+/// It succeeds [`MetricAutoscalerSpec`], which cannot gain fields without breaking struct literals in other crates. To
+/// create one, parse or deserialize it, or convert a [`MetricAutoscalerSpec`].
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Spec {
+    /// The workload to scale.
+    pub scale_target_ref: ScaleTargetRef,
+    /// The lowest number of replicas. With 0 the target sleeps while there is nothing to do.
+    #[serde(default = "one")]
+    pub min_replicas: i32,
+    /// The highest number of replicas.
+    pub max_replicas: i32,
+    /// Seconds from one evaluation to the next.
+    #[serde(default = "fifteen")]
+    pub interval_seconds: i32,
+    /// What the operator does with its decisions.
+    #[serde(default)]
+    pub mode: Mode,
+    /// The metrics that decide; none: 80 percent of the CPU that the pods request, as with a `HorizontalPodAutoscaler`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metrics: Vec<Metric>,
+    /// How fast the replicas may change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behavior: Option<Behavior>,
+    /// A waiting time after each change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cooldown: Option<Cooldown>,
+    /// A floor for when no metric could be read for a while.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback: Option<Fallback>,
+    /// How members of a cluster leave and join.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub membership: Option<Membership>,
+}
+
+impl Spec {
+    /// Parses the spec and the status of a `MetricAutoscaler` of either API version.
+    pub fn parse(object: &DynamicObject) -> Parsed<Self> {
+        parse_spec(object)
+    }
+
+    /// Returns the metrics with their names. A metric without a name is named after its source.
+    pub fn named_metrics(&self) -> Vec<(String, Metric)> {
+        named_metrics(&self.metrics)
+    }
+
+    /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
+    /// named metric, because this crate does not parse PromQL.
+    pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
+        convert::policy_of(self, look_back)
+    }
+}
+
+impl From<MetricAutoscalerSpec> for Spec {
+    fn from(older: MetricAutoscalerSpec) -> Self {
+        let MetricAutoscalerSpec {
+            scale_target_ref,
+            min_replicas,
+            max_replicas,
+            interval_seconds,
+            mode,
+            metrics,
+            behavior,
+            cooldown,
+            fallback,
+            membership,
+        } = older;
+        Self {
+            scale_target_ref,
+            min_replicas,
+            max_replicas,
+            interval_seconds,
+            mode,
+            metrics,
+            behavior,
+            cooldown,
+            fallback,
+            membership,
+        }
+    }
+}
