@@ -313,7 +313,7 @@ spec:
                           description: |-
                             Set this if the query answers with one series for each pod. Two labels of the series name the pod. Without perPod, the answer must be one number.
 
-                            Only pods that the target owns count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
+                            Pods of other workloads do not count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
                           properties:
@@ -1671,7 +1671,7 @@ spec:
                           description: |-
                             Set this if the query answers with one series for each pod. Two labels of the series name the pod. Without perPod, the answer must be one number.
 
-                            Only pods that the target owns count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
+                            Pods of other workloads do not count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
                           type: object

@@ -8,7 +8,7 @@ use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::test_env::TestEnv;
+use crate::test_env::{TestEnv, api_version};
 
 const DEFINITION: &str = r"
 apiVersion: apiextensions.k8s.io/v1
@@ -35,9 +35,21 @@ spec:
 
 /// Applies the definition, and waits until it is served.
 pub(crate) async fn install(plane: &ControlPlane) {
-    plane.apply(DEFINITION).await.unwrap();
-    eventually("brokers are served", Duration::from_secs(30), || async {
-        let listed = plane.kubectl(&["get", "brokers.example.com"]).await.unwrap();
+    install_as(plane, "Broker").await;
+}
+
+/// Applies the same definition with another kind and its API version.
+pub(crate) async fn install_as(plane: &ControlPlane, kind: &str) {
+    let (group, version) = api_version(kind).split_once('/').unwrap();
+    let definition = DEFINITION
+        .replace("Broker", kind)
+        .replace("broker", &kind.to_lowercase())
+        .replace("example.com", group)
+        .replace("name: v1", &format!("name: {version}"));
+    plane.apply(&definition).await.unwrap();
+    let resource = format!("{}s.{group}", kind.to_lowercase());
+    eventually(&format!("{resource} are served"), Duration::from_secs(30), || async {
+        let listed = plane.kubectl(&["get", &resource]).await.unwrap();
         listed.success.then_some(()).ok_or(listed.stderr)
     })
     .await;

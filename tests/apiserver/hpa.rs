@@ -5,7 +5,9 @@ mod corpus;
 mod faults;
 mod handover;
 mod many;
+mod owners;
 mod pasted;
+mod resources;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

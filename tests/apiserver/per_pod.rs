@@ -30,7 +30,7 @@ pub(crate) async fn autoscale(env: &TestEnv, kind: &str, target: &str, more: &st
 }
 
 /// The names of the pods of a workload, all of them running.
-async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
+pub(crate) async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
     let api: Api<Pod> = Api::namespaced(env.client.clone(), &env.namespace);
     let selected = ListParams::default().labels(&format!("app={app}"));
     eventually(&format!("{count} pods of {app} run"), DEADLINE, || async {

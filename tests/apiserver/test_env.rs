@@ -397,12 +397,16 @@ impl TestEnv {
 }
 
 /// Where a kind belongs.
-fn api_version(kind: &str) -> &'static str {
+pub(crate) fn api_version(kind: &str) -> &'static str {
     match kind {
         "Broker" => "example.com/v1",
         KIND => "metricautoscaler.dev/v1beta1",
         "HorizontalPodAutoscaler" => "autoscaling/v2",
         "Job" => "batch/v1",
+        "Pod" | "ReplicationController" => "v1",
+        "DeploymentConfig" => "apps.openshift.io/v1",
+        "KafkaConnect" => "kafka.strimzi.io/v1beta2",
+        "StrimziPodSet" => "core.strimzi.io/v1beta2",
         "Dragon" | "Planet" | "Moon" => "example.net/v1",
         "DaemonSet" | "Deployment" | "Gizmo" | "ReplicaSet" | "StatefulSet" => "apps/v1",
         other => panic!("where does {other} belong?"),

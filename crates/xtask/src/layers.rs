@@ -40,6 +40,11 @@ const LAYERS: &str = "
     clock:
 ";
 
+/// The modules that write to workloads or send credentials. They must not use `workload::pods`, which may return pods
+/// that the target does not own (R10).
+const WRITERS: [&str; 2] = ["act", "membership"];
+const PODS: &str = "workload::pods";
+
 fn layers() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
     let rows = LAYERS.lines().filter_map(|line| line.split_once(':'));
     rows.map(|(module, allowed)| (module.trim(), allowed.split_whitespace().collect()))
@@ -66,7 +71,12 @@ fn forbidden<'a>(path: &str, source: &'a str) -> Vec<&'a str> {
     let code = lines.filter(|line| !line.trim_start().starts_with("//"));
     let paths = code.flat_map(|line| line.split("crate::").skip(1));
     // `crate::{a, b}` is no module's name, and is refused too.
-    let modules = paths.filter_map(|path| path.split([':', ';', ')']).next());
+    let modules = paths.filter_map(|path| {
+        if WRITERS.contains(&own) && path.starts_with(PODS) {
+            return Some(PODS);
+        }
+        path.split([':', ';', ')']).next()
+    });
     modules
         .filter(|module| *module != own && !allowed.contains(module))
         .collect()
@@ -92,5 +102,13 @@ mod tests {
         let source = "//! crate::run\nuse crate::evaluate::read;\nuse crate::membership;\nmod tests {\nuse crate::run;";
         assert_eq!(forbidden("evaluate/observe.rs", source), ["membership"]);
         assert_eq!(forbidden("membership.rs", source), ["evaluate"]);
+    }
+
+    #[test]
+    fn r10_modules_that_write_may_not_use_the_pods_of_metrics() {
+        let source = "use crate::workload::pods::OwnPod;\nuse crate::workload::target::Shape;";
+        assert_eq!(forbidden("membership/look.rs", source), [PODS]);
+        assert_eq!(forbidden("act.rs", source), [PODS]);
+        assert_eq!(forbidden("evaluate/read.rs", source), [""; 0]);
     }
 }

@@ -72,8 +72,7 @@ async fn r10_a_custom_resource_follows_the_pods_of_a_set_that_it_owns() {
 #[rstest]
 #[case::pods_of_a_set_that_it_does_not_own(
     "app=web",
-    "2 pods match the selector, none is owned by the target, neither directly nor through ReplicaSets, StatefulSets or \
-     Deployments: web-0 is controlled by StatefulSet web"
+    "2 pods match the selector, but none belongs to the target: web-0 is owned by StatefulSet web"
 )]
 #[case::no_pods_at_all("app=nobody", "no series, the target has no pods")]
 #[case::a_selector_that_is_none(

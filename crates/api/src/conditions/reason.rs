@@ -375,7 +375,7 @@ reasons! {
     /// A metric is about each pod, and the operator does not know which pods belong to the target.
     PODS_UNKNOWN = "PodsUnknown", CANNOT_DECIDE,
         "See the message. Possible causes: a right is missing; the pods cannot be listed or watched; the selector of \
-         a custom resource cannot be read; the target owns none of the selected pods.";
+         a custom resource cannot be read; every selected pod belongs to another workload, or has no owner.";
     /// The operator has no Prometheus to query, or the cluster lacks the metrics API that the message names.
     SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Set or install what the message names. Only the administrator of the operator can add a source, or open one to a namespace.";
     /// The operator cannot connect to Prometheus.

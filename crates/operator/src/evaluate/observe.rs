@@ -55,7 +55,7 @@ pub(crate) struct Seen {
     pub observation: Observation,
     /// Likewise.
     pub details: Details,
-    /// The target's own pods, if they had to be known.
+    /// The pods whose metrics count, if a metric needs them. The target may not own them: never write to them (R10).
     pub pods: Result<Option<Vec<OwnPod>>, PodsError>,
     /// Where the queries went.
     pub sources: Chosen,
@@ -192,7 +192,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         spec.notes.extend(Box::pin(note).await);
     }
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
-        Box::pin(watch_pods(context, watch, &namespace, &target))
+        Box::pin(watch_pods(context, watch, &namespace, &reference, &target))
             .await
             .map(Some)
     } else {
@@ -231,6 +231,7 @@ async fn watch_pods(
     context: &Context,
     watch: &mut Option<TargetPods>,
     namespace: &str,
+    reference: &ScaleTargetRef,
     target: &TargetView,
 ) -> Result<Vec<OwnPod>, PodsError> {
     // They hold the watch until there are others.
@@ -238,11 +239,11 @@ async fn watch_pods(
     let selector = target.selector.as_ref().ok_or(PodsError::NoSelector)?;
     let pods = match before.take_if(|pods| pods.are_of(&target.uid, selector)) {
         Some(pods) => pods,
-        None => context.pods.of_target(namespace, &target.uid, selector)?,
+        None => context.pods.of_target(namespace, reference, &target.uid, selector)?,
     };
     drop(before);
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);
-    context.pods.owned(watch.insert(pods), replicas).await
+    context.pods.for_metrics(watch.insert(pods), replicas).await
 }
 
 /// What is wanted of us, if anything is and it makes sense.

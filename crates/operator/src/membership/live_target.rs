@@ -343,6 +343,40 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::api_server::scripted::{ScriptedServer, pods, stateful_set};
+
+    /// Requests to members, and with them the credential, go only to the pods of `LiveTarget::cluster`.
+    #[tokio::test]
+    async fn r10_a_pod_that_matches_only_the_selector_is_not_a_member() {
+        let pod = |name: &str, kind: &str, uid: &str, controller: bool| {
+            let owner =
+                json!({"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": uid, "controller": controller});
+            let metadata = json!({"name": name, "uid": name, "labels": {"app": "web"}, "ownerReferences": [owner]});
+            json!({"metadata": metadata, "spec": {"containers": []}, "status": {"podIP": "127.0.0.1"}})
+        };
+        let server = ScriptedServer::default();
+        let spec = json!({"replicas": 3, "selector": {"matchLabels": {"app": "web"}}, "template": {}});
+        server.serve(
+            &stateful_set("web"),
+            json!({"metadata": {"name": "web", "uid": "target"}, "spec": spec}),
+        );
+        let selected = [
+            pod("web-0", "StatefulSet", "target", true),
+            pod("web-1", "PodSet", "unreadable", true),
+            pod("web-2", "StatefulSet", "target", false),
+        ];
+        server.serve_list(&pods(), &selected);
+        let reader = Reader {
+            client: &server.client(),
+            guard: &ScriptedServer::clock_and_guard().1,
+            namespace: "default",
+            name: "web",
+            is_namespaced: false,
+        };
+        let live = reader.live_target("cluster.local", None, None).await.unwrap().unwrap();
+        let members: Vec<_> = live.cluster.pods.iter().map(|pod| pod.name.as_str()).collect();
+        assert_eq!(members, ["web-0"]);
+    }
 
     #[test]
     fn m14_a_set_that_leaves_its_pods_to_the_next_is_not_going_as_they_would() {

@@ -1,47 +1,24 @@
-//! Readings from answers as the servers write them. Requests and their failures are the suite's on a real API server.
-
-use std::collections::BTreeMap;
+//! Readings from answers as the servers write them.
 
 use autoscaler_api::v1beta1::Metric;
-use autoscaler_core::per_pod::{Pod, PodPhase};
-use autoscaler_core::{Quantity, explain};
+use autoscaler_core::explain;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::resource::Resource;
 use super::*;
-use crate::workload::pods::{Container, OwnPod};
+use crate::workload::pods::OwnPod;
 
 const NOW: &str = "2026-11-22T12:00:00Z";
 const LONG_AGO: &str = "2026-11-22T11:00:00Z";
 
-fn cpu(amount: &str) -> BTreeMap<String, Quantity> {
-    amount
-        .parse()
-        .into_iter()
-        .map(|amount| ("cpu".to_owned(), amount))
-        .collect()
-}
-
-/// With the containers `app` and `proxy`, which request so much.
-fn pod(name: &str, requests: [&str; 2]) -> OwnPod {
-    let container = |(name, request): (&str, &str)| Container {
-        name: name.to_owned(),
-        requests: cpu(request),
-    };
-    OwnPod {
-        pod: Pod {
-            name: name.to_owned(),
-            phase: PodPhase::Running,
-            terminating: false,
-            started: None,
-            ready: None,
-            request: None,
-        },
-        ip: None,
-        containers: ["app", "proxy"].into_iter().zip(requests).map(container).collect(),
-        requests: BTreeMap::new(),
-    }
+/// Returns a running pod whose containers `app` and `proxy` request this much CPU, and which has this pod-level request.
+fn pod(name: &str, containers: [&str; 2], pod_level: &str) -> OwnPod {
+    let resources = |cpu: &str| json!({"requests": (!cpu.is_empty()).then(|| json!({"cpu": cpu}))});
+    let container = |(name, cpu)| json!({"name": name, "resources": resources(cpu)});
+    let containers: Value = ["app", "proxy"].into_iter().zip(containers).map(container).collect();
+    let spec = json!({"containers": containers, "resources": resources(pod_level)});
+    OwnPod::from_json(json!({"metadata": {"name": name}, "spec": spec, "status": {"phase": "Running"}}))
 }
 
 fn used(pod: &str, at: &str, amounts: &[&str]) -> Value {
@@ -56,7 +33,7 @@ fn read(source: Value, items: &Value) -> String {
     let metric: Metric = serde_json::from_value(source).unwrap();
     let metric = ApiMetric::from(metric.hpa_sources().next().unwrap());
     let answer = Answer::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap();
-    let pods = ["a", "b"].map(|name| pod(name, ["1", "1"]));
+    let pods = ["a", "b"].map(|name| pod(name, ["1", "1"], ""));
     let (reading, _) = metric.read(&answer, &pods, metric.max_sample_age(), NOW.parse().unwrap());
     explain::reading(&reading)
 }
@@ -105,15 +82,9 @@ fn r26_requests_are_added_as_the_hpa_adds_them(
         name: "cpu".to_owned(),
         container: container.map(str::to_owned),
     };
-    let mut going = pod("b", ["", ""]);
+    let mut going = pod("b", ["", ""], "");
     going.pod.terminating = true;
-    let found = match resource.requests(&[
-        going,
-        OwnPod {
-            requests: cpu(whole),
-            ..pod("a", each)
-        },
-    ]) {
+    let found = match resource.requests(&[going, pod("a", each, whole)]) {
         Ok(pods) => pods[0].request.unwrap().to_string(),
         Err(failure) => failure.detail.unwrap().to_string(),
     };

@@ -1,12 +1,14 @@
 //! The pods of targets, for metrics of every pod (R10): watched once per namespace, while some target there has such a
 //! metric and no longer. Kept are only those that the selector of such a target finds.
 //!
-//! A selector finds pods, ownership decides: those of two workloads may carry the same labels, and a pod that was orphaned
-//! keeps its own. A pod is the target's if the target controls it, itself or through `ReplicaSet`s, `StatefulSet`s and
-//! Deployments in between; other kinds in between are not looked through.
+//! The pods of two workloads may have the same labels, so the operator follows the owners of each selected pod
+//! ([`Ownership`]). If it cannot read an owner, it trusts the selector of a custom resource, as the HPA does. The pods
+//! that this module returns are therefore for reading metrics only: never patch them, and never send them credentials.
 
 mod kept;
 mod namespace;
+mod owner;
+mod requests;
 mod selector;
 mod watch;
 
@@ -15,23 +17,27 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use autoscaler_api::ScaleTargetRef;
 use autoscaler_core::Replicas;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::kept::{Container, OwnPod};
-use self::kept::{Controller, Kept};
+use self::kept::Kept;
+pub(crate) use self::kept::OwnPod;
 use self::namespace::{Follower, Namespace};
+use self::owner::{Owner, Ownership};
+pub(crate) use self::requests::Container;
 use self::selector::SelectorError;
+use super::target::Shape;
 use crate::api_server::cache::Trouble;
 use crate::api_server::guard::{ApiGuard, CallError, shown};
 use crate::api_server::rbac::MissingRight;
 use crate::api_server::resources::dynamic;
 use crate::clock::{BootTime, Clock};
 
-/// How long it is believed at least whose a controller is: it may be adopted or released.
+/// The minimum time for which the ownership of a pod's owner is cached. A workload may adopt or release that owner.
 const BELIEVED: Duration = Duration::from_mins(1);
-/// The longest chain of controllers between a pod and its target.
+/// The longest chain of owners between a pod and its target.
 const LONGEST_CHAIN: usize = 4;
 
 /// Why the pods of a target are not known.
@@ -60,11 +66,8 @@ pub(crate) enum PodsError {
     /// Whose a pod is could not be found out; the next evaluation tries again.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// The selector finds pods, but only those of others.
-    #[error(
-        "{} the selector, none is owned by the target, neither directly nor through ReplicaSets, StatefulSets or \
-         Deployments: {example}", matching(*.found)
-    )]
+    /// The selector matches only pods that belong to another workload, or to none.
+    #[error("{} the selector, but none belongs to the target: {example}", matching(*.found))]
     NoneOwned {
         /// How many are found.
         found: usize,
@@ -107,8 +110,14 @@ impl Pods {
         }
     }
 
-    /// Begins to look after the pods of a target, in a watch that it shares with the other targets of its namespace.
-    pub(crate) fn of_target(&self, namespace: &str, uid: &str, selector: &str) -> Result<TargetPods, PodsError> {
+    /// Starts to follow the pods of a target. All targets of a namespace share one watch.
+    pub(crate) fn of_target(
+        &self,
+        namespace: &str,
+        reference: &ScaleTargetRef,
+        uid: &str,
+        selector: &str,
+    ) -> Result<TargetPods, PodsError> {
         let parsed = selector::parse(selector).map_err(|error| PodsError::BadSelector {
             selector: shown(selector),
             error,
@@ -116,52 +125,64 @@ impl Pods {
         Ok(TargetPods {
             follower: self.namespace(namespace).follow(selector, parsed),
             target: uid.to_owned(),
+            group: reference.group_version().0.to_owned(),
+            kind: reference.kind.clone(),
             owners: HashMap::new(),
         })
     }
 
-    /// The pods that a target owns, of so many that it should have.
-    pub(crate) async fn owned(&self, target: &mut TargetPods, replicas: Replicas) -> Result<Vec<OwnPod>, PodsError> {
+    /// Returns the pods whose metrics count for a target that should have `replicas` pods (R10). Some of them may match
+    /// only by selector, so the caller must not write to them.
+    pub(crate) async fn for_metrics(
+        &self,
+        target: &mut TargetPods,
+        replicas: Replicas,
+    ) -> Result<Vec<OwnPod>, PodsError> {
         let found = target.follower.find().await?;
-        let controllers: HashMap<&str, &Controller> = found
-            .iter()
-            .filter_map(|kept| kept.controller.as_ref())
-            .map(|controller| (controller.uid.as_str(), controller))
-            .collect();
-        target
-            .owners
-            .retain(|known, _| controllers.contains_key(known.as_str()));
-        let own = found.iter().filter(|kept| target.owns(kept)).count();
-        let misses = u32::try_from(own).is_ok_and(|own| own < replicas.get());
-        let (known, new): (Vec<_>, Vec<_>) = controllers
-            .into_values()
-            .partition(|controller| target.owners.contains_key(&controller.uid));
-        let doubt = Doubt {
-            of_own: !new.is_empty(),
-            of_strange: misses,
+        self.resolve_owners(target, &found, replicas).await?;
+        let weakest = if replicas != Replicas::ZERO && is_enough(target.count(&found, Ownership::Owned), replicas) {
+            Ownership::Owned
+        } else if found.iter().any(|kept| target.ownership(kept) <= Ownership::Unknown) {
+            Ownership::Unknown
+        } else {
+            Ownership::Unlikely
         };
-        let now = self.clock.boot();
-        // The new ones last: until they are known, they are reason to ask about the others.
-        for controller in known.into_iter().chain(new) {
-            if !target.knows(controller, doubt, now) {
-                let is_own = self.is_own(target, controller).await?;
-                let ownership = Ownership { is_own, asked: now };
-                target.owners.insert(controller.uid.clone(), ownership);
-            }
-        }
-        match found
-            .iter()
-            .min_by(|one, other| one.own.pod.name.cmp(&other.own.pod.name))
-        {
-            Some(first) if !found.iter().any(|kept| target.owns(kept)) => Err(PodsError::NoneOwned {
-                found: found.len(),
+        let (counted, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|kept| target.ownership(kept) <= weakest);
+        match others.iter().min_by_key(|kept| &kept.own.pod.name) {
+            Some(first) if counted.is_empty() => Err(PodsError::NoneOwned {
+                found: others.len(),
                 example: first.whose(),
             }),
-            Some(_) | None => {
-                let own = found.into_iter().filter(|kept| target.owns(kept));
-                Ok(own.map(|kept| kept.own).collect())
+            Some(_) | None => Ok(counted.into_iter().map(|kept| kept.own).collect()),
+        }
+    }
+
+    /// Looks up the ownership of each new owner of the pods, and of cached owners that may have changed.
+    async fn resolve_owners(
+        &self,
+        target: &mut TargetPods,
+        found: &[Kept],
+        replicas: Replicas,
+    ) -> Result<(), PodsError> {
+        let owners = found.iter().filter_map(|kept| kept.owner.as_ref());
+        let owners: HashMap<&str, &Owner> = owners.map(|owner| (owner.uid.as_str(), owner)).collect();
+        target.owners.retain(|known, _| owners.contains_key(known.as_str()));
+        let (known, new): (Vec<_>, Vec<_>) = owners
+            .into_values()
+            .partition(|owner| target.owners.contains_key(&owner.uid));
+        let doubt = Doubt {
+            of_own: !new.is_empty(),
+            of_strange: !is_enough(target.count(found, Ownership::Unknown), replicas),
+        };
+        let now = self.clock.boot();
+        // New owners come last: if a request fails, they are still new in the next evaluation, and the doubt remains.
+        for owner in known.into_iter().chain(new) {
+            if !target.knows(owner, doubt, now) {
+                let ownership = self.follow_owners(target, owner).await?;
+                target.owners.insert(owner.uid.clone(), (ownership, now));
             }
         }
+        Ok(())
     }
 
     /// A namespace: that of the targets which are there already, or a new one.
@@ -176,42 +197,44 @@ impl Pods {
         namespace
     }
 
-    /// Whether the chain of controllers ends at the target.
-    async fn is_own(&self, target: &TargetPods, controller: &Controller) -> Result<bool, PodsError> {
-        let mut controller = controller.clone();
+    /// Follows the chain of owners upwards from the owner of a pod.
+    async fn follow_owners(&self, target: &TargetPods, first: &Owner) -> Result<Ownership, PodsError> {
+        let mut owner = first.clone();
+        let mut is_controlled = true;
         for _ in 0..LONGEST_CHAIN {
-            if controller.uid == target.target {
-                return Ok(true);
+            is_controlled &= owner.is_controller;
+            if owner.uid == target.target {
+                return Ok(if is_controlled {
+                    Ownership::Owned
+                } else {
+                    target.unproven(Ownership::Unknown)
+                });
             }
-            match self.above(target.follower.namespace(), &controller).await? {
-                Some(above) => controller = above,
+            // Another object of the target's kind is another workload.
+            if owner.is_of_kind(&target.group, &target.kind) {
+                break;
+            }
+            let Some(resource) = owner.resource() else {
+                return Ok(target.unproven(owner.unread_ownership()));
+            };
+            let api = dynamic(&self.client, &resource, Some(target.follower.namespace()));
+            let found = self
+                .guard
+                .read("read the owner of a pod", api.get_metadata_opt(&owner.name))
+                .await?;
+            // Another object with the same name may have replaced the owner.
+            let found = found.filter(|found| found.metadata.uid.as_ref() == Some(&owner.uid));
+            match found.and_then(|found| Owner::from_metadata(&found.metadata)) {
+                Some(above) => owner = above,
                 None => break,
             }
         }
-        Ok(false)
-    }
-
-    /// Who controls a controller of pods.
-    async fn above(&self, namespace: &str, controller: &Controller) -> Result<Option<Controller>, PodsError> {
-        let Some(resource) = controller.resource() else {
-            return Ok(None);
-        };
-        let api = dynamic(&self.client, &resource, Some(namespace));
-        let asked = api.get_metadata_opt(&controller.name);
-        let found = self.guard.read("read the owner of a pod", asked).await?;
-        // One of the same name may have taken its place.
-        let metadata = found
-            .map(|found| found.metadata)
-            .filter(|metadata| metadata.uid.as_deref() == Some(controller.uid.as_str()));
-        Ok(metadata.and_then(|metadata| Controller::of(&metadata)))
+        Ok(Ownership::Foreign)
     }
 }
 
-/// Whether a controller of pods is the target's.
-#[derive(Debug, Clone, Copy)]
-struct Ownership {
-    is_own: bool,
-    asked: BootTime,
+fn is_enough(pods: usize, replicas: Replicas) -> bool {
+    u32::try_from(pods).unwrap_or(u32::MAX) >= replicas.get()
 }
 
 /// Reasons to ask again whose the controllers of pods are.
@@ -230,8 +253,12 @@ pub(crate) struct TargetPods {
     follower: Follower,
     /// The UID of the target.
     target: String,
-    /// Whose the controllers of pods are, by UID.
-    owners: HashMap<String, Ownership>,
+    /// The API group of the target.
+    group: String,
+    /// The kind of the target.
+    kind: String,
+    /// The ownership of each direct owner of a pod, by UID, and the time of its lookup.
+    owners: HashMap<String, (Ownership, BootTime)>,
 }
 
 impl TargetPods {
@@ -241,18 +268,35 @@ impl TargetPods {
         self.target == uid && self.follower.selector() == selector
     }
 
-    fn owns(&self, kept: &Kept) -> bool {
-        let controller = kept.controller.as_ref();
-        let ownership = controller.and_then(|controller| self.owners.get(&controller.uid));
-        ownership.is_some_and(|ownership| ownership.is_own)
+    fn ownership(&self, kept: &Kept) -> Ownership {
+        let known = kept.owner.as_ref().and_then(|owner| self.owners.get(&owner.uid));
+        known.map_or(Ownership::Foreign, |(ownership, _)| *ownership)
     }
 
-    /// Whether it need not be asked whose a controller is: that was asked lately, or nothing has come up since.
-    fn knows(&self, controller: &Controller, doubt: Doubt, now: BootTime) -> bool {
-        let Some(Ownership { is_own, asked }) = self.owners.get(&controller.uid) else {
+    /// Counts the pods that are not terminating and whose ownership is at least as certain as `weakest`.
+    fn count(&self, found: &[Kept], weakest: Ownership) -> usize {
+        let staying = found.iter().filter(|kept| !kept.own.pod.terminating);
+        staying.filter(|kept| self.ownership(kept) <= weakest).count()
+    }
+
+    /// Returns `ownership` for a custom resource. A built-in workload controls its pods directly or through a `ReplicaSet`,
+    /// so any other chain of owners proves that the pod is foreign.
+    fn unproven(&self, ownership: Ownership) -> Ownership {
+        match Shape::of(&self.group, &self.kind) {
+            Shape::Custom => ownership,
+            Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => Ownership::Foreign,
+        }
+    }
+
+    /// Returns whether the cached ownership of `owner` is recent, or nothing suggests that it has changed.
+    fn knows(&self, owner: &Owner, doubt: Doubt, now: BootTime) -> bool {
+        let Some((ownership, asked)) = self.owners.get(&owner.uid) else {
             return false;
         };
-        let is_in_doubt = if *is_own { doubt.of_own } else { doubt.of_strange };
+        let is_in_doubt = match ownership {
+            Ownership::Owned | Ownership::Unknown => doubt.of_own,
+            Ownership::Unlikely | Ownership::Foreign => doubt.of_strange,
+        };
         !is_in_doubt || now < asked.plus(BELIEVED)
     }
 }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use autoscaler_core::Quantity;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady};
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::DynamicObject;
 use serde_json::Value;
+
+use super::owner::Owner;
+use super::requests::{self, Container, Requests};
 
 /// A pod, what finds it, and who controls it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,20 +17,21 @@ pub(super) struct Kept {
     pub(super) own: OwnPod,
     /// For selectors.
     pub(super) labels: BTreeMap<String, String>,
-    /// Its owner with `controller: true`.
-    pub(super) controller: Option<Controller>,
+    /// Its direct owner.
+    pub(super) owner: Option<Owner>,
 }
 
-/// A pod of a target.
+/// A pod whose metrics count for a target. The target may not own it (R10), so this type has neither the UID that a safe
+/// patch needs nor an address to connect to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OwnPod {
     /// For the core.
     pub(crate) pod: Pod,
-    /// Its address.
-    pub(crate) ip: Option<String>,
+    /// Its IP address, only for matching the labels of series.
+    ip: Option<String>,
     /// What runs in it for as long as it does: its containers and sidecars.
     pub(crate) containers: Vec<Container>,
-    /// What it requests as a whole, if it does.
+    /// Its effective requests if it has a pod-level request; otherwise empty.
     pub(crate) requests: Requests,
 }
 
@@ -38,27 +40,12 @@ impl OwnPod {
     pub(crate) fn addresses(&self) -> impl Iterator<Item = String> {
         self.ip.iter().chain([&self.pod.name]).cloned()
     }
-}
 
-/// One container.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Container {
-    /// Its name.
-    pub(crate) name: String,
-    /// What it requests.
-    pub(crate) requests: Requests,
-}
-
-/// Amounts by the names of resources.
-type Requests = BTreeMap<String, Quantity>;
-
-/// An owner with `controller: true`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Controller {
-    pub(super) uid: String,
-    pub(super) name: String,
-    api_version: String,
-    kind: String,
+    /// Creates a pod from its manifest.
+    #[cfg(test)]
+    pub(crate) fn from_json(pod: Value) -> Self {
+        Kept::of(&serde_json::from_value(pod).unwrap()).unwrap().own
+    }
 }
 
 impl Kept {
@@ -85,46 +72,22 @@ impl Kept {
             own: OwnPod {
                 pod,
                 ip: text("/status/podIP").map(str::to_owned),
-                containers: containers(&object.data),
-                requests: requests(object.data.pointer("/spec")),
+                containers: requests::containers(&object.data),
+                requests: requests::pod_level(&object.data),
             },
             labels: object.metadata.labels.clone().unwrap_or_default(),
-            controller: Controller::of(&object.metadata),
+            owner: Owner::from_metadata(&object.metadata),
         })
     }
 
     /// Whose it is, in words.
     pub(super) fn whose(&self) -> String {
         let name = &self.own.pod.name;
-        match &self.controller {
-            Some(Controller { kind, name: above, .. }) => format!("{name} is controlled by {kind} {above}"),
-            None => format!("{name} is controlled by nobody"),
+        match &self.owner {
+            Some(Owner { kind, name: above, .. }) => format!("{name} is owned by {kind} {above}"),
+            None => format!("{name} has no owner"),
         }
     }
-}
-
-/// Containers, and init containers that go on running beside them.
-fn containers(data: &Value) -> Vec<Container> {
-    let list = |pointer| data.pointer(pointer).and_then(Value::as_array).into_iter().flatten();
-    let sidecars = list("/spec/initContainers").filter(|container| container["restartPolicy"] == "Always");
-    let all = list("/spec/containers").chain(sidecars);
-    all.filter_map(|container| {
-        Some(Container {
-            name: container["name"].as_str()?.to_owned(),
-            requests: requests(Some(container)),
-        })
-    })
-    .collect()
-}
-
-fn requests(of: Option<&Value>) -> Requests {
-    let requests = of
-        .and_then(|of| of.pointer("/resources/requests"))
-        .and_then(Value::as_object);
-    let amounts = requests.into_iter().flatten();
-    amounts
-        .filter_map(|(name, amount)| Some((name.clone(), amount.as_str()?.parse().ok()?)))
-        .collect()
 }
 
 /// When all that runs in it ran: the node took it on at `startTime`, and images, init containers and crashes came after
@@ -152,27 +115,6 @@ fn ready(data: &Value) -> Option<PodReady> {
         },
         since,
     })
-}
-
-impl Controller {
-    /// The controller of an object.
-    pub(super) fn of(metadata: &ObjectMeta) -> Option<Self> {
-        let mut owners = metadata.owner_references.iter().flatten();
-        let owner = owners.find(|owner| owner.controller == Some(true))?;
-        Some(Self {
-            uid: owner.uid.clone(),
-            name: owner.name.clone(),
-            api_version: owner.api_version.clone(),
-            kind: owner.kind.clone(),
-        })
-    }
-
-    /// How to ask for it, if it is of a kind that stands between a workload and its pods.
-    pub(super) fn resource(&self) -> Option<ApiResource> {
-        let Self { api_version, kind, .. } = self;
-        (api_version == "apps/v1" && ["ReplicaSet", "StatefulSet", "Deployment"].contains(&kind.as_str()))
-            .then(|| ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind)))
-    }
 }
 
 #[cfg(test)]
@@ -224,8 +166,8 @@ mod tests {
             }
         );
         assert_eq!(found.labels, BTreeMap::from([("app".to_owned(), "web".to_owned())]));
-        assert_eq!(found.whose(), "web-7d9c-x is controlled by ReplicaSet web-7d9c");
-        let controller = found.controller.unwrap();
+        assert_eq!(found.whose(), "web-7d9c-x is owned by ReplicaSet web-7d9c");
+        let controller = found.owner.unwrap();
         assert_eq!((controller.uid.as_str(), controller.name.as_str()), ("r", "web-7d9c"));
         assert_eq!(controller.resource().unwrap().plural, "replicasets");
     }
@@ -279,24 +221,8 @@ mod tests {
     fn a_pod_that_nobody_has_looked_at_yet_is_pending() {
         let found = kept(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}));
         assert_eq!(
-            (found.own.pod.phase, found.own.pod.started, found.controller),
+            (found.own.pod.phase, found.own.pod.started, found.owner),
             (PodPhase::Pending, None, None)
         );
-    }
-
-    #[test]
-    fn only_sets_of_pods_stand_between_a_workload_and_its_pods() {
-        let controller = |api_version: &str, kind: &str| Controller {
-            uid: String::new(),
-            name: String::new(),
-            api_version: api_version.to_owned(),
-            kind: kind.to_owned(),
-        };
-        assert_eq!(
-            controller("apps/v1", "StatefulSet").resource().unwrap().plural,
-            "statefulsets"
-        );
-        assert_eq!(controller("batch/v1", "Job").resource(), None);
-        assert_eq!(controller("example.dev/v1", "ReplicaSet").resource(), None);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
@@ -27,12 +28,21 @@ fn pod(name: &str, app: &str, controller: Option<(&str, &str)>) -> Value {
 
 /// A reference to an object that is called like its UID.
 fn reference((kind, uid): (&str, &str)) -> Value {
-    let group = match kind {
-        "ConfigMap" => "v1",
-        "Broker" => "example.com/v1",
+    json!({"apiVersion": api_version(kind), "kind": kind, "name": uid, "uid": uid, "controller": true})
+}
+
+fn api_version(kind: &str) -> &str {
+    match kind {
+        "ConfigMap" | "ReplicationController" => "v1",
+        "Job" => "batch/v1",
+        "Broker" | "PodSet" => "example.com/v1",
         _ => "apps/v1",
-    };
-    json!({"apiVersion": group, "kind": kind, "name": uid, "uid": uid, "controller": true})
+    }
+}
+
+/// A reference to a target of this kind.
+fn kind(kind: &str) -> ScaleTargetRef {
+    serde_json::from_value(json!({"apiVersion": api_version(kind), "kind": kind, "name": "target"})).unwrap()
 }
 
 fn path(kind: &str, name: &str) -> String {
@@ -50,7 +60,7 @@ fn serve(server: &ScriptedServer, (kind, uid): (&str, &str), controller: Option<
 }
 
 async fn owned(pods: &Pods, target: &mut TargetPods, replicas: u32) -> Result<BTreeSet<String>, PodsError> {
-    let owned = pods.owned(target, Replicas::new(replicas)).await?;
+    let owned = pods.for_metrics(target, Replicas::new(replicas)).await?;
     Ok(owned.into_iter().map(|own| own.pod.name).collect())
 }
 
@@ -74,11 +84,11 @@ async fn r24_the_targets_of_a_namespace_share_one_watch_which_ends_with_the_last
     );
     server.serve_list("/api/v1/namespaces/other/pods", &[]);
     let pods = pods(&server);
-    let mut one = pods.of_target("default", "a", "app=a").unwrap();
-    let mut other = pods.of_target("default", "b", "app=b").unwrap();
+    let mut one = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
+    let mut other = pods.of_target("default", &kind("Deployment"), "b", "app=b").unwrap();
     assert_eq!(owned(&pods, &mut one, 1).await.unwrap(), names(&["a-0"]));
     assert_eq!(owned(&pods, &mut other, 1).await.unwrap(), names(&["b-0"]));
-    let mut elsewhere = pods.of_target("other", "c", "app=c").unwrap();
+    let mut elsewhere = pods.of_target("other", &kind("Deployment"), "c", "app=c").unwrap();
     assert_eq!(owned(&pods, &mut elsewhere, 1).await.unwrap(), names(&[]));
     pass(1).await;
     let lists = || server.asked(&format!("get {PODS}"));
@@ -93,7 +103,7 @@ async fn r24_the_targets_of_a_namespace_share_one_watch_which_ends_with_the_last
     pass(1).await;
     assert_eq!((lists(), watches(), server.open_watches()), (1, 1, 1));
 
-    let mut again = pods.of_target("default", "a", "app=a").unwrap();
+    let mut again = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
     assert_eq!(owned(&pods, &mut again, 1).await.unwrap(), names(&["a-0"]));
     assert_eq!(lists(), 2);
 }
@@ -105,7 +115,7 @@ async fn the_watches_of_a_term_end_with_it() {
     let (clock, guard) = ScriptedServer::clock_and_guard();
     let end = CancellationToken::new();
     let pods = Pods::new(server.client(), guard, clock, end.clone());
-    let mut target = pods.of_target("default", "a", "app=a").unwrap();
+    let mut target = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
     owned(&pods, &mut target, 1).await.unwrap();
     pass(1).await;
     assert_eq!(server.open_watches(), 1);
@@ -136,11 +146,54 @@ async fn r10_a_pod_is_own_by_a_chain_of_controllers_whatever_its_labels() {
     serve(&server, ("ReplicaSet", "other-rs"), Some(("Deployment", "other")));
     serve(&server, ("Deployment", "other"), None);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods.of_target("default", &kind("Broker"), "target", "app=web").unwrap();
     assert_eq!(
         owned(&pods, &mut target, 3).await.unwrap(),
         names(&["direct", "of-its-set", "of-its-deployment"])
     );
+}
+
+/// Each pod is named after its entry in the table of owners.
+#[rstest]
+#[case::an_unreadable_owner("Broker", 2, "pod-set", "pod-set")]
+#[case::a_replication_controller("Broker", 2, "rc", "rc")]
+#[case::an_unreadable_owner_above_a_readable_one("Broker", 2, "nested", "nested")]
+#[case::an_owner_reference_without_controller("Broker", 2, "loose", "loose")]
+#[case::a_mix("Broker", 2, "own pod-set", "own pod-set")]
+#[case::all_replicas_are_owned("Broker", 1, "own pod-set", "own")]
+#[case::other_workloads("Broker", 9, "pod-set other-broker other-set bare job daemon", "pod-set")]
+#[case::only_jobs("Broker", 2, "job other-set", "job")]
+#[case::a_built_in_target("Deployment", 9, "own pod-set rc nested job", "own")]
+#[tokio::test(start_paused = true)]
+async fn r10_a_custom_resource_counts_selected_pods_unless_they_belong_to_another_workload(
+    #[case] target: &str,
+    #[case] replicas: u32,
+    #[case] selected: &str,
+    #[case] counted: &str,
+) {
+    let owner = |name| match name {
+        "own" => Some((target, "target")),
+        "pod-set" => Some(("PodSet", name)),
+        "rc" => Some(("ReplicationController", name)),
+        "other-broker" => Some(("Broker", name)),
+        "job" => Some(("Job", name)),
+        "daemon" => Some(("DaemonSet", name)),
+        "bare" => None,
+        _ => Some(("StatefulSet", name)),
+    };
+    let server = ScriptedServer::default();
+    let selected: Vec<_> = selected.split(' ').map(|name| pod(name, "web", owner(name))).collect();
+    server.serve_list(PODS, &selected);
+    serve(&server, ("StatefulSet", "nested"), Some(("PodSet", "above")));
+    serve(&server, ("StatefulSet", "other-set"), None);
+    serve(&server, ("StatefulSet", "loose"), Some((target, "target")));
+    let mut loose = server.found(&path("StatefulSet", "loose")).unwrap();
+    loose["metadata"]["ownerReferences"][0]["controller"] = json!(false);
+    server.serve(&path("StatefulSet", "loose"), loose);
+    let pods = pods(&server);
+    let mut target = pods.of_target("default", &kind(target), "target", "app=web").unwrap();
+    let counted: Vec<_> = counted.split(' ').collect();
+    assert_eq!(owned(&pods, &mut target, replicas).await.unwrap(), names(&counted));
 }
 
 #[tokio::test(start_paused = true)]
@@ -149,7 +202,9 @@ async fn r10_what_a_target_adopts_is_its_own_within_a_minute() {
     server.serve_list(PODS, &[pod("web-x", "web", Some(("ReplicaSet", "rs")))]);
     serve(&server, ("ReplicaSet", "rs"), None);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods
+        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .unwrap();
     assert!(owned(&pods, &mut target, 1).await.is_err());
     serve(&server, ("ReplicaSet", "rs"), Some(("Deployment", "target")));
     pass(61).await;
@@ -168,7 +223,9 @@ async fn r24_whose_a_strangers_pods_are_is_asked_again_only_while_the_target_lac
     );
     serve(&server, ("ReplicaSet", "rs"), None);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods
+        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .unwrap();
     let asked = || server.asked(&format!("get {}", path("ReplicaSet", "rs")));
     for _ in 0..4 {
         assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["own"]));
@@ -188,7 +245,9 @@ async fn r10_what_a_target_releases_is_not_its_own_once_something_else_takes_its
     server.serve_list(PODS, &[pod("old-x", "web", Some(("ReplicaSet", "old")))]);
     serve(&server, ("ReplicaSet", "old"), Some(("Deployment", "target")));
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods
+        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .unwrap();
     let asked = || server.asked(&format!("get {}", path("ReplicaSet", "old")));
     for _ in 0..4 {
         assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["old-x"]));
@@ -214,14 +273,17 @@ async fn pods_that_are_found_but_not_owned_are_told_with_an_example() {
         ],
     );
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods
+        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .unwrap();
     let error = owned(&pods, &mut target, 2).await.unwrap_err();
     assert_eq!(
         error.to_string(),
-        "2 pods match the selector, none is owned by the target, neither directly nor through ReplicaSets, \
-         StatefulSets or Deployments: web-a is controlled by nobody"
+        "2 pods match the selector, but none belongs to the target: web-a has no owner"
     );
-    let mut none = pods.of_target("default", "target", "app=absent").unwrap();
+    let mut none = pods
+        .of_target("default", &kind("Deployment"), "target", "app=absent")
+        .unwrap();
     assert_eq!(owned(&pods, &mut none, 2).await.unwrap(), names(&[]));
 }
 
@@ -230,7 +292,9 @@ async fn a_watch_of_pods_that_keeps_failing_is_told_with_its_cause() {
     let server = ScriptedServer::default();
     server.refuse(PODS, 500);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", "target", "app=web").unwrap();
+    let mut target = pods
+        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .unwrap();
     let error = owned(&pods, &mut target, 1).await.unwrap_err().to_string();
     assert!(
         error.starts_with("waiting for the first list of pods; it has been failing for "),
@@ -257,7 +321,7 @@ async fn a_watch_of_pods_that_keeps_failing_is_told_with_its_cause() {
 #[tokio::test]
 async fn a_selector_that_cannot_be_read_is_told_with_its_cause() {
     let error = pods(&ScriptedServer::default())
-        .of_target("default", "target", "app in (web")
+        .of_target("default", &kind("Deployment"), "target", "app in (web")
         .unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -274,7 +338,10 @@ async fn a_selector_of_any_length_is_told_briefly() {
         format!("app={long}!"),
         format!("{long} {long}"),
     ] {
-        let error = pods.of_target("default", "target", &selector).unwrap_err().to_string();
+        let error = pods
+            .of_target("default", &kind("Deployment"), "target", &selector)
+            .unwrap_err()
+            .to_string();
         assert!(error.len() < 1_000, "{error}");
     }
 }

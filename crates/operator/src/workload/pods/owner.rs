@@ -1,0 +1,68 @@
+//! The owner references that lead from a pod to its workload. Pure.
+
+use autoscaler_api::autoscaler::split_api_version;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::core::{ApiResource, GroupVersionKind};
+
+/// The evidence that a selected pod belongs to the target, from the strongest to the weakest (R10).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Ownership {
+    /// The target controls the pod, directly or through `ReplicaSet`s, `StatefulSet`s and Deployments. Only this proves
+    /// ownership: a feature that writes to pods must leave all other pods alone.
+    Owned,
+    /// The chain of owners ends at a kind that the operator cannot read, or one of its links is not a controller
+    /// reference. The pod counts unless the target has all its replicas without such pods.
+    Unknown,
+    /// A Job or a `DaemonSet` owns the pod. The pod counts only if no pod has stronger evidence.
+    Unlikely,
+    /// The pod belongs to another workload, or to none. It never counts.
+    Foreign,
+}
+
+/// The owner of a pod, or of another owner.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Owner {
+    pub(super) uid: String,
+    pub(super) name: String,
+    pub(super) kind: String,
+    group: String,
+    /// Whether the reference has `controller: true`.
+    pub(super) is_controller: bool,
+}
+
+impl Owner {
+    /// Returns the controller of an object, or else its first owner: not every operator sets `controller: true`.
+    pub(super) fn from_metadata(metadata: &ObjectMeta) -> Option<Self> {
+        let owners = metadata.owner_references.as_deref()?;
+        let controller = owners.iter().find(|owner| owner.controller == Some(true));
+        let owner = controller.or(owners.first())?;
+        Some(Self {
+            uid: owner.uid.clone(),
+            name: owner.name.clone(),
+            kind: owner.kind.clone(),
+            group: split_api_version(&owner.api_version).0.to_owned(),
+            is_controller: controller.is_some(),
+        })
+    }
+
+    pub(super) fn is_of_kind(&self, group: &str, kind: &str) -> bool {
+        self.group == group && self.kind == kind
+    }
+
+    /// Returns the API resource of the owner, if the operator's role permits reading it.
+    pub(super) fn resource(&self) -> Option<ApiResource> {
+        let readable = ["ReplicaSet", "StatefulSet", "Deployment"];
+        let kind = readable.into_iter().find(|kind| self.is_of_kind("apps", kind))?;
+        Some(ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind)))
+    }
+
+    /// Returns the ownership of the pods below an owner that the operator cannot read. Migrations, backups and node
+    /// agents often share the labels of an application without being its replicas.
+    pub(super) fn unread_ownership(&self) -> Ownership {
+        if self.is_of_kind("batch", "Job") || self.is_of_kind("apps", "DaemonSet") {
+            Ownership::Unlikely
+        } else {
+            Ownership::Unknown
+        }
+    }
+}

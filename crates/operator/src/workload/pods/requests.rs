@@ -1,0 +1,197 @@
+//! The resource requests that a pod really has. During an in-place resize, the spec has the desired requests and the
+//! status has the actual ones, permanently if the node has no room. Pure.
+
+use std::collections::BTreeMap;
+
+use autoscaler_core::Quantity;
+use serde_json::Value;
+
+/// Quantities by resource name.
+pub(super) type Requests = BTreeMap<String, Quantity>;
+
+/// A container or a sidecar.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Container {
+    pub(crate) name: String,
+    /// Its actual requests.
+    pub(crate) requests: Requests,
+}
+
+/// Returns the containers and the sidecars of a pod, which are the init containers that keep running.
+pub(super) fn containers(pod: &Value) -> Vec<Container> {
+    let sidecars = list(&pod["spec"]["initContainers"]).filter(|container| is_sidecar(container));
+    let all = list(&pod["spec"]["containers"]).chain(sidecars);
+    all.filter_map(|container| {
+        Some(Container {
+            name: container["name"].as_str()?.to_owned(),
+            requests: container_requests(pod, container),
+        })
+    })
+    .collect()
+}
+
+/// Returns the effective requests of a pod that has a pod-level request, and nothing for any other pod. This follows
+/// `calculatePodLevelRequests` of the HPA: the overhead counts, and containers without a request count as 0.
+pub(super) fn pod_level(pod: &Value) -> Requests {
+    let desired = requests(&pod["spec"]);
+    if desired.is_empty() {
+        return desired;
+    }
+    // The kubelet derives the pod's CPU request in the status from the pod's cgroup. That value is rounded, so it is used
+    // only during a resize. It includes the overhead.
+    let mut actual = requests(&pod["status"]);
+    actual.retain(|name, _| is_resizing(pod) && desired.contains_key(name));
+    let mut overhead = quantities(&pod["spec"]["overhead"]);
+    overhead.retain(|name, _| name != "cpu" || !actual.contains_key(name));
+    let mut effective = aggregate(pod);
+    effective.extend(desired);
+    effective.extend(actual);
+    add(&mut effective, &overhead);
+    effective
+}
+
+/// Returns the sum of containers and sidecars, or the peak during initialization where that is higher.
+fn aggregate(pod: &Value) -> Requests {
+    let (mut running, mut peaks) = (Requests::new(), Vec::new());
+    for container in list(&pod["spec"]["initContainers"]) {
+        let mut requests = container_requests(pod, container);
+        add(&mut requests, &running);
+        if is_sidecar(container) {
+            running = requests;
+        } else {
+            peaks.extend(requests);
+        }
+    }
+    for container in list(&pod["spec"]["containers"]) {
+        add(&mut running, &container_requests(pod, container));
+    }
+    for (name, peak) in peaks {
+        let total = running.entry(name).or_insert(peak);
+        *total = peak.max(*total);
+    }
+    running
+}
+
+/// Returns the requests of a container's spec, each replaced by the value in its status if the kubelet reports one.
+fn container_requests(pod: &Value, container: &Value) -> Requests {
+    let status = &pod["status"];
+    let mut statuses = list(&status["containerStatuses"]).chain(list(&status["initContainerStatuses"]));
+    let status = statuses.find(|status| status["name"] == container["name"]);
+    let actual = status.map(requests).unwrap_or_default();
+    let mut requests = requests(container);
+    for (name, amount) in &mut requests {
+        *amount = *actual.get(name).unwrap_or(amount);
+    }
+    requests
+}
+
+fn is_resizing(pod: &Value) -> bool {
+    list(&pod["status"]["conditions"]).any(|condition| {
+        let is_resize = condition["type"] == "PodResizePending" || condition["type"] == "PodResizeInProgress";
+        is_resize && condition["status"] == "True"
+    })
+}
+
+fn is_sidecar(init_container: &Value) -> bool {
+    init_container["restartPolicy"] == "Always"
+}
+
+fn add(total: &mut Requests, more: &Requests) {
+    for (name, amount) in more {
+        let sum = total.get(name).into_iter().chain([amount]).copied().sum();
+        total.insert(name.clone(), sum);
+    }
+}
+
+fn requests(parent: &Value) -> Requests {
+    quantities(&parent["resources"]["requests"])
+}
+
+fn quantities(map: &Value) -> Requests {
+    let entries = map.as_object().into_iter().flatten();
+    entries
+        .filter_map(|(name, amount)| Some((name.clone(), amount.as_str()?.parse().ok()?)))
+        .collect()
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::json;
+
+    use super::*;
+
+    fn cpu(name: &str, amount: &str) -> Value {
+        json!({"name": name, "resources": {"requests": {"cpu": amount}}})
+    }
+
+    fn sidecar(name: &str, amount: &str) -> Value {
+        let mut container = cpu(name, amount);
+        container["restartPolicy"] = json!("Always");
+        container
+    }
+
+    fn shown(requests: &Requests) -> String {
+        requests.get("cpu").map_or("none".to_owned(), ToString::to_string)
+    }
+
+    #[rstest]
+    #[case::not_started(json!({}), ["4", "200m"])]
+    #[case::an_older_kubelet(json!({"containerStatuses": [{"name": "app"}]}), ["4", "200m"])]
+    #[case::empty_resources(json!({"containerStatuses": [{"name": "app", "resources": {}}]}), ["4", "200m"])]
+    #[case::resize_up(json!({"containerStatuses": [cpu("injected", "9"), cpu("app", "1")]}), ["1", "200m"])]
+    #[case::resize_down(json!({"containerStatuses": [cpu("app", "8")]}), ["8", "200m"])]
+    #[case::resize_of_a_sidecar(json!({"initContainerStatuses": [cpu("proxy", "50m")]}), ["4", "50m"])]
+    #[case::allocated_but_not_applied(
+        json!({"containerStatuses": [{"name": "app", "allocatedResources": {"cpu": "4"}, "resources": {"requests": {"cpu": "1"}}}]}),
+        ["1", "200m"]
+    )]
+    fn r26_a_container_has_the_requests_of_its_status_or_else_of_its_spec(
+        #[case] status: Value,
+        #[case] expected: [&str; 2],
+    ) {
+        let spec =
+            json!({"containers": [cpu("app", "4")], "initContainers": [cpu("init", "2"), sidecar("proxy", "200m")]});
+        let found = containers(&json!({"spec": spec, "status": status}));
+        let found: Vec<_> = found.iter().map(|container| shown(&container.requests)).collect();
+        assert_eq!(found, expected);
+    }
+
+    #[rstest]
+    #[case::no_pod_level_request(json!({}), json!([]), "none")]
+    #[case::pod_level_cpu(json!({"cpu": "500m"}), json!([]), "750m")]
+    #[case::only_pod_level_memory(json!({"memory": "1Gi"}), json!([sidecar("proxy", "50m")]), "400m")]
+    #[case::a_larger_init_container(json!({"memory": "1Gi"}), json!([sidecar("a", "50m"), cpu("init", "600m"), sidecar("b", "50m")]), "900m")]
+    fn r26_pod_level_requests_are_computed_as_by_the_hpa(
+        #[case] requests: Value,
+        #[case] init: Value,
+        #[case] expected: &str,
+    ) {
+        let spec = json!({
+            "resources": {"requests": requests}, "overhead": {"cpu": "250m"},
+            "containers": [cpu("app", "100m"), {"name": "log"}], "initContainers": init,
+        });
+        assert_eq!(shown(&pod_level(&json!({"spec": spec}))), expected);
+    }
+
+    #[rstest]
+    #[case::pending("PodResizePending", "True", "750m")]
+    #[case::in_progress("PodResizeInProgress", "True", "750m")]
+    #[case::finished("PodResizeInProgress", "False", "2.25")]
+    #[case::no_resize("Ready", "True", "2.25")]
+    fn r26_the_pod_level_status_counts_only_during_a_resize(
+        #[case] condition: &str,
+        #[case] is: &str,
+        #[case] expected: &str,
+    ) {
+        let pod = json!({
+            "spec": {"resources": {"requests": {"cpu": "2"}}, "overhead": {"cpu": "250m"}},
+            "status": {"resources": {"requests": {"cpu": "750m"}}, "conditions": [{"type": condition, "status": is}]},
+        });
+        assert_eq!(shown(&pod_level(&pod)), expected);
+    }
+}

@@ -1,0 +1,143 @@
+//! Custom resources whose pods have an owner that the operator cannot read (R10). The CRDs only have the names of those of
+//! Strimzi and `OpenShift`, and the tests create the objects that their controllers would.
+
+use autoscaler_testkit::metrics_api::{Answer, PodUsage};
+use kube::api::{Patch, PatchParams, PostParams};
+use rstest::rstest;
+use serde_json::{Value, json};
+use tokio::sync::OnceCell;
+
+use super::using;
+use crate::brokers;
+use crate::per_pod::pods;
+use crate::test_env::{TestEnv, api_version, assert_contains};
+
+/// Creates a target `web` of a custom kind with two replicas. Returns an owner reference to it.
+async fn target(env: &TestEnv, kind: &str) -> Value {
+    static INSTALLED: OnceCell<()> = OnceCell::const_new();
+    let install = async || {
+        for kind in ["KafkaConnect", "StrimziPodSet", "DeploymentConfig"] {
+            brokers::install_as(env.plane, kind).await;
+        }
+    };
+    INSTALLED.get_or_init(install).await;
+    let (group, _) = api_version(kind).split_once('/').unwrap();
+    let plural = format!("{}s", kind.to_lowercase());
+    let read = format!("{{apiGroups: [{group}], resources: [{plural}], verbs: [get, list, watch]}}");
+    let scale = format!("{{apiGroups: [{group}], resources: [{plural}/scale], verbs: [get, patch]}}");
+    brokers::grant(env, &[&read, &scale]).await;
+    let reference = create(env, kind, "web", None, json!({"members": 2})).await;
+    let status = Patch::Merge(json!({"status": {"selector": "app=web"}}));
+    env.api(kind)
+        .patch_status("web", &PatchParams::default(), &status)
+        .await
+        .unwrap();
+    reference
+}
+
+/// Creates an object with the label of the target. Returns an owner reference to it.
+async fn create(env: &TestEnv, kind: &str, name: &str, owner: Option<&Value>, spec: Value) -> Value {
+    let api_version = api_version(kind);
+    let metadata = json!({"name": name, "labels": {"app": "web"}, "ownerReferences": owner.as_slice()});
+    let object = json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec});
+    let object = serde_json::from_value(object).unwrap();
+    let uid = env
+        .api(kind)
+        .create(&PostParams::default(), &object)
+        .await
+        .unwrap()
+        .metadata
+        .uid;
+    json!({"apiVersion": api_version, "kind": kind, "name": name, "uid": uid, "controller": true})
+}
+
+fn template(restart_policy: &str) -> Value {
+    let container = json!({"name": "main", "image": "none", "resources": {"requests": {"cpu": 1}}});
+    json!({"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [container], "restartPolicy": restart_policy}})
+}
+
+/// Creates a `KafkaConnect`, which owns a `StrimziPodSet`, which owns the pods `web-0` and `web-1`.
+async fn strimzi(env: &TestEnv) {
+    let target = target(env, "KafkaConnect").await;
+    let set = create(env, "StrimziPodSet", "web", Some(&target), json!({})).await;
+    for pod in ["web-0", "web-1"] {
+        create(env, "Pod", pod, Some(&set), template("Always")["spec"].take()).await;
+    }
+}
+
+/// Lets the two pods of the target use 1.4 cores each, and the `other-*` pods nothing. Expects 2 * 140 % / 70 % replicas.
+async fn scales_to_four(env: &TestEnv, kind: &str, selected: usize) {
+    let usage = |name: String| {
+        let cpu = if name.starts_with("other") { "0" } else { "1400m" };
+        PodUsage {
+            name,
+            ..using("", 1, &["main"], [cpu, "1Mi"]).remove(0)
+        }
+    };
+    let usage: Vec<_> = pods(env, "web", selected).await.into_iter().map(usage).collect();
+    env.serve(move |_| Answer::Usage(usage.clone()));
+    let (mark, operator) = (env.mark(), env.operator().await);
+    let metric = json!({"resource": {"name": "cpu", "target": {"averageUtilization": 70}}});
+    env.create(&env.beta(kind, "web", json!({"metrics": [metric]}))).await;
+    env.wait_wanted(kind, "web", 4).await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas(kind, "web").await, 4);
+    assert_contains(
+        &env.wait_condition("web", "Ready", "True", "ValidMetricFound").await,
+        "140 %",
+    );
+    let mut requests = env.all_requests_since(mark).await;
+    requests.retain(|request| request.resource == "pods");
+    let is_read = |verb: &str| verb == "list" || verb == "watch";
+    assert!(
+        !requests.is_empty() && requests.iter().all(|request| is_read(&request.verb)),
+        "{requests:#?}"
+    );
+}
+
+/// <https://github.com/strimzi/strimzi-kafka-operator/pull/3165>
+#[tokio::test]
+async fn r10_the_pods_of_a_strimzi_pod_set_supply_cpu() {
+    let env = TestEnv::measured("strimzi").await;
+    strimzi(&env).await;
+    scales_to_four(&env, "KafkaConnect", 2).await;
+}
+
+#[tokio::test]
+async fn r10_the_pods_of_a_deployment_config_supply_cpu_and_those_of_other_workloads_do_not() {
+    let env = TestEnv::measured("openshift").await;
+    let target = target(&env, "DeploymentConfig").await;
+    let spec = json!({"replicas": 2, "template": template("Always")});
+    create(&env, "ReplicationController", "web-1", Some(&target), spec).await;
+    let spec = json!({"selector": {"matchLabels": {"app": "web"}}, "template": template("Always")});
+    create(&env, "Deployment", "other-app", None, spec).await;
+    create(&env, "Job", "other-job", None, json!({"template": template("Never")})).await;
+    scales_to_four(&env, "DeploymentConfig", 4).await;
+}
+
+#[rstest]
+#[case::a_queue("load", true)]
+#[case::a_series_of_its_own_pod("busy", false)]
+#[tokio::test]
+async fn r25_the_wake_check_uses_the_pods_that_match_only_the_selector(#[case] series: &str, #[case] sleeps: bool) {
+    let mut env = TestEnv::measured("strimzi-zero").await;
+    env.source = Some(env.proxy.url());
+    strimzi(&env).await;
+    env.exporter.set(r#"busy{pod="web-0"}"#, 0.0);
+    env.set_load(0.0).await;
+    let query = env.load().replace("load", series);
+    let metric = json!({"name": "queue", "prometheus": {"query": query}, "target": {"averageValue": 100}});
+    let fields = json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 1}, "metrics": [metric]});
+    env.create(&env.beta("KafkaConnect", "web", fields)).await;
+    let _operator = env.operator().await;
+    if sleeps {
+        env.wait_wanted("KafkaConnect", "web", 0).await;
+    } else {
+        let says_why = |summary: &String| summary.contains("nothing could wake the target");
+        env.wait_status("web", "it keeps one replica", |status| {
+            status.summary.clone().filter(says_why)
+        })
+        .await;
+        env.wait_wanted("KafkaConnect", "web", 1).await;
+    }
+}

@@ -1,0 +1,142 @@
+//! Utilization is relative to the requests that a pod really has (R26). The API server validates each resize. The nodes have
+//! no kubelet, so the tests write the status that a kubelet would.
+
+use autoscaler_testkit::metrics_api::{Answer, PodUsage};
+use autoscaler_testkit::wait::eventually;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::using;
+use crate::per_pod::pods;
+use crate::test_env::{DEADLINE, TestEnv};
+
+fn requests(cpu: &str) -> Value {
+    json!({"requests": {"cpu": cpu}})
+}
+
+/// Creates a Deployment `web` with this pod spec, whose containers `app` and `proxy` each use `cpu`. Returns its pods.
+async fn deploy(env: &TestEnv, replicas: u32, spec: Value, cpu: &str) -> Vec<String> {
+    let mut deployment: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", replicas)).unwrap();
+    deployment["spec"]["template"]["spec"] = spec;
+    env.create(&deployment.to_string()).await;
+    let pods = pods(env, "web", replicas as usize).await;
+    let usage = |name: &String| PodUsage {
+        name: name.clone(),
+        ..using("", 1, &["app", "proxy"], [cpu, "1Mi"]).remove(0)
+    };
+    let usage: Vec<_> = pods.iter().map(usage).collect();
+    env.serve(move |_| Answer::Usage(usage.clone()));
+    pods
+}
+
+async fn wait_utilization(env: &TestEnv) -> String {
+    env.wait_status("web", "it has a value", |status| {
+        status.current_metrics.first()?.value.clone()
+    })
+    .await
+}
+
+/// Four pods are at their target of 70 %, and a resize that has not happened must not change that
+/// (<https://github.com/kubernetes/kubernetes/issues/142155>).
+#[rstest]
+#[case::up_infeasible("app", "4", "Infeasible", None)]
+#[case::up_deferred("app", "4", "Deferred", Some("app"))]
+#[case::down_in_progress("app", "100m", "InProgress", None)]
+#[case::a_sidecar("proxy", "4", "Deferred", None)]
+#[case::only_a_sidecar("proxy", "100m", "InProgress", Some("proxy"))]
+#[case::the_whole_pod("pod", "4", "Infeasible", None)]
+#[tokio::test]
+async fn r26_a_resize_that_is_not_applied_does_not_change_the_utilization(
+    #[case] resized: &str,
+    #[case] desired: &str,
+    #[case] state: &str,
+    #[case] container: Option<&str>,
+) {
+    let env = TestEnv::measured("resize").await;
+    let mut spec = json!({
+        "containers": [{"name": "app", "image": "none", "resources": requests("500m")}],
+        "initContainers": [{"name": "proxy", "image": "none", "resources": requests("500m"), "restartPolicy": "Always"}],
+    });
+    let resize = match resized {
+        "app" => json!({"containers": [{"name": "app", "resources": requests(desired)}]}),
+        "proxy" => json!({"initContainers": [{"name": "proxy", "resources": requests(desired)}]}),
+        _ => {
+            // The API server accepts this resize only on a node that declares the feature, as a kubelet does.
+            let features = json!({"status": {"declaredFeatures": ["InPlacePodLevelResourcesVerticalScaling"]}});
+            env.typed(&format!("patch node fake --subresource=status -p {features}"), "")
+                .await
+                .unwrap();
+            spec["resources"] = requests("1");
+            json!({"resources": requests(desired)})
+        }
+    };
+    let condition = match state {
+        "InProgress" => json!({"type": "PodResizeInProgress", "status": "True"}),
+        reason => json!({"type": "PodResizePending", "status": "True", "reason": reason}),
+    };
+    let sidecar = json!({"name": "proxy", "ready": true, "state": {"running": {}}, "resources": requests("500m")});
+    let status = json!([
+        {"op": "add", "path": "/status/containerStatuses/0/resources", "value": requests("500m")},
+        {"op": "add", "path": "/status/initContainerStatuses", "value": [sidecar]},
+        {"op": "add", "path": "/status/resources", "value": requests("1")},
+        {"op": "add", "path": "/status/conditions/-", "value": condition},
+    ]);
+    for pod in deploy(&env, 4, spec, "350m").await {
+        let status = format!("patch pod {pod} --subresource=status --type=json -p {status}");
+        let resize = format!("patch pod {pod} --subresource=resize -p {}", json!({"spec": resize}));
+        env.typed(&status, "").await.unwrap();
+        eventually("the resize is accepted", DEADLINE, || env.typed(&resize, "")).await;
+    }
+    let target = json!({"averageUtilization": 70});
+    let metric = match container {
+        Some(container) => json!({"containerResource": {"name": "cpu", "container": container, "target": target}}),
+        None => json!({"resource": {"name": "cpu", "target": target}}),
+    };
+    let operator = env.operator().await;
+    env.create(&env.beta("Deployment", "web", json!({"metrics": [metric]})))
+        .await;
+    assert_eq!(wait_utilization(&env).await, "70");
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 4);
+}
+
+/// The pod uses 300m. Its container `app` requests 50m, `proxy` requests nothing, and its overhead is 250m.
+#[rstest]
+#[case::pod_level_cpu(json!({"cpu": "500m"}), 40)]
+#[case::only_pod_level_memory(json!({"memory": "1Gi"}), 100)]
+#[tokio::test]
+async fn r26_with_pod_level_requests_the_utilization_is_that_of_the_hpa(
+    #[case] pod_level: Value,
+    #[case] expected: u64,
+) {
+    let env = TestEnv::measured("pod-level").await;
+    let class = json!({
+        "apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": env.cluster_name()},
+        "handler": "sandbox", "overhead": {"podFixed": {"cpu": "250m"}},
+    });
+    env.create(&class.to_string()).await;
+    let spec = json!({
+        "runtimeClassName": env.cluster_name(), "resources": {"requests": pod_level},
+        "containers": [{"name": "app", "image": "none", "resources": requests("50m")}, {"name": "proxy", "image": "none"}],
+    });
+    deploy(&env, 1, spec, "150m").await;
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
+    let hpa = json!({
+        "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
+        "metadata": {"name": "web", "namespace": env.namespace}, "spec": {"scaleTargetRef": target, "maxReplicas": 1},
+    });
+    env.create(&hpa.to_string()).await;
+    let of_the_hpa = eventually("the HPA has a value", DEADLINE, || async {
+        let hpa = env.api("HorizontalPodAutoscaler").get("web").await.unwrap().data;
+        let value = hpa.pointer("/status/currentMetrics/0/resource/current/averageUtilization");
+        value.and_then(Value::as_u64).ok_or_else(|| hpa.to_string())
+    })
+    .await;
+    let _operator = env.operator().await;
+    env.create(&env.beta("Deployment", "web", json!({"mode": "DryRun"})))
+        .await;
+    assert_eq!(
+        (of_the_hpa, wait_utilization(&env).await),
+        (expected, expected.to_string())
+    );
+}
