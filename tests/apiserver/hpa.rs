@@ -1,6 +1,7 @@
 //! The metrics of a `HorizontalPodAutoscaler` (R26). Here a double serves them, for numbers and faults to order; metrics-server and a
 //! real adapter are in `tests/cluster/metrics.rs`.
 
+mod adapters;
 mod corpus;
 mod faults;
 mod handover;

@@ -65,7 +65,7 @@ pub struct Args {
     #[arg(long, env = "SOURCES", value_name = "FILE")]
     pub sources: Option<PathBuf>,
 
-    /// Longest time for one query, in seconds. An evaluation never waits longer than four fifths of its interval.
+    /// Longest time for one query, or one request to a metrics API, in seconds. An evaluation never waits longer than four fifths of its interval.
     #[arg(long, env = "QUERY_TIMEOUT", default_value = "10", value_parser = seconds)]
     pub query_timeout: Duration,
 

@@ -195,7 +195,10 @@ fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 
     let first = spec.as_ref().ok().and_then(|spec| spec.metrics.first());
     match first {
         Some(CompiledMetric::Query(metric)) => metric.query.text().hash(&mut hasher),
-        Some(CompiledMetric::Api { .. }) => snapshot.namespace.hash(&mut hasher),
+        Some(CompiledMetric::Api { api, .. }) => match api.request_key() {
+            Some(key) => (&snapshot.namespace, key).hash(&mut hasher),
+            None => snapshot.uid.hash(&mut hasher),
+        },
         Some(CompiledMetric::Unknown { .. }) | None => snapshot.uid.hash(&mut hasher),
     }
     hasher.finish()

@@ -68,8 +68,8 @@ impl MetricsApi {
         let tls = plane.certificates().server_config();
         let answering = Arc::clone(&state);
         let listener = serve_tls(tls, move |request| {
-            let reply = answering.reply(request.uri().path(), request.uri().query());
-            Box::pin(async move { reply })
+            let (state, uri) = (Arc::clone(&answering), request.uri().clone());
+            Box::pin(async move { state.reply(uri.path(), uri.query()).await })
         });
         registration::register(plane, listener.address().port(), &request::ALL).await?;
         Ok(Self { listener, state })
@@ -96,7 +96,7 @@ impl fmt::Debug for MetricsApi {
 }
 
 impl State {
-    fn reply(&self, path: &str, query: Option<&str>) -> Reply {
+    async fn reply(&self, path: &str, query: Option<&str>) -> Reply {
         if let Some(discovery) = request::discovery(path) {
             return json(StatusCode::OK, &discovery);
         }
@@ -104,6 +104,9 @@ impl State {
             return json(StatusCode::NOT_FOUND, &answer::status(StatusCode::NOT_FOUND, path));
         };
         let answer = (self.source)(&asked);
+        if let Answer::Delayed(delay, _) = answer {
+            tokio::time::sleep(delay).await;
+        }
         let at = SystemTime::now();
         let (status, body) = answer.render(&asked, at);
         self.served().push(Served { at, asked, answer });

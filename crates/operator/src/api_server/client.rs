@@ -33,7 +33,7 @@ const CONNECT: Duration = Duration::from_secs(5);
 
 /// The longest time to the head of an answer. Calls have shorter deadlines of their own; this one is for the lists and
 /// watches that kube starts by itself and would await for ever.
-const HEAD_OF_ANSWER: Duration = Duration::from_secs(30);
+pub(crate) const HEAD_OF_ANSWER: Duration = Duration::from_secs(30);
 
 /// A silent connection is probed after 15 s, and given up after 3 probes 5 s apart: 30 s in all.
 const KEEP_ALIVE_AFTER: Duration = Duration::from_secs(15);

@@ -260,6 +260,12 @@ impl ApiGuard {
         self.with(Places::Own(Arc::new(Semaphore::new(places))))
     }
 
+    /// Returns the same guard with another timeout for each call.
+    #[must_use]
+    pub(crate) fn with_timeout(self, limit: Duration) -> Self {
+        Self { limit, ..self }
+    }
+
     fn with(&self, places: Places) -> Self {
         Self { places, ..self.clone() }
     }

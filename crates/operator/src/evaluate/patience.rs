@@ -29,8 +29,10 @@ impl Patience {
     /// The same reading; one that did not come in time says how long was waited.
     pub(super) fn explain(self, reading: Reading) -> Reading {
         match reading {
-            // With a status it is the source that gave up.
-            Reading::Failed(failure) if failure.class == FailureClass::Timeout && failure.status.is_none() => {
+            // With a status the source gave up, and with a detail another deadline ended the wait.
+            Reading::Failed(failure)
+                if failure.class == FailureClass::Timeout && failure.status.is_none() && failure.detail.is_none() =>
+            {
                 let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
                 Reading::Failed(failure.because(format!("no answer within {}", explain::span(waited))))
             }
@@ -49,6 +51,7 @@ mod tests {
     #[rstest]
     #[case(Failure::of(FailureClass::Timeout), "cannot be read: no answer within 2.5 s")]
     #[case(Failure::of(FailureClass::Timeout).with_status(503), "cannot be read: no answer in time (HTTP 503)")]
+    #[case(Failure::of(FailureClass::Timeout).because("no answer within 1 s"), "cannot be read: no answer within 1 s")]
     #[case(
         Failure::of(FailureClass::Unreachable),
         "cannot be read: the source cannot be reached"

@@ -9,7 +9,7 @@ use super::observe::Seen;
 use super::patience::Patience;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
-use crate::metrics_api::{ApiMetric, When};
+use crate::metrics_api::{ApiMetric, Scope, When};
 use crate::workload::pods::OwnPod;
 
 /// What all metrics say now, and what the pods request where a target is in percent of that.
@@ -63,11 +63,12 @@ async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[O
             api,
             max_sample_age,
         } => {
-            let answer = match context.metrics_api.ask(api, &seen.namespace, when).await {
-                Ok(answer) => answer,
-                Err(failure) => return failed(failure),
+            let scope = Scope {
+                namespace: &seen.namespace,
+                selector: seen.target.selector.as_deref(),
+                pods,
             };
-            let (reading, pods) = api.read(&answer, pods, *max_sample_age, when.now);
+            let (reading, pods) = context.metrics_api.read(api, scope, *max_sample_age, when).await;
             MetricReading {
                 name: name.clone(),
                 reading,

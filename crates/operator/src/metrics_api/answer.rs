@@ -6,13 +6,16 @@ use autoscaler_core::{Failure, FailureClass, Quantity};
 use jiff::{SignedDuration, Timestamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
+use tokio::time::Instant;
 
 /// The window of a sample that tells none, as the HPA has it.
 const WINDOW: SignedDuration = SignedDuration::from_mins(1);
 
 /// One answer.
-#[derive(Debug, Default)]
-pub(crate) struct Answer {
+#[derive(Debug)]
+pub(super) struct Answer {
+    /// When the response arrived.
+    pub(super) received: Instant,
     pub(super) items: Vec<Item>,
     /// By the name of the pod or object.
     by_name: BTreeMap<String, usize>,
@@ -82,6 +85,7 @@ impl Answer {
             .enumerate()
             .map(|(index, item)| (item.name().to_owned(), index));
         Ok(Self {
+            received: Instant::now(),
             by_name: by_name.collect(),
             items,
             versions,

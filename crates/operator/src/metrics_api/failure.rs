@@ -14,10 +14,13 @@ pub(super) fn of(api: Api, error: &CallError) -> Failure {
             "an adapter that serves it, or write this metric as a prometheus query",
         ),
     };
-    let code = match error.code() {
-        Some(code) => code,
-        None if matches!(error, CallError::Timeout { .. }) => return Failure::of(FailureClass::Timeout),
-        None => return Failure::of(FailureClass::Unreachable).because(error.to_string()),
+    let code = match (error.code(), error) {
+        (Some(code), _) => code,
+        (None, CallError::Timeout { limit, .. }) => {
+            let why = format!("no answer within {} s, the limit for a metrics API", limit.as_secs());
+            return Failure::of(FailureClass::Timeout).because(why);
+        }
+        (None, _) => return Failure::of(FailureClass::Unreachable).because(error.to_string()),
     };
     let (class, why) = match code {
         404 => (

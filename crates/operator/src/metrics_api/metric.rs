@@ -34,7 +34,7 @@ pub(crate) enum ApiMetric {
 #[derive(Debug, Clone)]
 pub(crate) struct Identifier {
     pub(super) name: String,
-    selector: String,
+    pub(super) selector: String,
 }
 
 impl From<HpaSource<'_>> for ApiMetric {
@@ -69,6 +69,16 @@ impl ApiMetric {
         matches!(self, Self::Resource(_) | Self::Pods(_))
     }
 
+    /// Returns a key that is equal for the metrics of a namespace that can share a request. A `pods` metric has none,
+    /// because its request has the selector of one target.
+    pub(crate) fn request_key(&self) -> Option<[&str; 2]> {
+        match self {
+            Self::Resource(_) => Some(["", ""]),
+            Self::Pods(_) => None,
+            Self::Object(_, metric) | Self::External(metric) => Some([&metric.name, &metric.selector]),
+        }
+    }
+
     /// The default of `maxSampleAgeSeconds`. metrics-server scrapes once a minute unless told otherwise; what clouds measure comes
     /// minutes late.
     pub(crate) fn max_sample_age(&self) -> SignedDuration {
@@ -89,12 +99,22 @@ impl Identifier {
         }
     }
 
-    /// The end of a path, with the selector as this parameter.
-    pub(super) fn path(&self, parameter: &str) -> String {
-        match self.selector.as_str() {
-            "" => escaped(&self.name).to_string(),
-            selector => format!("{}?{parameter}={}", escaped(&self.name), escaped(selector)),
+    pub(super) fn to_lowercase(&self) -> Self {
+        Self {
+            name: self.name.to_lowercase(),
+            selector: self.selector.clone(),
         }
+    }
+}
+
+/// Returns the query string of the parameters that are not empty, with its `?`.
+pub(super) fn query(parameters: &[(&str, &str)]) -> String {
+    let set = parameters.iter().filter(|(_, value)| !value.is_empty());
+    let set: Vec<_> = set.map(|(name, value)| format!("{name}={}", escaped(value))).collect();
+    if set.is_empty() {
+        String::new()
+    } else {
+        format!("?{}", set.join("&"))
     }
 }
 

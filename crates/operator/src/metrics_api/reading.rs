@@ -10,7 +10,7 @@ use crate::workload::pods::OwnPod;
 
 impl ApiMetric {
     /// What an answer says of it; and of each of these pods, if it is about them.
-    pub(crate) fn read(
+    pub(super) fn read(
         &self,
         answer: &Answer,
         pods: &[OwnPod],
@@ -31,6 +31,19 @@ impl ApiMetric {
             Self::Object(..) | Self::External(_) => total(&answer.items, limit, now).map(|reading| (reading, None)),
         };
         read.unwrap_or_else(|failure| (Reading::Failed(failure), None))
+    }
+
+    /// Returns the age of each sample in `answer` that belongs to this metric.
+    pub(super) fn ages(&self, answer: &Answer, pods: &[OwnPod], now: Timestamp) -> Vec<SignedDuration> {
+        let age = |item: &Item| item.age(now);
+        if self.is_of_pods() {
+            pods.iter()
+                .filter_map(|own| answer.of(&own.pod.name))
+                .map(age)
+                .collect()
+        } else {
+            answer.items.iter().map(age).collect()
+        }
     }
 
     fn of_pods(

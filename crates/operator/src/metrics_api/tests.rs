@@ -1,5 +1,7 @@
 //! Readings from answers as the servers write them.
 
+mod requests;
+
 use autoscaler_api::v1beta1::Metric;
 use autoscaler_core::explain;
 use rstest::rstest;

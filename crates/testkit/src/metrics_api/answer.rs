@@ -17,6 +17,8 @@ pub enum Answer {
     Usage(Vec<PodUsage>),
     /// An error of the API.
     Failure(StatusCode),
+    /// Another answer, sent after a delay.
+    Delayed(Duration, Box<Self>),
 }
 
 /// One value.
@@ -52,6 +54,7 @@ impl Answer {
             Self::Values(values) => values.iter().map(|value| item(value, asked, at)).collect(),
             Self::Usage(pods) => pods.iter().map(|pod| usage(pod, asked, at)).collect(),
             Self::Failure(code) => return (*code, status(*code, &asked.metric)),
+            Self::Delayed(_, answer) => return answer.render(asked, at.into()),
         };
         let (kind, (group, version)) = match asked.subject {
             Subject::External => ("ExternalMetricValueList", EXTERNAL),

@@ -1,0 +1,81 @@
+//! Adapters that work for an HPA work for the operator too: it sends the same requests, and waits for slow responses.
+
+use std::time::Duration;
+
+use autoscaler_testkit::metrics_api::{Answer, Measured, Subject};
+use reqwest::StatusCode;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::{cpu, using};
+use crate::test_env::TestEnv;
+
+/// Starts an operator and an autoscaler for two pods, and waits until it scales them to four.
+async fn scales_to_four(env: &TestEnv, mut fields: Value) {
+    env.requesting("web", 2, &["app"]).await;
+    let _operator = env.operator().await;
+    fields["maxReplicas"] = json!(4);
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    env.wait_wanted("StatefulSet", "web", 4).await;
+}
+
+fn external(name: &str) -> Value {
+    json!([{"external": {"metric": {"name": name}, "target": {"averageValue": 10}}}])
+}
+
+#[tokio::test]
+async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
+    let env = TestEnv::measured("selector").await;
+    let measured = |name: &str| Measured {
+        name: name.to_owned(),
+        quantity: "20".to_owned(),
+    };
+    env.serve(move |asked| match &asked.subject {
+        Subject::Pods { selector } if selector == "app=web" => Answer::Values(["web-0", "web-1"].map(measured).into()),
+        _ => Answer::Failure(StatusCode::INTERNAL_SERVER_ERROR),
+    });
+    let metric = json!({"name": "hits", "selector": {"matchLabels": {"verb": "GET"}}});
+    scales_to_four(
+        &env,
+        json!({"metrics": [{"pods": {"metric": metric, "target": {"averageValue": 10}}}]}),
+    )
+    .await;
+}
+
+#[rstest]
+#[case::fails(Answer::Failure(StatusCode::INTERNAL_SERVER_ERROR))]
+#[case::is_empty(Answer::Usage(Vec::new()))]
+#[case::has_only_other_pods(Answer::Usage(using("db", 1, &["app"], ["1", "1Mi"])))]
+#[tokio::test]
+async fn r26_cpu_is_requested_with_the_selector_if_the_list_of_the_namespace(#[case] all: Answer) {
+    let env = TestEnv::measured("large").await;
+    env.serve(move |asked| match &asked.subject {
+        Subject::Usage { selector } if selector == "app=web" => Answer::Usage(using("web", 2, &["app"], ["1", "1Mi"])),
+        _ => all.clone(),
+    });
+    scales_to_four(&env, cpu()).await;
+}
+
+#[tokio::test]
+async fn r26_an_adapter_may_take_longer_than_the_api_timeout() {
+    let env = TestEnv::measured("slow").await;
+    // The operators of the tests have an API timeout of 2.5 s.
+    env.serve(|_| Answer::Delayed(Duration::from_secs(3), Box::new(Answer::value("40"))));
+    scales_to_four(&env, json!({"intervalSeconds": 15, "metrics": external("queue")})).await;
+}
+
+#[rstest]
+#[case::in_lower_case_as_by_the_hpa("queue_depth")]
+#[case::as_written_if_the_adapter_knows_only_that("Queue_Depth")]
+#[tokio::test]
+async fn r26_the_name_of_an_external_metric_is_sent(#[case] served: &'static str) {
+    let env = TestEnv::measured("case").await;
+    env.serve(move |asked| {
+        if asked.metric == served {
+            Answer::value("40")
+        } else {
+            Answer::Failure(StatusCode::NOT_FOUND)
+        }
+    });
+    scales_to_four(&env, json!({"metrics": external("Queue_Depth")})).await;
+}
