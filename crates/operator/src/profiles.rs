@@ -134,9 +134,7 @@ impl Profiles {
             let follow = async {
                 loop {
                     let config = watcher::Config::default();
-                    watched
-                        .follow_while_served("membershipprofiles", api.clone(), config)
-                        .await;
+                    watched.follow_while_served(&resource, api.clone(), config).await;
                     watched.clear();
                     tokio::time::sleep(LOOK_AGAIN).await;
                 }
@@ -146,6 +144,24 @@ impl Profiles {
         let stopped = stop.clone();
         tokio::spawn(async move { stopped.run_until_cancelled(answers.send()).await });
         Self { objects: Some(objects) }
+    }
+
+    /// Returns whether the profile of this name is known to differ from the one with this digest (M9). While the objects
+    /// cannot be listed, a missing object or a built-in profile of the same name proves nothing.
+    pub(crate) async fn has_changed(&self, name: &str, digest: &str) -> bool {
+        let present = self.get(name).await;
+        if self
+            .objects
+            .as_ref()
+            .is_some_and(|objects| objects.listing() == Listing::Forbidden)
+        {
+            return false;
+        }
+        match present {
+            Ok(present) => present.compiled.machine().digest != digest,
+            Err(ProfileError::NotFound { .. } | ProfileError::NotAccepted { .. }) => true,
+            Err(ProfileError::Unknown(_)) => false,
+        }
     }
 
     /// The profile of this name: the object, else what is built in.

@@ -3,8 +3,9 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use autoscaler_api::MetricAutoscaler;
 use autoscaler_core::Continuity;
-use kube::core::DynamicObject;
+use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher::{Config, Event};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -62,7 +63,7 @@ impl Supervisor {
     pub(crate) async fn run(mut self) -> bool {
         let namespace = self.context.settings.namespace.as_deref();
         let api = resources::autoscalers(&self.context.client, namespace);
-        let mut events = ResilientWatcher::new(api, Config::default());
+        let mut events = ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default());
         let stop = self.stop.clone();
         loop {
             tokio::select! {
@@ -73,7 +74,9 @@ impl Supervisor {
                         if events.is_well() {
                             self.progress.note_watched();
                         }
-                        self.take(event);
+                        if let Some(event) = event {
+                            self.take(event);
+                        }
                     }
                     Err(error) => {
                         self.progress.note_watch_failed();

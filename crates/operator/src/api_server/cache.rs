@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockW
 use std::time::Duration;
 
 use kube::api::Api;
-use kube::core::DynamicObject;
+use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher::{self, Event};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -30,7 +30,7 @@ pub(crate) enum Listing {
     Done,
     /// The watch has been failing for so long that the copy may be old.
     Stale(Trouble),
-    /// The API server refuses the first list, or keeps refusing the watch.
+    /// The API server has denied the list or the watch for longer than it does while it starts.
     Forbidden,
 }
 
@@ -166,48 +166,54 @@ impl<V: Clone> Cache<V> {
     }
 
     /// Follows the watch for ever.
-    pub(crate) async fn follow(&self, what: &str, api: Api<DynamicObject>, config: watcher::Config) {
-        self.follow_until(what, api, config, |_| false).await;
+    pub(crate) async fn follow(&self, resource: &ApiResource, api: Api<DynamicObject>, config: watcher::Config) {
+        self.follow_until(resource, api, config, |_| false).await;
     }
 
     /// Follows the watch until the API server does not know the kind any more, and keeps what was seen of it.
-    pub(crate) async fn follow_while_served(&self, what: &str, api: Api<DynamicObject>, config: watcher::Config) {
+    pub(crate) async fn follow_while_served(
+        &self,
+        resource: &ApiResource,
+        api: Api<DynamicObject>,
+        config: watcher::Config,
+    ) {
         let is_unknown = |error: &watcher::Error| code(error) == Some(404);
-        self.follow_until(what, api, config, is_unknown).await;
+        self.follow_until(resource, api, config, is_unknown).await;
     }
 
     async fn follow_until(
         &self,
-        what: &str,
+        resource: &ApiResource,
         api: Api<DynamicObject>,
         config: watcher::Config,
         is_last: impl Fn(&watcher::Error) -> bool,
     ) {
-        let mut events = ResilientWatcher::new(api, config);
+        let mut events = ResilientWatcher::new(resource, api, config);
         let mut listed = ByNamespace::new();
         loop {
             match events.next().await {
-                Ok(Event::Init) => listed.clear(),
-                Ok(Event::InitApply(object)) => self.keep(&mut listed, &object),
-                Ok(Event::InitDone) => {
+                Ok(None) => self.works(),
+                Ok(Some(Event::Init)) => listed.clear(),
+                Ok(Some(Event::InitApply(object))) => self.keep(&mut listed, &object),
+                Ok(Some(Event::InitDone)) => {
                     if events.is_well() {
                         self.works();
                     }
                     *self.write() = std::mem::take(&mut listed);
                     self.complete();
                 }
-                Ok(Event::Apply(object)) => {
+                Ok(Some(Event::Apply(object))) => {
                     self.works();
                     self.keep(&mut self.write(), &object);
                 }
-                Ok(Event::Delete(object)) => {
+                Ok(Some(Event::Delete(object))) => {
                     self.works();
                     if let Some((namespace, name)) = key(&object) {
                         self.remove(&namespace, &name);
                     }
                 }
                 Err(error) => {
-                    self.note_error(what, &error);
+                    self.note_error(&resource.plural, &error);
                     if is_last(&error) {
                         return;
                     }
@@ -248,7 +254,8 @@ impl<V: Clone> Cache<V> {
             self.works();
         }
         self.note_trouble(words(error), forbidden);
-        if forbidden && *self.first.borrow() == First::Pending {
+        let lacks_right = self.trouble().is_some_and(|trouble| trouble.lacks_right());
+        if lacks_right && *self.first.borrow() == First::Pending {
             self.first.send_replace(First::Forbidden);
         }
     }

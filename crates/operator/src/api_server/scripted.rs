@@ -119,6 +119,11 @@ impl ScriptedServer {
         }
     }
 
+    /// Ends all open watches without an error.
+    pub(crate) fn end_watches(&self) {
+        self.state().listeners.clear();
+    }
+
     /// The watches of this moment stay open, but nothing comes.
     pub(crate) fn silence_watches(&self) {
         self.state().listeners.iter_mut().for_each(|(path, _)| path.clear());

@@ -3,16 +3,23 @@
 //! kube goes on with the `resourceVersion` it has when the API server refuses the start of a watch with 410, and so for
 //! ever; here a new list is made. And where a list is refused, kube's stream says something good between two failures
 //! (that a list begins), which resets the pauses of its back-off; here they grow until a list is whole or a change comes.
+//! kube also reports nothing when a watch starts, so a watch without changes would never be seen to recover; here the
+//! start is observed.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use kube::Api;
-use kube::core::DynamicObject;
+use kube::client::Body;
+use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher::{self, Config, Event, watcher};
+use kube::{Api, Client};
+use tokio::sync::watch;
 use tokio::time::Instant;
+use tower::service_fn;
+
+use super::resources::dynamic;
 
 /// The pause after the first failure; each is twice the one before.
 const FIRST: Duration = Duration::from_millis(800);
@@ -20,6 +27,9 @@ const FIRST: Duration = Duration::from_millis(800);
 const LONGEST: Duration = Duration::from_secs(30);
 /// Without a failure for so long, a watch works: it says nothing while nothing changes.
 const QUIET: Duration = Duration::from_mins(2);
+/// A watch that stays open for this long has recovered. The status 200 alone does not prove that, because the API server
+/// sends some errors as the first event.
+const STEADY: Duration = Duration::from_secs(2);
 /// Objects of a list that are held at once. Untyped, each takes some tens of kB.
 const PAGE: u32 = 100;
 /// So many refused starts in a row, whatever the answer, are reason enough for a new list.
@@ -30,6 +40,8 @@ pub(crate) struct ResilientWatcher {
     api: Api<DynamicObject>,
     config: Config,
     stream: BoxStream<'static, watcher::Result<Event<DynamicObject>>>,
+    /// When the current watch was accepted, unless a request or a failure has followed.
+    opened: watch::Sender<Option<Instant>>,
     /// In a row.
     failures: u32,
     /// Of them, starts of the watch that were refused.
@@ -39,12 +51,17 @@ pub(crate) struct ResilientWatcher {
 }
 
 impl ResilientWatcher {
-    pub(crate) fn new(api: Api<DynamicObject>, config: Config) -> Self {
+    /// Creates a watcher of `api`, which serves `resource`.
+    pub(crate) fn new(resource: &ApiResource, api: Api<DynamicObject>, config: Config) -> Self {
+        let (opened, namespace) = (watch::Sender::new(None), api.namespace().map(str::to_owned));
+        let client = observed(api.into_client(), opened.clone());
+        let api = dynamic(&client, resource, namespace.as_deref());
         let (now, config) = (Instant::now(), config.page_size(PAGE));
         Self {
             stream: watcher(api.clone(), config.clone()).boxed(),
             api,
             config,
+            opened,
             failures: 0,
             refused: 0,
             failed_at: now,
@@ -52,11 +69,20 @@ impl ResilientWatcher {
         }
     }
 
-    /// What is next. After a failure it begins again by itself, when its pause is over. May be abandoned and called again.
-    pub(crate) async fn next(&mut self) -> watcher::Result<Event<DynamicObject>> {
+    /// Returns the next event, or `None` when the watch has recovered from a failure without an event. After a failure it
+    /// retries with back-off. Cancel-safe.
+    pub(crate) async fn next(&mut self) -> watcher::Result<Option<Event<DynamicObject>>> {
         loop {
             tokio::time::sleep_until(self.resume_at).await;
-            match self.stream.try_next().await {
+            let next = tokio::select! {
+                biased;
+                next = self.stream.try_next() => next,
+                () = steady(self.opened.subscribe()), if self.failures > 0 => {
+                    (self.failures, self.refused) = (0, 0);
+                    return Ok(None);
+                }
+            };
+            match next {
                 Ok(Some(event)) => {
                     // That a list begins does not say that it will come to its end, nor its end that a watch can begin that
                     // was refused before.
@@ -68,7 +94,7 @@ impl ResilientWatcher {
                     if is_well {
                         (self.failures, self.refused) = (0, 0);
                     }
-                    return Ok(event);
+                    return Ok(Some(event));
                 }
                 Ok(None) => self.begin_anew(),
                 Err(error) => {
@@ -91,6 +117,7 @@ impl ResilientWatcher {
         }
         self.failures = self.failures.saturating_add(1);
         self.failed_at = now;
+        self.opened.send_replace(None);
         self.resume_at = now + pause(self.failures, self.api.resource_url());
         if let watcher::Error::WatchStartFailed(cause) = error {
             self.refused += 1;
@@ -106,6 +133,36 @@ impl ResilientWatcher {
     }
 }
 
+/// Returns a client that records in `opened` when the API server accepts a watch.
+fn observed(client: Client, opened: watch::Sender<Option<Instant>>) -> Client {
+    let namespace = client.default_namespace().to_owned();
+    let send = move |request: http::Request<Body>| {
+        let (client, opened) = (client.clone(), opened.clone());
+        async move {
+            let mut parameters = request.uri().query().unwrap_or_default().split('&');
+            let is_watch = parameters.any(|parameter| parameter == "watch=true");
+            opened.send_replace(None);
+            let response = client.send(request).await?;
+            opened.send_replace((is_watch && response.status().is_success()).then(Instant::now));
+            Ok::<_, kube::Error>(response)
+        }
+    };
+    Client::new(service_fn(send), namespace)
+}
+
+/// Waits until one watch has been open for [`STEADY`].
+async fn steady(mut opened: watch::Receiver<Option<Instant>>) {
+    loop {
+        let since = *opened.borrow_and_update();
+        // The watcher holds the sender, so `changed` cannot fail.
+        match since {
+            Some(since) if tokio::time::timeout_at(since + STEADY, opened.changed()).await.is_err() => return,
+            Some(_) => {}
+            None => drop(opened.changed().await),
+        }
+    }
+}
+
 /// Twice as long as before, and up to a quarter less, lest watches that failed together try again together.
 fn pause(failures: u32, of: &str) -> Duration {
     let doublings = failures.saturating_sub(1).min(10);
@@ -118,6 +175,7 @@ fn pause(failures: u32, of: &str) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use autoscaler_api::MetricAutoscaler;
     use serde_json::json;
 
     use super::*;
@@ -138,7 +196,8 @@ mod tests {
 
     /// Follows for so long.
     async fn follow(server: &ScriptedServer, time: Duration) {
-        let mut watched = ResilientWatcher::new(resources::autoscalers(&server.client(), None), Config::default());
+        let api = resources::autoscalers(&server.client(), None);
+        let mut watched = ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default());
         let followed = async {
             loop {
                 let _ = watched.next().await;

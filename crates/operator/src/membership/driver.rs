@@ -18,7 +18,7 @@ use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
-use crate::profiles::{CheckedProfile, ProfileError};
+use crate::profiles::CheckedProfile;
 
 /// Between two looks while an operation is under way.
 const PACE: Duration = Duration::from_secs(1);
@@ -185,16 +185,12 @@ async fn prepare(
     membership.profile = Some(profile.clone());
     // The operation goes on by the profile that it began with; that there is another one now takes it back where that is
     // still possible (M9).
-    let present = match (name, membership.is_new) {
-        (Some(name), true) => Some(context.profiles.get(&name.profile_name).await),
-        (None, _) | (_, false) => None,
-    };
-    let is_changed = match present {
-        Some(Ok(present)) => present.compiled.machine().digest != operation.plan.digest,
-        Some(Err(ProfileError::NotFound { .. } | ProfileError::NotAccepted { .. })) => true,
-        Some(Err(ProfileError::Unknown(_))) | None => false,
-    };
-    if is_changed {
+    if let Some(name) = name.filter(|_| membership.is_new)
+        && context
+            .profiles
+            .has_changed(&name.profile_name, &operation.plan.digest)
+            .await
+    {
         let changed = intent.and_profile_changed();
         membership.intent = Some(changed.clone());
         return Ok((reference, profile, changed));

@@ -73,6 +73,7 @@ async fn what_is_built_in_serves_where_the_definition_is_not_installed_or_may_no
         let server = ScriptedServer::default();
         server.refuse(PATH, status);
         let (profiles, _guard) = watch(&server);
+        tokio::time::sleep(Duration::from_secs(15)).await;
         assert!(profiles.get("vernemq").await.is_ok(), "{status}");
         let unknown = profiles.get("mine").await.unwrap_err();
         assert_eq!(
@@ -91,6 +92,38 @@ async fn nothing_is_said_to_be_built_in_before_the_objects_are_known() {
     let error = profiles.get("vernemq").await.unwrap_err();
     assert!(matches!(error, ProfileError::Unknown(Some(_))), "{error}");
     assert!(error.to_string().contains("HTTP 500"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn m9_a_first_list_that_is_denied_for_a_moment_does_not_replace_a_profile() {
+    let server = ScriptedServer::default();
+    server.refuse(PATH, 403);
+    let (profiles, _guard) = watch(&server);
+    let start_up = async {
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        server.serve_list(PATH, &[profile("etcd", "1", &json!({}))]);
+    };
+    let (found, ()) = tokio::join!(profiles.get("etcd"), start_up);
+    assert_ne!(
+        found.unwrap().compiled.machine().digest,
+        built_in("etcd").unwrap().machine().digest
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn m9_a_profile_counts_as_changed_only_while_the_objects_can_be_listed() {
+    let server = ScriptedServer::default();
+    server.refuse(PATH, 403);
+    let (profiles, _guard) = watch(&server);
+    let digest = built_in("vernemq").unwrap().machine().digest.clone();
+    let changed = async || {
+        tokio::time::sleep(Duration::from_mins(1)).await;
+        let names = ["vernemq", "etcd", "deleted"];
+        futures::future::join_all(names.map(|name| profiles.has_changed(name, &digest))).await
+    };
+    assert_eq!(changed().await, [false, false, false]);
+    server.serve_list(PATH, &[]);
+    assert_eq!(changed().await, [false, true, true]);
 }
 
 #[test]

@@ -154,10 +154,9 @@ impl Rivals {
         let api = dynamic(client, &hpas, namespace);
         let (watched, stopped) = (rivals.clone(), stop.clone());
         tokio::spawn(async move {
-            let follow =
-                watched
-                    .horizontal_pod_autoscalers
-                    .follow("horizontalpodautoscalers", api, watcher::Config::default());
+            let follow = watched
+                .horizontal_pod_autoscalers
+                .follow(&hpas, api, watcher::Config::default());
             stopped.run_until_cancelled(follow).await;
         });
         let (watched, stopped) = (rivals.clone(), stop.clone());
@@ -178,7 +177,7 @@ impl Rivals {
                 Ok((resource, _)) => {
                     let api = dynamic(client, &resource, namespace);
                     let (watched, config) = (&self.scaled_objects, watcher::Config::default());
-                    watched.follow_while_served("scaledobjects", api, config).await;
+                    watched.follow_while_served(&resource, api, config).await;
                     ASK_AGAIN
                 }
                 // Not there, or not there any more.

@@ -1,5 +1,5 @@
-//! Whether a watch keeps failing. One that works says nothing while nothing changes, so only the errors tell: one that is
-//! broken has another at least every half a minute, which is as long as the pauses between its attempts become.
+//! Whether a watch keeps failing. A broken watch has an error at least every half minute, which is the longest back-off.
+//! The cache drops the trouble when the watch delivers an event or stays open.
 
 use std::fmt;
 use std::time::Duration;

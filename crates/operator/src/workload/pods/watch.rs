@@ -45,7 +45,9 @@ impl PodWatch {
         let config = watcher::Config::default().fields(NOT_ENDED);
         let (watched, ended) = (pods.clone(), end.clone());
         tokio::spawn(async move {
-            ended.run_until_cancelled(watched.follow("pods", api, config)).await;
+            ended
+                .run_until_cancelled(watched.follow(&resource(), api, config))
+                .await;
         });
         Self {
             namespace: namespace.to_owned(),

@@ -58,8 +58,31 @@ async fn r22_a_watch_of_rivals_that_keeps_failing_is_told_with_its_cause() {
         other => panic!("{other:?}"),
     }
     server.let_watch(HPAS, Watch::Silent);
-    pass(130).await;
+    // The longest back-off, and the time that the watch must stay open.
+    pass(33).await;
     assert!(matches!(rivals.of("default", &me()).await, Rivalry::None));
+    stop.cancel();
+}
+
+#[tokio::test(start_paused = true)]
+async fn r22_a_watch_without_events_that_recovers_between_single_failures_is_trusted() {
+    let (server, stop) = (server(), CancellationToken::new());
+    server.serve_list(SCALED_OBJECTS, &[]);
+    let rivals = watch(&server, &stop);
+    let starts = || server.asked(&format!("watch {HPAS}"));
+    for _ in 0..4 {
+        // The API server restarts: it ends the watch, and rejects the next start while its cache fills.
+        let before = starts();
+        server.let_watch(HPAS, Watch::Refused(429));
+        server.end_watches();
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        assert_eq!(starts(), before + 1);
+        server.let_watch(HPAS, Watch::Silent);
+        for _ in 0..68 {
+            assert!(matches!(rivals.of("default", &me()).await, Rivalry::None));
+            pass(1).await;
+        }
+    }
     stop.cancel();
 }
 

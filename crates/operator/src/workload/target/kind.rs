@@ -120,11 +120,8 @@ impl Kind {
     pub(crate) fn watch(self: Arc<Self>, client: &Client, stop: CancellationToken) {
         let api = dynamic(client, &self.resource, self.namespace.as_deref());
         tokio::spawn(async move {
-            stop.run_until_cancelled(
-                self.views
-                    .follow(&self.resource.plural, api, watcher::Config::default()),
-            )
-            .await;
+            stop.run_until_cancelled(self.views.follow(&self.resource, api, watcher::Config::default()))
+                .await;
         });
     }
 

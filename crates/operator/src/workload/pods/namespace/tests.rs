@@ -217,8 +217,11 @@ async fn a_watch_that_may_not_list_is_not_begun_again_by_every_newcomer() {
     let server = ScriptedServer::default();
     server.refuse(PODS, 403);
     let namespace = namespace(&server);
-    let mut followers = Vec::new();
-    for number in 0..20 {
+    let mut followers = vec![follow(&namespace, "app=0")];
+    // An API server that starts denies requests too, so the first denials are not reported as a missing permission.
+    let _ = followers[0].find().await;
+    pass(10).await;
+    for number in 1..20 {
         let follower = follow(&namespace, &format!("app={number}"));
         assert!(matches!(follower.find().await, Err(PodsError::Forbidden(_))));
         followers.push(follower);
