@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 
+use autoscaler_api::KIND;
 use autoscaler_promql::archive::Archive;
 use jiff::SignedDuration;
 
@@ -20,6 +21,7 @@ use self::query::Scrapes;
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
 use crate::convert::SCALED_OBJECT;
+use crate::datadog::DatadogMetric;
 use crate::manifest::{self, AUTOSCALERS, Manifest};
 use crate::{Output, Said, prometheus, text, time};
 
@@ -117,6 +119,7 @@ async fn findings(
             let mistakes = spec::mistakes(manifest, &autoscaler);
             findings.extend(mistakes.into_iter().map(|mistake| mistake.of(manifest)));
         }
+        warnings.extend(datadog_warnings(&autoscaler, manifests));
         let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
         for metric in &autoscaler.metrics {
             let (mut mistakes, measured) = match archive {
@@ -131,6 +134,17 @@ async fn findings(
     }
     findings.sort();
     Ok((findings, count))
+}
+
+/// Returns a warning for each `DatadogMetric` of a `MetricAutoscaler` that may stop being refreshed. It is not a finding,
+/// because the `DatadogMetric` is often defined elsewhere.
+fn datadog_warnings(autoscaler: &Autoscaler, manifests: &[Manifest]) -> Vec<String> {
+    let metrics = autoscaler.spec.metrics.iter().filter(|_| autoscaler.kind == KIND);
+    metrics
+        .filter_map(|metric| DatadogMetric::named_by(&metric.external.as_ref()?.metric.name))
+        .filter(|datadog| !datadog.is_always_active(manifests))
+        .map(|datadog| format!("{KIND} {}: {}", autoscaler.name, datadog.warning()))
+        .collect()
 }
 
 #[cfg(test)]

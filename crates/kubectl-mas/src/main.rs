@@ -3,6 +3,7 @@
 mod autoscaler;
 mod cluster;
 mod convert;
+mod datadog;
 mod documents;
 mod lint;
 mod manifest;

@@ -4,6 +4,7 @@ use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
 use super::draft::Draft;
+use crate::datadog::DatadogMetric;
 
 const CPU_OF_V1: &str = "targetCPUUtilizationPercentage";
 
@@ -29,11 +30,7 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
         let list: Option<Vec<Map<String, Value>>> = serde_json::from_value(list.clone())
             .ok()
             .with_context(|| format!("{field} is not a list of metrics"))?;
-        metrics.extend(
-            list.into_iter()
-                .flatten()
-                .map(|metric| in_v2(metric, spec["minReplicas"] == 0)),
-        );
+        metrics.extend(list.into_iter().flatten().map(in_v2));
     }
     if let Some(percent) = spec.get(CPU_OF_V1) {
         let target = json!({"type": "Utilization", "averageUtilization": percent});
@@ -41,6 +38,14 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
     }
     for field in ["minReplicas", "maxReplicas"] {
         draft.spec()[field] = spec[field].clone();
+    }
+    for (index, metric) in metrics.iter().enumerate() {
+        if let Some(datadog) = metric["external"]["metric"]["name"]
+            .as_str()
+            .and_then(DatadogMetric::named_by)
+        {
+            draft.note(format!("/spec/metrics/{index}"), datadog.warning());
+        }
     }
     draft.spec()["metrics"] = metrics.into();
     draft.spec()["behavior"] = match spec.get("behavior") {
@@ -59,7 +64,7 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
     Ok(())
 }
 
-fn in_v2(mut metric: Map<String, Value>, sleeps: bool) -> Value {
+fn in_v2(mut metric: Map<String, Value>) -> Value {
     for (kind, source) in &mut metric {
         let Value::Object(source) = source else { continue };
         if kind == "object" && !source.contains_key("describedObject") {
@@ -77,10 +82,6 @@ fn in_v2(mut metric: Map<String, Value>, sleeps: bool) -> Value {
                 parent.insert(name.to_owned(), value);
             }
         }
-    }
-    // The HPA takes an adapter's 0 for no work.
-    if sleeps && ["external", "object"].iter().any(|kind| metric.contains_key(*kind)) {
-        metric.insert("whenMissing".to_owned(), "Zero".into());
     }
     metric.into()
 }

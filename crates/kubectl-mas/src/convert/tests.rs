@@ -37,7 +37,7 @@ fn spec_of(text: &str) -> Value {
 )]
 #[case::external(
     "minReplicas: 0, metrics: [{external: {metricName: q, metricSelector: {matchLabels: {a: b}}, targetValue: 3}}]",
-    "{external: {metric: {name: q, selector: {matchLabels: {a: b}}}, target: {value: 3}}, whenMissing: Zero}"
+    "{external: {metric: {name: q, selector: {matchLabels: {a: b}}}, target: {value: 3}}}"
 )]
 #[case::object(
     "metrics: [{object: {target: {kind: Service, name: web}, metricName: hits, targetValue: '0', averageValue: 1k}}]",
@@ -71,6 +71,23 @@ fn an_export_of_v1_has_metrics_and_behavior_in_annotations() {
         json!({"scaleDown": {"stabilizationWindowSeconds": 60}})
     );
     assert!(file(&text).output.contains("metadata:\n  name: web\nspec:"));
+}
+
+#[test]
+fn a_datadog_metric_gets_a_comment_and_a_warning_that_name_its_annotation() {
+    let metric = |name| format!("{{external: {{metric: {{name: '{name}'}}, target: {{value: 1}}}}}}");
+    let said = file(&hpa(&format!(
+        "metrics: [{}, {}]",
+        metric("queue"),
+        metric("datadogmetric@shop:queue")
+    )));
+    let advice =
+        r#"DatadogMetric shop/queue needs the annotation external-metrics.datadoghq.com/always-active: "true""#;
+    assert_eq!(
+        said.warnings.iter().filter(|warning| warning.contains(advice)).count(),
+        1
+    );
+    assert!(said.output.contains(&format!("  # {advice}")), "{}", said.output);
 }
 
 #[test]

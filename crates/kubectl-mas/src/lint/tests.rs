@@ -152,3 +152,35 @@ items:
     ];
     assert_eq!(linted(list).await, expected);
 }
+
+#[rstest]
+#[case::defined_elsewhere("MetricAutoscaler", "datadogmetric@shop:other", "true", 1)]
+#[case::not_annotated("MetricAutoscaler", "DatadogMetric@shop:queue", "false", 1)]
+#[case::annotated("MetricAutoscaler", "datadogmetric@shop:queue", "true", 0)]
+#[case::used_by_an_hpa("HorizontalPodAutoscaler", "datadogmetric@shop:queue", "false", 0)]
+#[case::another_adapter("MetricAutoscaler", "queue", "false", 0)]
+#[tokio::test]
+async fn a_datadog_metric_that_is_not_always_active_gets_a_warning(
+    #[case] kind: &str,
+    #[case] metric: &str,
+    #[case] is_active: &str,
+    #[case] expected: usize,
+) {
+    let annotation = "external-metrics.datadoghq.com/always-active";
+    let head = WEB
+        .split("  - resource")
+        .next()
+        .unwrap()
+        .replace("MetricAutoscaler", kind);
+    let text = format!(
+        "{head}  - external: {{metric: {{name: '{metric}'}}, target: {{averageValue: 1}}}}\n---\n\
+         kind: DatadogMetric\nmetadata: {{name: queue, annotations: {{{annotation}: '{is_active}'}}}}\n"
+    );
+    let mut warnings = Vec::new();
+    let manifests = manifest::parse("web.yaml", &text, "shop", &mut warnings);
+    let (found, count) = findings(&manifests, None, SignedDuration::from_mins(1), &mut warnings)
+        .await
+        .unwrap();
+    assert_eq!((found.len(), count, warnings.len()), (0, 1, expected), "{warnings:?}");
+    assert!(warnings.iter().all(|warning| warning.contains(annotation)));
+}
