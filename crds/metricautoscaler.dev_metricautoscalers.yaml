@@ -322,15 +322,15 @@ spec:
                               maxLength: 128
                               type: string
                               x-kubernetes-validations:
-                              - message: "must be the name of a Prometheus label: letters, digits and '_', not a digit first"
-                                rule: self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')
+                              - message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                                rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
                             podLabel:
-                              description: "Label with the name of the pod. Default: pod."
+                              description: "Label with the name of the pod. Default: pod. A name such as k8s.pod.name needs Prometheus 3."
                               maxLength: 128
                               type: string
                               x-kubernetes-validations:
-                              - message: "must be the name of a Prometheus label: letters, digits and '_', not a digit first"
-                                rule: self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')
+                              - message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                                rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
                           type: object
                         query:
                           description: |-
@@ -401,11 +401,11 @@ spec:
                       type: string
                     whenNaN:
                       description: |-
-                        What it means when the query answers NaN or an infinity, such as 0/0 for a ratio without load. Default Hold.
+                        What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is always work: it blocks scaling down, and keeps the last replica.
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. The operator believes this under the same conditions as for whenMissing.
+                        Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh series behind every selector are enough.
                       enum:
                       - Hold
                       - Zero
@@ -421,6 +421,12 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                    dataChecks:
+                      description: Only in v1beta1.
+                      type: string
+                      enum:
+                      - Enabled
+                      - Disabled
                     external:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -628,7 +634,7 @@ spec:
                       maxLength: 512
                       type: string
                     since:
-                      description: Since when the reading has been in this state.
+                      description: "Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods."
                       format: date-time
                       type: string
                     target:
@@ -1227,6 +1233,17 @@ spec:
                           !has(self.targetAverageValue)
                         messageExpression: "has(self.targetAverageUtilization) ? 'write target: {averageUtilization: %d} instead of targetAverageUtilization'.format([self.targetAverageUtilization]) : has(self.targetAverageValue) ? 'write target: {averageValue: %s} instead of targetAverageValue'.format([self.targetAverageValue]) : 'needs a target, such as target: {averageUtilization: 60}'"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                    dataChecks:
+                      description: |-
+                        Whether the operator probes the series behind a PromQL query before it scales. Default Enabled.
+
+                        Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
+
+                        Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once, and the metric is trusted to wake the target. A failed query or a warning still blocks scaling down.
+                      type: string
+                      enum:
+                      - Enabled
+                      - Disabled
                     external:
                       description: |-
                         A metric of something outside the cluster, such as a queue, from an adapter of the external metrics API.
@@ -1681,15 +1698,15 @@ spec:
                               type: string
                               maxLength: 128
                               x-kubernetes-validations:
-                              - rule: self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')
-                                message: "must be the name of a Prometheus label: letters, digits and '_', not a digit first"
+                              - rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
+                                message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
                             podLabel:
-                              description: "Label with the name of the pod. Default: pod."
+                              description: "Label with the name of the pod. Default: pod. A name such as k8s.pod.name needs Prometheus 3."
                               type: string
                               maxLength: 128
                               x-kubernetes-validations:
-                              - rule: self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')
-                                message: "must be the name of a Prometheus label: letters, digits and '_', not a digit first"
+                              - rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
+                                message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
                         query:
                           description: |-
                             The query, 1 to 4096 characters and at most 4096 bytes. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
@@ -1834,11 +1851,11 @@ spec:
                       - External
                     whenMissing:
                       description: |-
-                        What it means when there is no answer at all: no series, or no sample. Default Hold.
+                        What it means when there is no result at all: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero, and an adapter's 0 is no work.
 
-                        Hold: the load is unknown, so the target does not scale down.
+                        Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, an adapter's 0 keeps the last replica too.
 
-                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load. An adapter's 0 can mean no load or no data. So a 0 of an external or object metric lets the target sleep only with whenMissing: Zero.
+                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down, or a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
                         Ignore: the decision is made without this metric.
                       type: string
@@ -1848,11 +1865,11 @@ spec:
                       - Ignore
                     whenNaN:
                       description: |-
-                        What it means when the query answers NaN or an infinity, such as 0/0 for a ratio without load. Default Hold.
+                        What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is always work: it blocks scaling down, and keeps the last replica.
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. The operator believes this under the same conditions as for whenMissing.
+                        Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh series behind every selector are enough.
                       type: string
                       enum:
                       - Hold
@@ -1877,6 +1894,9 @@ spec:
                   - rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
                     message: "a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod"
                     fieldPath: .activationValue
+                  - rule: "!has(self.dataChecks) || has(self.prometheus)"
+                    message: dataChecks is only for a PromQL query
+                    fieldPath: .dataChecks
                 x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
                 - rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
@@ -2068,7 +2088,7 @@ spec:
                       maxLength: 512
                       type: string
                     since:
-                      description: Since when the reading has been in this state.
+                      description: "Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods."
                       format: date-time
                       type: string
                     target:

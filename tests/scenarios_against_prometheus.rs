@@ -13,15 +13,13 @@ use std::path::Path;
 use std::time::Duration;
 use std::{env, fs};
 
-use autoscaler_core::{Expected, Reading, Replicas, ReplicasBefore, Seconds};
-use autoscaler_promql::{
-    OfPods, OwnLabels, OwnPods, OwnSeries, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig,
-};
+use autoscaler_core::{Cause, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_promql::{Checked, ProbeContext, Prometheus, SourceConfig, Workload};
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use futures::{StreamExt, stream};
 use jiff::SignedDuration;
 use scenario::scenario::{Entry, Metric, Scenario};
-use scenario::{Context, probe, query, time};
+use scenario::{Probes, time};
 use tokio::time::Instant;
 
 use time_machine::TimeMachine;
@@ -136,68 +134,68 @@ fn questions(loaded: &Loaded) -> impl Iterator<Item = Question<'_>> {
     instants.flat_map(move |at| metrics.iter().map(move |metric| Question { loaded, metric, at }))
 }
 
-/// As many ready as wanted; and a shrink that explains fewer series, of a kind that does not tell who is ready.
-fn expectations(metric: &Metric) -> [Context; 2] {
-    let of = |replicas, replicas_before, ready: Option<u32>| Context {
-        expected: Expected {
-            max_sample_age: metric.max_sample_age,
+/// Three replicas that are all Ready; and one replica after a scale-down, of a kind that does not report readiness.
+fn contexts(metric: &Metric) -> [ProbeContext; 2] {
+    [(3, 3, 3), (1, 0, 4)].map(|(replicas, ready, before)| ProbeContext {
+        // A new client has not responded for a look-back, so it would prove no absence.
+        when_missing: Some(WhenMissing::Hold),
+        when_nan: WhenNan::Hold,
+        ..metric.context(Workload {
             replicas: Replicas::new(replicas),
-            replicas_before: ReplicasBefore::of(Replicas::new(replicas_before)),
-            ready: ready.filter(|_| !metric.per_pod).map(Replicas::new),
-        },
-        have_replicas_come: false,
-    };
-    [of(3, 3, Some(3)), of(1, 4, None)]
+            ready: Replicas::new(ready),
+            replicas_before: Replicas::new(before),
+            has_scaled_down: before > replicas,
+            ..Workload::default()
+        })
+    })
+}
+
+/// Removes what only a message shows, and a scenario does not compute.
+fn comparable(mut checked: Checked) -> Checked {
+    if let Reading::Failed(failure) = &mut checked.reading {
+        failure.detail = None;
+    }
+    for cause in &mut checked.causes {
+        if let Cause::TargetDown { until, .. } = cause {
+            *until = None;
+        }
+    }
+    checked
 }
 
 impl Question<'_> {
-    /// What the scenario reads, plainly and probed, and where the server differs.
+    /// Returns the scenario's readings, before and after the checks, and where the server's differ.
     async fn compare(&self, machine: &TimeMachine) -> (Vec<Reading>, Vec<String>) {
-        let Self { loaded, metric, at } = self;
-        let (query, series) = (&metric.query, &loaded.scenario.series);
-        let look_back = metric
-            .look_back
-            .map(|given| Seconds::new(u32::try_from(given.as_secs()).unwrap()));
-        let planned = PlannedQuery::new(&query.text, look_back);
-        let client = Prometheus::new(SourceConfig::new(machine.at(loaded.zero + *at))).unwrap();
+        let Self { loaded, metric, at } = *self;
+        let probes = Probes {
+            metric,
+            series: &loaded.scenario.series,
+            at,
+            responded_for: None,
+        };
+        let (query, pods) = (&metric.planned, pods());
+        let client = Prometheus::new(SourceConfig::new(machine.at(loaded.zero + at))).unwrap();
         let deadline = Instant::now() + Duration::from_secs(30);
 
-        let (own, theirs) = self.read(&client, &planned, deadline).await;
-        let amounts = (own.amounts != theirs.amounts).then(|| (own.amounts.clone(), theirs.amounts.clone()));
-        let mut readings = vec![own.reading];
-        let mut found = vec![theirs.reading];
-        for expected in expectations(metric) {
-            readings.push(probe(metric, series, *at, readings[0].clone(), &expected));
-            found.push(
-                client
-                    .probe(&planned, found[0].clone(), &context(metric, &expected), deadline)
-                    .await,
-            );
+        let contexts = contexts(metric);
+        let own = probes.measure(&pods, false, &contexts[0]);
+        let pods = pods.iter().map(String::as_str).collect();
+        let theirs = client.measure(query, &pods, &contexts[0], deadline).await.checked;
+        let mut pairs = vec![(own.clone(), comparable(theirs.clone()))];
+        for context in &contexts {
+            let found = client
+                .probe(query, theirs.clone().into_result(), context, deadline)
+                .await;
+            pairs.push((probes.before_change(own.clone(), context), comparable(found)));
         }
-        let mut differences: Vec<String> = readings
-            .iter()
-            .zip(&found)
-            .filter(|(reading, found)| reading != found)
-            .map(|(reading, found)| self.difference(&format!("{reading:?}"), &format!("{found:?}")))
-            .collect();
-        differences.extend(amounts.map(|(own, theirs)| self.difference(&format!("{own:?}"), &format!("{theirs:?}"))));
-        if planned.look_back() != metric.policy.look_back.duration() {
-            let (ours, theirs) = (metric.policy.look_back, planned.look_back());
+        let different = pairs.iter().filter(|(own, found)| own != found);
+        let mut differences =
+            Vec::from_iter(different.map(|(own, found)| self.difference(&format!("{own:?}"), &format!("{found:?}"))));
+        if query.look_back() != metric.policy.look_back.duration() {
+            let (ours, theirs) = (metric.policy.look_back, query.look_back());
             differences.push(self.difference(&format!("look-back {ours}"), &format!("{theirs:?}")));
         }
-        (readings, differences)
-    }
-
-    /// The plain reading, with what each pod tells of a metric of every pod: computed, and of the server.
-    async fn read(&self, client: &Prometheus, planned: &PlannedQuery, deadline: Instant) -> (OfPods, OfPods) {
-        let Self { loaded, metric, at } = self;
-        let (query, series) = (&metric.query, &loaded.scenario.series);
-        if metric.per_pod {
-            let query::OfPods { reading, amounts } = query.read_pods(series, *at, &pods());
-            return (OfPods { reading, amounts }, read_pods(client, planned, deadline).await);
-        }
-        let theirs = client.read(planned, deadline).await;
-        (query.read(series, *at).into(), theirs.into())
+        (pairs.into_iter().map(|(own, _)| own.reading).collect(), differences)
     }
 
     fn difference(&self, computed: &str, found: &str) -> String {
@@ -214,55 +212,4 @@ impl Question<'_> {
 fn pods() -> BTreeSet<String> {
     let name = |ordinal| format!("{}-{ordinal}", scenario::STATEFUL_SET);
     (0..20).map(name).collect()
-}
-
-async fn read_pods(client: &Prometheus, planned: &PlannedQuery, deadline: Instant) -> OfPods {
-    let (labels, pods) = (pod_labels(), pods());
-    let own = OwnSeries {
-        labels: &labels,
-        namespace: scenario::NAMESPACE,
-        pods: &pods.iter().map(String::as_str).collect(),
-    };
-    let mut found = client.read_pods(planned, own, deadline).await;
-    if let Reading::Failed(failure) = &mut found.reading {
-        // Words for a person, which a scenario does not tell.
-        failure.detail = None;
-    }
-    found
-}
-
-fn pod_labels() -> PodLabels {
-    PodLabels {
-        pod: "pod".to_owned(),
-        namespace: "namespace".to_owned(),
-    }
-}
-
-/// The same for the real probe.
-fn context(metric: &Metric, expected: &Context) -> ProbeContext {
-    let Context {
-        expected:
-            Expected {
-                max_sample_age,
-                replicas,
-                replicas_before,
-                ready,
-            },
-        have_replicas_come,
-    } = *expected;
-    ProbeContext {
-        max_sample_age,
-        replicas,
-        replicas_before,
-        have_replicas_come,
-        own_pods: ready.map(|ready| OwnPods {
-            ready,
-            namespace: scenario::NAMESPACE.to_owned(),
-            names: PodNames::of_stateful_set(scenario::STATEFUL_SET),
-        }),
-        own_labels: metric.per_pod.then(|| OwnLabels {
-            namespace: (pod_labels().namespace, scenario::NAMESPACE.to_owned()),
-            pods: Some((pod_labels().pod, PodNames::of_stateful_set(scenario::STATEFUL_SET))),
-        }),
-    }
 }

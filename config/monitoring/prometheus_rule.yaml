@@ -63,7 +63,7 @@ spec:
     - alert: MetricAutoscalerScaleDownBlocked
       expr: >-
         max by (namespace, name)
-        (metric_autoscaler_condition{type="ScalingLimited", reason=~"ScaleDownBlockedByMetric|NoUsableMetric"}) == 1
+        (metric_autoscaler_condition{type="ScalingLimited", reason=~"ScaleDownBlockedByMetric|ScaleDownLimitedByMetric|NoUsableMetric"}) == 1
       for: 30m
       labels: {severity: warning}
       annotations:

@@ -4,6 +4,7 @@
 mod absence;
 mod answers;
 mod coverage;
+mod data_checks;
 mod neighbours;
 mod outages;
 mod requests;

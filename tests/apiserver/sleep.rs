@@ -129,7 +129,7 @@ async fn r25_the_last_replica_goes_only_if_the_query_does_without_it(
     if sleeps {
         env.wait_asleep().await;
     } else {
-        let says_why = |summary: &String| summary.contains("nothing could wake the target");
+        let says_why = |summary: &String| summary.contains("could not wake the target");
         env.wait_status("web", "it says why it stays", |status| {
             status.summary.clone().filter(says_why)
         })

@@ -49,11 +49,13 @@ pub struct Metric {
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
-    /// What it means when the query answers NaN or an infinity, such as 0/0 for a ratio without load. Default Hold.
+    /// What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is
+    /// always work: it blocks scaling down, and keeps the last replica.
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. The operator believes this under the same conditions as for whenMissing.
+    /// Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh
+    /// series behind every selector are enough.
     #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
@@ -103,7 +105,7 @@ pub struct PrometheusQuery {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct PerPod {
-    /// Label with the name of the pod. Default: pod.
+    /// Label with the name of the pod. Default: pod. A name such as k8s.pod.name needs Prometheus 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_LABEL_NAME))]
     #[x_kube(validation = Rule::new(LABEL_RULE).message(LABEL_MESSAGE))]
@@ -118,9 +120,10 @@ pub struct PerPod {
 }
 
 /// What the API server demands of the name of a label.
-const LABEL_RULE: &str = "self.matches('^[a-zA-Z_][a-zA-Z0-9_]*$')";
+const LABEL_RULE: &str = r"self.matches('^[^\\x00-\\x20\\x7f]+$')";
 /// What it says otherwise.
-const LABEL_MESSAGE: &str = "must be the name of a Prometheus label: letters, digits and '_', not a digit first";
+const LABEL_MESSAGE: &str =
+    "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces";
 
 impl PerPod {
     /// The label with the pod's name.
@@ -187,7 +190,7 @@ pub enum WhenMissing {
     Ignore,
 }
 
-/// What NaN or an infinity means.
+/// What NaN or -Inf means.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum WhenNan {
     /// Nothing is known: do not scale down.

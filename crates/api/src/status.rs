@@ -190,7 +190,7 @@ pub struct MetricStatus {
     #[schemars(length(max = MAX_METRIC_REASON))]
     pub reason: Option<String>,
 
-    /// Since when the reading has been in this state.
+    /// Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub since: Option<Time>,

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use metric::SERIES_OR_PER_POD;
-pub use metric::{Metric, MetricType, PrometheusMetric};
+pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,

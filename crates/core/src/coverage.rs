@@ -1,6 +1,6 @@
-//! Whether a number can be believed (R1, R2), given what was found behind it: too old, or only a part of the load.
+//! The data checks of version 0.1.0, kept for its callers.
 //!
-//! How it is found is another's: `autoscaler-promql` asks Prometheus, the scenario files count their own series.
+//! The operator uses `autoscaler_promql::checks` instead, which takes only the times and [`ended::without_ended`] from here.
 
 pub mod ended;
 
@@ -134,6 +134,10 @@ pub enum Fill {
 ///
 /// A number that rests on no series at all (`… or vector(0)`, with the series gone) is Missing, so that it counts as
 /// zero only where the user's `whenMissing` says so (R4).
+#[deprecated(
+    since = "0.2.0",
+    note = "it takes untidy data for lost data; use autoscaler_promql::checks"
+)]
 pub fn judge(reading: Reading, coverages: &[Coverage], expected: &Expected) -> Reading {
     let (value, is_warned) = match reading {
         Reading::Fresh { value, evidence: _ } => (value, false),

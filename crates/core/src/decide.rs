@@ -1,6 +1,7 @@
 //! The pipeline, a method and a file for each step:
 //!
-//! 1. **read** each metric, **propose** a count for it, **merge** to the largest (R1 to R11);
+//! 1. **read** each metric, **propose** a count for it, **merge** to the largest (R1 to R11), and **estimate** the load of
+//!    pods without data (R2);
 //! 2. **remember** it (R13 to R16);
 //! 3. **bound** it (R12);
 //! 4. **have it probed** if it asks for a change within the bounds: neither that nor what a window remembers of it rests on
@@ -16,6 +17,7 @@
 
 mod bound;
 mod cool_down;
+mod estimate;
 mod limit_rate;
 mod lock;
 mod propose;
@@ -54,6 +56,7 @@ pub fn decide_with(
             return pipeline.wake();
         }
         pipeline.history.sleep = Sleep::default();
+        pipeline.history.estimated_since.clear();
         pipeline.trail.asked = Asked::Disabled;
         pipeline.history.last_replicas = Some(Replicas::ZERO);
         pipeline.history.acting = false;
@@ -62,10 +65,14 @@ pub fn decide_with(
     pipeline.history.sleep.since = None;
     pipeline.notice_changes();
     let merged = pipeline.read_and_merge();
-    let wanted = pipeline.remember(&merged);
+    let estimate = pipeline.estimate(merged.proposal);
+    let wanted = pipeline.remember(&merged, estimate.lasting).max(estimate.now);
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.note_idleness();
-    let is_unverified = (bounded != pipeline.base || is_idle) && read::any_unprobed(observation);
+    // Without a probe, the next reading would end the hold and start a countdown that can never finish.
+    let was_held = !history.not_fresh_since.is_empty() || !history.estimated_since.is_empty();
+    let counts_down_again = was_held && pipeline.history.sleep.idle_since.is_some();
+    let is_unverified = (bounded != pipeline.base || is_idle || counts_down_again) && read::any_unprobed(observation);
     if is_unverified || is_idle && pipeline.would_wake().is_none() {
         pipeline.needs_probe = true;
         let held = pipeline.base;
@@ -118,7 +125,10 @@ impl<'a> Pipeline<'a> {
             current: observation.replicas,
             base: policy.bounds.clamp(observation.replicas),
             history: history.clone(),
-            trail: Trail::default(),
+            trail: Trail {
+                findings: details.findings.clone(),
+                ..Trail::default()
+            },
             needs_probe: false,
             lagging: BTreeMap::new(),
         }

@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use crate::policy::Target;
 use crate::ratio::Ratio;
 pub use crate::replicas::{Direction, Rescale};
-use crate::{History, Quantity, Reading, Replicas, Rollout, Seconds};
+use crate::{Finding, History, Quantity, Reading, Replicas, Rollout, Seconds};
 
 /// What to do, why, and what to remember.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,6 +39,8 @@ pub struct Trail {
     pub corrected: Option<Rescale>,
     /// What held the count back or moved it, in the order of the pipeline.
     pub limits: Vec<Limit>,
+    /// The limits and causes that [`Trail::limits`] and the readings cannot express.
+    pub findings: Vec<Finding>,
 }
 
 /// How many pods there are of each kind.
@@ -256,6 +258,11 @@ impl Decision {
     /// All limits, in the order of the pipeline.
     pub fn limits(&self) -> impl DoubleEndedIterator<Item = &Limit> {
         self.trail.limits.iter()
+    }
+
+    /// Returns the findings about one metric.
+    pub fn findings<'a>(&'a self, metric: &'a str) -> impl Iterator<Item = &'a Finding> {
+        self.trail.findings.iter().filter(|finding| finding.is_about(metric))
     }
 
     /// What each metric contributed, in the user's order.

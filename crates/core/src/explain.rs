@@ -3,6 +3,7 @@
 //! It answers "why N?" ([`summary`], [`metric`]) and "why not N+1?" ([`limit`]), with the numbers, in Kubernetes' words:
 //! replicas are scaled up and down.
 
+mod causes;
 mod limits;
 pub mod membership;
 mod metrics;
@@ -16,8 +17,12 @@ use crate::decision::{Asked, Basis, LimitCause, Rescale};
 use crate::history::{Contention, Restoration};
 use crate::{ChangeCause, Decision, Direction, Limit, Replicas, TargetKind};
 
+pub use causes::cause;
 pub use limits::limit;
-pub use metrics::{amount, blocking, metric, metric_of, metrics, reading, reading_of, target, targets};
+pub use metrics::{
+    amount, blocking, estimated, metric, metric_of, metrics, reading, reading_in, reading_of, target, targets,
+    why_failed,
+};
 pub use sleep::last_replica;
 
 /// One sentence: what is done, what asks for it, what stands in its way.
@@ -31,8 +36,9 @@ pub fn summary(decision: &Decision) -> String {
         return asleep;
     }
     let limit = telling_limit(decision);
+    let estimates = || decision.trail.findings.iter().filter(|finding| finding.limit.is_some());
     if let Some((_, wanted)) = decision.merged().filter(|(_, wanted)| *wanted != decision.desired)
-        && limit.is_some()
+        && (limit.is_some() || estimates().next().is_some())
         && sleep::idle(decision).is_none()
     {
         put(&mut text, format_args!(", wants {wanted}"));
@@ -40,7 +46,16 @@ pub fn summary(decision: &Decision) -> String {
     if let Some(reason) = reason(decision) {
         put(&mut text, format_args!(": {reason}"));
     }
-    if let Some(limit) = limit.filter(|limit| !is_told_already(decision, limit)) {
+    let limit = limit.filter(|limit| !is_told_already(decision, limit));
+    let blocker = limit.and_then(|limit| match &limit.cause {
+        LimitCause::MetricNotFresh { metric, .. } if decision.findings(metric).next().is_some() => Some(metric),
+        _ => None,
+    });
+    let others = decision.metrics().filter(|step| decision.winner() != Some(step));
+    for step in others.filter(|step| blocker == Some(&step.metric) || estimates().any(|it| it.is_about(&step.metric))) {
+        put(&mut text, format_args!("; {}", metric_of(decision, step)));
+    }
+    if let Some(limit) = limit.filter(|_| blocker.is_none()) {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
     if let Some(from) = multiplied_in_vain(decision) {

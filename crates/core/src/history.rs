@@ -51,6 +51,8 @@ pub struct History {
     pub gaps: BTreeMap<String, Gap>,
     /// How many replicas were Ready once, and are not any more. Stored by itself.
     pub readiness: Readiness,
+    /// Per metric whose result lacks the load of some pods: since when (R2). Stored by itself.
+    pub estimated_since: BTreeMap<String, Timestamp>,
     /// Whether the target sleeps, or is about to. Stored by itself.
     pub sleep: Sleep,
     /// When memory was found to be incomplete, until the windows have filled again (R16).

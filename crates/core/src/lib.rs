@@ -11,6 +11,7 @@ pub mod coverage;
 pub mod decide;
 pub mod decision;
 pub mod explain;
+mod finding;
 pub mod history;
 pub mod membership;
 pub mod observation;
@@ -25,6 +26,7 @@ mod rollout;
 pub use coverage::{Coverage, Expected, Fill, ReplicasBefore};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
+pub use finding::{Cause, Finding};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
 pub use observation::{Details, MetricReading, Observation, Standing};
 pub use policy::{

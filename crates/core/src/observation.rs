@@ -6,7 +6,7 @@ use jiff::SignedDuration;
 
 use crate::per_pod::{Pod, PodSamples};
 pub use crate::rollout::Rollout;
-use crate::{Reading, Replicas, Seconds};
+use crate::{Finding, Reading, Replicas, Seconds};
 
 /// Everything one decision may depend on, apart from the policy and the memory.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,8 +34,10 @@ pub struct Details {
     pub pods: BTreeMap<String, Vec<Pod>>,
     /// Whether a query would tell of work without the target's pods (R25); none until that was probed.
     pub would_wake: Option<bool>,
-    /// The metrics that answer +Inf while the target has no pods: work, divided by nobody who does it (R25).
+    /// The metrics whose result is +Inf, which is work and never 0 (R4, R25).
     pub infinite: Vec<String>,
+    /// What the data checks found behind the readings.
+    pub findings: Vec<Finding>,
 }
 
 /// The reading of one metric, by name.

@@ -182,6 +182,7 @@ pub struct Target {
     amount: Quantity,
     source: Source,
     activation: Option<Quantity>,
+    distrusts_zero: bool,
 }
 
 /// Where the numbers of a metric come from.
@@ -211,6 +212,7 @@ impl Target {
             amount,
             source: Source::Query,
             activation: None,
+            distrusts_zero: false,
         })
     }
 
@@ -227,6 +229,19 @@ impl Target {
             activation: Some(above),
             ..self
         }
+    }
+
+    /// Returns the same target for a metric whose 0 may mean that it has no data, and so keeps the last replica (R25).
+    #[must_use]
+    pub const fn distrusting_zero(self) -> Self {
+        Self {
+            distrusts_zero: true,
+            ..self
+        }
+    }
+
+    pub(crate) const fn distrusts_zero(self) -> bool {
+        self.distrusts_zero
     }
 
     /// Where its numbers come from.
@@ -293,7 +308,7 @@ pub enum WhenMissing {
     Ignore,
 }
 
-/// What NaN or an infinity means.
+/// What NaN or -Inf means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum WhenNan {
     /// Nothing is known: may not shrink (the default).

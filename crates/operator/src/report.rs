@@ -5,8 +5,9 @@ mod grace;
 mod status;
 
 use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::conditions::reason;
 use autoscaler_core::decision::MetricStep;
-use autoscaler_core::{Decision, Replicas, explain};
+use autoscaler_core::{Cause, Decision, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -191,8 +192,22 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     }
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
+        events.extend(never_seen(acted));
     }
     keep_events(context, autoscaler, events, acted.at());
+}
+
+/// Returns the warning that goes with a scale to zero on a query that may be wrong (R25).
+fn never_seen(acted: &Acted) -> Option<EventNote> {
+    let decision = acted.decided().map(|decided| &decided.decision);
+    let mut findings = decision
+        .filter(|it| it.desired == Replicas::ZERO)?
+        .trail
+        .findings
+        .iter();
+    let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
+    let reason = reason::METRIC_NEVER_SEEN.to_owned();
+    Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
 }
 
 /// Conditions that people wait for, and what happened to members, each once.

@@ -2,20 +2,23 @@
 //!
 //! Not for the operator: a [`Refusal`] has the words of the source, which may hold what a tenant must not see.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_core::{Failure, FailureClass};
+use autoscaler_core::{Cause, Failure, FailureClass};
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::answer::{self, Labels, is_advice};
 use crate::source::{Raw, Source, SourceConfig, SourceError, When};
+use crate::{PlannedQuery, ProbeContext, Prometheus};
 
 /// A client of one source. It shares no answers, and repeats no request.
 #[derive(Debug)]
 pub struct Archive {
     source: Source,
+    probes: Arc<Prometheus>,
     deadline: Duration,
 }
 
@@ -56,7 +59,17 @@ impl Archive {
     /// Nothing is sent yet.
     pub fn new(config: SourceConfig) -> Result<Self, SourceError> {
         let deadline = config.query_timeout + config.connect_timeout;
-        Source::new(config).map(|source| Self { source, deadline })
+        Ok(Self {
+            probes: Arc::new(Prometheus::new(config.clone())?),
+            source: Source::new(config)?,
+            deadline,
+        })
+    }
+
+    /// Runs the operator's data checks that need no target, and returns what they find now.
+    pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext) -> Vec<Cause> {
+        let probes = self.probes.for_namespace(&context.namespace);
+        probes.inspect(query, context, Instant::now() + self.deadline).await
     }
 
     /// One request. `namespace` is for a source that keeps tenants apart.

@@ -4,11 +4,12 @@
 //! [`Reading`](autoscaler_core::Reading), the vocabulary of the core; nothing here decides a count.
 //!
 //! ```text
-//! plan -> read -> (core proposes a change) -> probe -> (core judges what was found)
+//! plan -> read -> (core proposes a change) -> probe -> checks -> (core decides again)
 //! ```
 
 pub mod answer;
 pub mod archive;
+pub mod checks;
 pub mod observer;
 pub mod plan;
 pub mod probe;
@@ -22,8 +23,9 @@ mod prometheus;
 mod slots;
 
 pub use answer::{OfPods, OwnSeries, Pick, PodLabels};
+pub use checks::{Checked, ProbeContext, Workload};
 pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
-pub use probe::{OwnLabels, OwnPods, PodNames, ProbeContext};
-pub use prometheus::Prometheus;
+pub use probe::{PodNames, label};
+pub use prometheus::{Measured, Prometheus};
 pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError, When};

@@ -16,19 +16,21 @@ use jiff::SignedDuration;
 use crate::answer::Pick;
 
 pub mod bounds;
+mod corrected;
 mod counter;
 mod leaf;
 mod leaves;
 mod literals;
-mod living;
 mod mean;
 mod mend;
 mod partners;
 mod relabelled;
 mod rewritten;
 mod selector;
+mod shape;
 mod without;
 
+pub use corrected::{Adjustment, Correction};
 pub use leaf::Leaf;
 use literals::Lifted;
 pub use mend::Mend;
@@ -142,6 +144,10 @@ pub struct QueryPlan {
     pub counter: Option<String>,
     /// The labels that it sets itself.
     pub relabelled: BTreeSet<String>,
+    /// Whether it can return a number without any series, as `... or vector(0)` does.
+    pub has_constant: bool,
+    /// Whether it joins its series with the readiness of their pods.
+    pub joins_readiness: bool,
 }
 
 impl QueryPlan {
@@ -159,6 +165,7 @@ impl QueryPlan {
         for leaf in &mut self.leaves {
             leaf.look_back = look_back;
             leaf.over_time = true;
+            leaf.is_declared = true;
         }
         self
     }
@@ -173,7 +180,6 @@ struct Planned {
     text: Arc<str>,
     plan: Result<QueryPlan, PlanError>,
     look_back: Option<SignedDuration>,
-    proof_of_absence: bool,
     pick: Option<Pick>,
     shared_for: Duration,
 }
@@ -191,19 +197,8 @@ impl PlannedQuery {
             text: text.into(),
             plan,
             look_back: look_back.map(Seconds::duration),
-            proof_of_absence: false,
             pick: None,
             shared_for: Duration::ZERO,
-        }))
-    }
-
-    /// Asks for `source_proven` with every reading that is Missing or not a number: needed where the user's policy
-    /// takes one of them as zero, a wasted request elsewhere.
-    #[must_use]
-    pub fn with_proof_of_absence(self) -> Self {
-        Self(Arc::new(Planned {
-            proof_of_absence: true,
-            ..Arc::unwrap_or_clone(self.0)
         }))
     }
 
@@ -251,10 +246,9 @@ impl PlannedQuery {
         over_time.map(|leaf| leaf.look_back).max().unwrap_or_default()
     }
 
-    /// The query without series that have been silent for as long as is said of their selector: they have ended. Or as it was so long
-    /// ago, without those that have no sample since. Nothing if the query cannot be written so.
-    pub fn living(&self, silences: &[(&Selector, SignedDuration)], ago: SignedDuration) -> Option<String> {
-        on_a_thread(PARSER_STACK_BYTES, || living::text(self.text(), silences, ago)).ok()
+    /// Returns the corrected query, if it can be written.
+    pub fn corrected(&self, correction: &Correction<'_>) -> Option<String> {
+        on_a_thread(PARSER_STACK_BYTES, || Ok(correction.apply(self.text()))).ok()?
     }
 
     /// The query without mistakes, for a person to read. Nothing if it has none of them, or cannot be written so.
@@ -276,10 +270,6 @@ impl PlannedQuery {
 
     pub(crate) fn shared_text(&self) -> Arc<str> {
         Arc::clone(&self.0.text)
-    }
-
-    pub(crate) fn wants_proof_of_absence(&self) -> bool {
-        self.0.proof_of_absence
     }
 }
 
@@ -308,6 +298,8 @@ fn parse(query: &Lifted<'_>) -> Result<QueryPlan, PlanError> {
         is_mean: mean::is_mean(&expression),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
+        has_constant: shape::has_constant(&expression),
+        joins_readiness: shape::joins_readiness(&expression, query),
     })
 }
 

@@ -1,20 +1,20 @@
 //! One source as the operator sees it: queries become readings, and readings are probed before a change of size.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, Quantity, Reading};
 use futures::FutureExt;
-use futures::future::{self, BoxFuture};
+use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout_at};
 
-use crate::answer::{self, Answer, Indexed, OfPods, OwnSeries, Series, Value};
+use crate::answer::{self, Answer, Indexed, OfPods, OwnSeries, Value};
 use crate::back_off::BackOff;
+use crate::checks::{self, Checked, ProbeContext};
 use crate::health::Health;
 use crate::observer::{Observer, Outcome, RequestKind, Silent};
-use crate::plan::{PlanError, PlannedQuery, QueryPlan, offset_text};
-use crate::probe::Probe;
+use crate::plan::{PlanError, PlannedQuery};
 use crate::share::{Asked, Sent, Share, Sharing};
 use crate::slots::Slots;
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
@@ -22,6 +22,8 @@ use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 mod many;
 mod probing;
 mod waking;
+
+use probing::Probes;
 
 /// How old a shared answer may be: half the shortest interval, so that no autoscaler is ever given the answer to its
 /// own previous evaluation, and far below the interval of any scrape.
@@ -32,6 +34,15 @@ const PROOF_AGE: Duration = Duration::from_secs(10);
 const LARGEST_KEPT_SERIES: usize = 64;
 
 type Answered = Result<Arc<Indexed>, Failure>;
+
+/// The result of one metric at one evaluation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Measured {
+    /// The result, and why an absence does not count as 0.
+    pub checked: Checked,
+    /// Whether the result is +Inf, which the reading does not distinguish from NaN.
+    pub is_infinite: bool,
+}
 
 /// A client of one source. Sources share nothing, so that one which hangs delays no other.
 #[derive(Debug)]
@@ -109,94 +120,90 @@ impl Prometheus {
         }
     }
 
-    /// Reads a query once. A number has not been probed.
+    /// Reads a query once, without any check.
     pub async fn read(&self, query: &PlannedQuery, deadline: Instant) -> Reading {
-        let evidence = match evidence(query) {
-            Ok(evidence) => evidence,
-            Err(refused) => return refused,
-        };
-        match self
-            .ask_as(RequestKind::Query, query, &query.shared_text(), deadline)
-            .await
-        {
-            Ok(answer) => {
-                self.proven(answer.reading(evidence), answer.warned, query, deadline)
-                    .await
-            }
-            Err(failure) => Reading::Failed(explained(failure, query)),
+        match self.result(query, None, deadline).await {
+            Ok((_, result)) => result.reading,
+            Err(reading) => reading,
         }
     }
 
-    /// Reads a query with one series for each pod, likewise. That there is none of ours proves nothing while there are
-    /// others: the labels may be wrong, or our own scrape.
-    pub async fn read_pods(&self, query: &PlannedQuery, own: OwnSeries<'_>, deadline: Instant) -> OfPods {
-        let evidence = match evidence(query) {
-            Ok(evidence) => evidence,
-            Err(refused) => return refused.into(),
-        };
-        match self
-            .ask_sized(RequestKind::Query, &query.shared_text(), Size::Large, deadline)
-            .await
-        {
-            Ok(answer) => {
-                let OfPods { reading, amounts } = answer.of_pods(own, evidence);
-                let only_others = matches!(&answer.value, Value::Vector(series) if !series.is_empty());
-                let reading = match reading {
-                    Reading::Missing { .. } if only_others => reading,
-                    other => self.proven(other, answer.warned, query, deadline).await,
+    /// Reads a metric, and proves an absence that is to count as 0 (R4). A number is not probed yet.
+    ///
+    /// `pods` are the names of the target's pods, for a metric with `perPod`.
+    pub async fn measure(
+        &self,
+        query: &PlannedQuery,
+        pods: &BTreeSet<&str>,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Measured {
+        let own = own_series(context, pods);
+        let (answer, result) = match self.result(query, own, deadline).await {
+            Ok(found) => found,
+            Err(reading) => {
+                return Measured {
+                    checked: reading.into(),
+                    is_infinite: false,
                 };
-                OfPods { reading, amounts }
             }
-            Err(failure) => Reading::Failed(explained(failure, query)).into(),
-        }
-    }
-
-    /// Fills in whether the source would know (R4). An answer with a warning proves nothing.
-    async fn proven(&self, reading: Reading, warned: bool, query: &PlannedQuery, deadline: Instant) -> Reading {
-        let absent = matches!(reading, Reading::Missing { .. } | Reading::NotANumber { .. });
-        if !absent || warned || !query.wants_proof_of_absence() {
-            return reading;
-        }
-        let source_proven = match query.plan() {
-            Ok(plan) => Box::pin(self.source_would_know(query, plan, deadline)).await,
-            // Nobody can say whose series are absent.
-            Err(_) => false,
         };
-        match reading {
-            Reading::Missing { .. } => Reading::Missing { source_proven },
-            Reading::NotANumber { .. } => Reading::NotANumber { source_proven },
-            other => other,
+        let is_infinite = answer.is_infinite(own);
+        // If only other pods have series, the labels may be wrong, or the scrape of the target's pods.
+        let has_only_others = matches!(result.reading, Reading::Missing { .. })
+            && matches!(&answer.value, Value::Vector(series) if !series.is_empty());
+        let may_be_zero = !(answer.warned || is_infinite || has_only_others && context.is_checked);
+        let probes = Probes::new(self, query, context, None, deadline);
+        let checked = checks::after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
+        Measured {
+            checked: probes.with_warnings(checked),
+            is_infinite,
         }
     }
 
-    /// The source has answered for one look-back, has scraped targets both now and one look-back ago, and of those that
-    /// had the series in question none is down. A workload whose own scrape fails looks just like one without load.
-    async fn source_would_know(&self, query: &PlannedQuery, plan: &QueryPlan, deadline: Instant) -> bool {
-        let look_back = plan.look_back;
-        if !self.requests.health.has_answered_for(look_back, Instant::now()) {
-            return false;
-        }
-        let scrapes = format!("count(up) and count(up{})", offset_text(look_back));
-        if self.finds_any(RequestKind::Proof, scrapes, deadline).await != Some(true) {
-            return false;
-        }
-        let group = Probe::group(query);
-        let down = plan.leaves.iter().map(async |leaf| {
-            let probe = Probe::new(leaf, look_back, None);
-            let Some(group) = &group else {
-                return self.finds_any(RequestKind::Probe, probe.absence_text(), deadline).await;
-            };
-            let text = probe.for_many(group).absence_text().into();
-            let down = self.ask_for_many(RequestKind::Probe, query, &text, deadline).await;
-            Some(series_of(&down.ok()?.whole)?.iter().any(|series| group.admits(series)))
-        });
-        future::join_all(down).await.iter().all(|down| *down == Some(false))
+    /// Runs the data checks on a result, before it changes the replica count (R1, R2, R2a).
+    ///
+    /// A result is returned as it is if it has no number, was probed already, or cannot be probed.
+    pub async fn probe(
+        &self,
+        query: &PlannedQuery,
+        result: OfPods,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Checked {
+        let Ok(plan) = query.plan() else { return result.into() };
+        let pods: Vec<String> = result.amounts.keys().cloned().collect();
+        let pods = pods.iter().map(String::as_str).collect();
+        let probes = Probes::new(self, query, context, own_series(context, &pods), deadline);
+        let checked = Box::pin(checks::before_change(&probes, plan, result, context)).await;
+        probes.with_warnings(checked)
     }
 
-    /// Whether a query answers with any series; nothing if that cannot be told.
-    async fn finds_any(&self, kind: RequestKind, text: String, deadline: Instant) -> Option<bool> {
-        let answer = self.ask(kind, &text.into(), deadline).await.ok()?;
-        Some(!series_of(&answer)?.is_empty())
+    /// Runs the data checks that need no target, and returns what they find.
+    pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext, deadline: Instant) -> Vec<Cause> {
+        let Ok(plan) = query.plan() else { return Vec::new() };
+        // Whatever the query returns, the probes are those that precede a change.
+        let reading = Reading::Fresh {
+            value: Quantity::ZERO,
+            evidence: Evidence::Unprobed,
+        };
+        let probes = Probes::new(self, query, context, None, deadline);
+        let found = checks::inspect(&probes, plan, &reading, context.max_sample_age).await;
+        found.unwrap_or_else(|failure| vec![Cause::ProbeFailed(failure)])
+    }
+
+    /// Sends the user's query. Returns the reading instead if there is no response to read.
+    async fn result(
+        &self,
+        query: &PlannedQuery,
+        own: Option<OwnSeries<'_>>,
+        deadline: Instant,
+    ) -> Result<(Arc<Answer>, OfPods), Reading> {
+        let (evidence, text) = (evidence(query)?, query.shared_text());
+        let answer = self.ask_as(RequestKind::Query, query, &text, own, deadline).await;
+        let answer = answer.map_err(|failure| Reading::Failed(explained(failure, query)))?;
+        let result = answer.result(own, evidence);
+        Ok((answer, result))
     }
 
     /// The answer to a query, or to another form of it: of that, the series that the query picks.
@@ -205,12 +212,14 @@ impl Prometheus {
         kind: RequestKind,
         query: &PlannedQuery,
         text: &Arc<str>,
+        own: Option<OwnSeries<'_>>,
         deadline: Instant,
     ) -> Result<Arc<Answer>, Failure> {
         match query.pick() {
             Some(pick) => Ok(Arc::new(
                 self.ask_for_many(kind, query, text, deadline).await?.of_query(pick)?,
             )),
+            None if own.is_some() => self.ask_sized(kind, text, Size::Large, deadline).await,
             None => self.ask(kind, text, deadline).await,
         }
     }
@@ -255,12 +264,12 @@ impl Prometheus {
     }
 }
 
-/// The series of an answer that is whole.
-fn series_of(answer: &Answer) -> Option<&[Series]> {
-    match &answer.value {
-        Value::Vector(series) if !answer.warned => Some(series),
-        Value::Vector(_) | Value::Scalar(_) | Value::Other => None,
-    }
+fn own_series<'a>(context: &'a ProbeContext, pods: &'a BTreeSet<&'a str>) -> Option<OwnSeries<'a>> {
+    Some(OwnSeries {
+        labels: context.per_pod.as_ref()?,
+        namespace: &context.namespace,
+        pods,
+    })
 }
 
 /// What a number of this query is given along, or the reading of one that is not even sent.

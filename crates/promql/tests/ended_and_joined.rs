@@ -1,13 +1,15 @@
 //! What a real Prometheus says of series that are in an answer and should not be, or should and are not (R2, R2a).
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
+mod common;
+
 use std::time::Duration;
 
-use autoscaler_core::{Evidence, PartialCause, Quantity, Reading, Replicas, ReplicasBefore};
-use autoscaler_promql::{PlannedQuery, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_core::{Evidence, Quantity, Reading};
+use autoscaler_promql::{PlannedQuery, Prometheus, SourceConfig};
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
-use jiff::SignedDuration;
-use tokio::time::Instant;
+
+use common::{checked, context, outcome};
 
 /// So much that a slow machine is no missed scrape.
 const STEP: Duration = Duration::from_secs(30);
@@ -17,18 +19,9 @@ const TEN_MINUTES: Duration = Duration::from_mins(10);
 async fn probed(options: PrometheusOptions, query: &str) -> Reading {
     let server = Server::start(options).await.unwrap();
     let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
-    let deadline = Instant::now() + Duration::from_secs(20);
-    let context = ProbeContext {
-        max_sample_age: SignedDuration::from_mins(1),
-        replicas: Replicas::new(2),
-        replicas_before: ReplicasBefore::of(Replicas::new(2)),
-        have_replicas_come: false,
-        own_pods: None,
-        own_labels: None,
-    };
-    let query = PlannedQuery::new(query, None);
-    let reading = client.read(&query, deadline).await;
-    client.probe(&query, reading, &context, deadline).await
+    checked(&client, &PlannedQuery::new(query, None), &context("web", 2))
+        .await
+        .reading
 }
 
 /// Two pods with a load of 500 each, which kube-state-metrics knows too.
@@ -100,14 +93,22 @@ async fn r2_pods_of_others_are_not_missed_where_the_join_renames_a_label() {
 }
 
 #[tokio::test]
-async fn r2_an_own_pod_that_a_join_has_lost_is_missed() {
-    let options = ready(two_pods(), "web-0", Duration::ZERO);
-    let options = ready(options, "web-1", Duration::from_mins(6));
-    let expected = Reading::Partial {
-        value: Quantity::from_units(500),
-        cause: PartialCause::FewerSeries { now: 1, before: 2 },
-    };
-    assert_eq!(probed(options, OF_READY_PODS).await, expected);
+async fn r2_a_target_that_is_down_counts_only_if_its_series_had_a_partner() {
+    let ended = Duration::from_mins(6);
+    for (partner, expected) in [("other-0", "Partial TargetDown"), ("job-x", "Fresh")] {
+        let options = ready(ready(two_pods(), "web-0", Duration::ZERO), partner, ended)
+            .with_history_until(
+                r#"load{pod="other-0",instance="a"}"#,
+                (TEN_MINUTES, ended),
+                STEP,
+                |_| 1.0,
+            )
+            .with_history(r#"up{instance="a"}"#, ended, STEP, |_| 0.0);
+        let server = Server::start(options).await.unwrap();
+        let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+        let checked = checked(&client, &PlannedQuery::new(OF_READY_PODS, None), &context("web", 2)).await;
+        assert_eq!(outcome(&checked), expected, "{partner}");
+    }
 }
 
 #[tokio::test]

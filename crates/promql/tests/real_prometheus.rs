@@ -1,15 +1,19 @@
 //! What a real Prometheus says about data that is old, young, halved or whole (R1, R2, R4).
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
+mod common;
+
 use std::time::Duration;
 
-use autoscaler_core::{Evidence, Failure, FailureClass, PartialCause, Reading, Replicas, ReplicasBefore, Seconds};
-use autoscaler_promql::probe::Probe;
-use autoscaler_promql::{OwnPods, PlannedQuery, PodNames, ProbeContext, Prometheus, QueryPlan, SourceConfig};
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Reading, Seconds, WhenMissing};
+use autoscaler_promql::plan::{Adjustment, Correction};
+use autoscaler_promql::{PlannedQuery, ProbeContext, Prometheus, SourceConfig};
 use autoscaler_testkit::exporter::Exporter;
+use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use jiff::SignedDuration;
-use tokio::time::Instant;
+
+use common::{checked, deadline, outcome};
 
 const SECOND: Duration = Duration::from_secs(1);
 const TEN_MINUTES: Duration = Duration::from_mins(10);
@@ -45,25 +49,16 @@ const PER_SECOND: &str = "sum(rate(requests_total[5m]))";
 /// For what shows within a short look-back only.
 const BRIEFLY: &str = "sum(rate(requests_total[1m]))";
 
-fn deadline() -> Instant {
-    Instant::now() + Duration::from_secs(20)
-}
-
 fn context() -> ProbeContext {
     ProbeContext {
         max_sample_age: SignedDuration::from_mins(1),
-        replicas: Replicas::new(2),
-        replicas_before: ReplicasBefore::of(Replicas::new(2)),
-        have_replicas_come: false,
-        own_pods: None,
-        own_labels: None,
+        ..common::context("worker", 2)
     }
 }
 
 async fn read_and_probe(server: &Server, query: &PlannedQuery, context: &ProbeContext) -> Reading {
     let prometheus = Prometheus::new(SourceConfig::new(server.url())).unwrap();
-    let reading = prometheus.read(query, deadline()).await;
-    prometheus.probe(query, reading, context, deadline()).await
+    checked(&prometheus, query, context).await.reading
 }
 
 /// The cause of a partial reading.
@@ -86,7 +81,7 @@ async fn r1_r2_whole_and_fresh_series_are_probed() {
 
 /// Scraped live on top of the history, so that the series end as series of a real target do: with a staleness marker.
 #[tokio::test]
-async fn r2_half_the_targets_no_longer_scraped_are_fewer_series_at_once() {
+async fn r2_a_series_that_ends_while_its_target_stays_up_is_no_loss() {
     let server = start(knowing(&["web-0", "web-1"])).await;
     let exporter = Exporter::start();
     for pod in ["web-0", "web-1"] {
@@ -96,12 +91,11 @@ async fn r2_half_the_targets_no_longer_scraped_are_fewer_series_at_once() {
     server.wait_for("sum(up)", |up| up > 0.5).await;
     exporter.remove(&requests("web-1"));
     server.wait_for("count(requests_total)", |count| count < 1.5).await;
-    let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
-    assert_eq!(cause(reading), PartialCause::FewerSeries { now: 1, before: 2 });
+    let reading = read_and_probe(&server, &query("sum(requests_total)"), &context()).await;
+    assert!(matches!(reading, Reading::Fresh { .. }), "{reading:?}");
 }
 
-/// After one look-back the lesser count is what there was before; but Prometheus still knows the target, and cannot
-/// scrape it.
+/// A scrape target that has left `up` has ended. One that Prometheus cannot scrape is a loss.
 #[tokio::test]
 async fn r2_a_loss_that_outlasts_the_look_back_is_still_a_loss() {
     let gone = (Duration::from_mins(30), Duration::from_mins(12));
@@ -134,33 +128,18 @@ async fn r2_a_loss_that_outlasts_the_look_back_is_still_a_loss() {
 /// Samples that carry their own timestamps, as those of cAdvisor do, get no staleness marker: an instant selector goes
 /// on counting them for five minutes, while the range has long lost them.
 #[tokio::test]
-async fn r2_series_that_end_without_a_marker_are_missed_too() {
+async fn r2_a_pod_whose_series_end_without_a_marker_is_missing_from_a_rate() {
     let gone = (TEN_MINUTES, Duration::from_secs(90));
     let server = start(knowing(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily)).await;
     assert_eq!(server.value("count(requests_total)").await, Some(2.0));
-    let reading = read_and_probe(&server, &query(BRIEFLY), &context()).await;
-    assert_eq!(cause(reading), PartialCause::FewerSeries { now: 1, before: 2 });
-}
-
-#[tokio::test]
-async fn r2_fewer_replicas_explain_fewer_series() {
-    let gone = (TEN_MINUTES, Duration::from_secs(270));
-    let server = start(knowing(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily)).await;
-    let context = ProbeContext {
-        replicas: Replicas::new(1),
-        ..context()
-    };
-    let reading = read_and_probe(&server, &query("sum(rate(requests_total[4m]))"), &context).await;
-    assert!(
-        matches!(
-            reading,
-            Reading::Fresh {
-                evidence: Evidence::Probed,
-                ..
-            }
-        ),
-        "{reading:?}"
-    );
+    let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+    let checked = checked(
+        &client,
+        &query("sum(rate(requests_total[4m]))"),
+        &common::context("web", 2),
+    )
+    .await;
+    assert_eq!(outcome(&checked), "Fresh SilentPods 1");
 }
 
 #[tokio::test]
@@ -247,53 +226,6 @@ async fn r1_the_age_of_a_shifted_selector_is_its_age_back_then() {
     );
 }
 
-#[tokio::test]
-async fn r2_fewer_of_the_targets_own_pods_than_are_ready_are_fewer_pods() {
-    // The last one is of a DaemonSet `web-agent`.
-    let series = ["web-0", "web-1", "ingress-7d9f8b6c5d-x2x5b", "web-agent-x2x5b"];
-    let server = start(knowing(&series)).await;
-    let ready = Replicas::new(3);
-    let pods = |names| ProbeContext {
-        own_pods: Some(OwnPods {
-            ready,
-            namespace: "shop".into(),
-            names,
-        }),
-        own_labels: None,
-        ..context()
-    };
-    let own = read_and_probe(&server, &query(PER_SECOND), &pods(PodNames::of_stateful_set("web"))).await;
-    assert_eq!(cause(own), PartialCause::FewerPods { covered: 2, ready });
-    let own = read_and_probe(&server, &query(PER_SECOND), &pods(PodNames::of_deployment("ingress"))).await;
-    assert_eq!(cause(own), PartialCause::FewerPods { covered: 1, ready });
-    let others = read_and_probe(&server, &query(PER_SECOND), &pods(PodNames::of_deployment("web"))).await;
-    assert!(
-        matches!(
-            others,
-            Reading::Fresh {
-                evidence: Evidence::Probed,
-                ..
-            }
-        ),
-        "{others:?}"
-    );
-}
-
-#[tokio::test]
-async fn r4_what_rests_on_no_series_is_missing_and_proven_where_targets_are_up() {
-    let server = start(PrometheusOptions::default()).await;
-    let proving = |text| PlannedQuery::new(text, Some(Seconds::ZERO)).with_proof_of_absence();
-    let or_zero = proving("sum(rate(requests_total[1m])) or vector(0)");
-    let unproven = Reading::Missing { source_proven: false };
-    assert_eq!(read_and_probe(&server, &or_zero, &context()).await, unproven);
-    let exporter = Exporter::start();
-    server.add_target("web", exporter.address(), &[]).unwrap();
-    server.wait_for("sum(up)", |up| up > 0.5).await;
-    let proven = Reading::Missing { source_proven: true };
-    assert_eq!(read_and_probe(&server, &or_zero, &context()).await, proven);
-    assert_eq!(read_and_probe(&server, &proving(PER_SECOND), &context()).await, proven);
-}
-
 /// The scrape of the workload fails, while that of everything else goes on.
 #[tokio::test]
 async fn r4_an_absence_is_not_believed_while_the_targets_that_had_the_series_are_down() {
@@ -305,9 +237,19 @@ async fn r4_an_absence_is_not_believed_while_the_targets_that_had_the_series_are
     server.add_target("other", other.address(), &[]).unwrap();
     server.wait_for("count(up offset 1s == 1)", |up| up > 1.5).await;
     // A look-back of a second, so that all that happens here lies behind it soon.
-    let query = PlannedQuery::new("sum(requests_total)", Some(Seconds::new(1))).with_proof_of_absence();
+    let query = PlannedQuery::new("sum(requests_total)", Some(Seconds::new(1)));
+    let context = ProbeContext {
+        when_missing: Some(WhenMissing::Zero),
+        ..context()
+    };
     let prometheus = Prometheus::new(SourceConfig::new(server.url())).unwrap();
-    let read = async || prometheus.read(&query, deadline()).await;
+    let read = async || {
+        prometheus
+            .measure(&query, &[].into(), &context, deadline())
+            .await
+            .checked
+            .reading
+    };
     assert!(matches!(read().await, Reading::Fresh { .. }));
 
     web.fail(true);
@@ -370,30 +312,60 @@ async fn r3_r4_a_real_server_answers_as_the_rules_expect() {
 #[tokio::test]
 async fn every_probe_of_the_corpus_is_accepted() {
     let server = start(knowing(&["web-0", "web-1"])).await;
-    let own_pods = OwnPods {
-        ready: Replicas::new(2),
-        namespace: "shop".into(),
-        names: PodNames::of_stateful_set("web.0"),
-    };
+    let proxy = FaultProxy::start(server.address());
+    let client = Prometheus::new(SourceConfig::new(proxy.url())).unwrap();
     let corpus = include_str!("corpus.promql").lines();
-    let queries = corpus.filter(|line| !line.is_empty() && !line.starts_with(['#', ' ']));
-    let plans: Vec<_> = queries.filter_map(|query| QueryPlan::of(query).ok()).collect();
-    assert!(plans.len() > 40, "{}", plans.len());
-    for leaf in plans.iter().flat_map(|plan| &plan.leaves) {
-        for look_back in [leaf.look_back, SignedDuration::from_millis(1500)] {
-            let probe = Probe::new(leaf, look_back, Some(&own_pods));
-            for text in [probe.text(), probe.absence_text()]
-                .into_iter()
-                .chain(probe.fill_text())
-                .chain(probe.ends_text())
-            {
-                let answer = server.query(&text).await;
-                assert_eq!(answer["status"], "success", "{text}: {answer}");
-                assert!(
-                    answer["warnings"].is_null() && answer["infos"].is_null(),
-                    "{text}: {answer}"
-                );
-            }
+    let texts = corpus.filter(|line| !line.is_empty() && !line.starts_with(['#', ' ']));
+    let queries: Vec<_> = texts.map(query).filter(|query| query.plan().is_ok()).collect();
+    assert!(queries.len() > 40, "{}", queries.len());
+    let (context, evidence) = (common::context("web.0", 2), Evidence::Unprobed);
+    for query in &queries {
+        let value = autoscaler_core::Quantity::from_units(1);
+        let checked = client
+            .probe(query, Reading::Fresh { value, evidence }.into(), &context, deadline())
+            .await;
+        let has_failed = checked
+            .causes
+            .iter()
+            .any(|cause| matches!(cause, Cause::ProbeFailed(_)));
+        assert!(!has_failed, "{}: {checked:?}", query.text());
+        let _ = client.would_wake(query, &["web-0".to_owned()], None, deadline()).await;
+    }
+    for text in proxy.queries().iter().filter(|text| text.contains("\"probe\"")) {
+        let answer = server.query(text).await;
+        assert_eq!(answer["status"], "success", "{text}: {answer}");
+        assert!(
+            answer["warnings"].is_null() && answer["infos"].is_null(),
+            "{text}: {answer}"
+        );
+    }
+}
+
+/// A query that cannot be corrected would hold on late samples, and count ended series twice.
+#[tokio::test]
+async fn r2_r2a_every_query_of_the_corpus_can_be_corrected() {
+    let server = start(knowing(&["web-0"])).await;
+    let corpus = include_str!("corpus.promql").lines();
+    let mut failed = Vec::new();
+    for query in corpus
+        .filter(|line| !line.is_empty() && !line.starts_with(['#', ' ']))
+        .map(query)
+    {
+        let Ok(plan) = query.plan() else { continue };
+        let adjustment = |leaf| Adjustment {
+            leaf,
+            delay: SignedDuration::from_millis(1200),
+            living_within: Some(SignedDuration::from_secs(30)),
+        };
+        let corrected = query.corrected(&Correction {
+            selectors: plan.leaves.iter().map(adjustment).collect(),
+            ago: SignedDuration::from_secs(30),
+            fades_rates: true,
+        });
+        let status = server.query(corrected.as_deref().unwrap_or("(")).await["status"].clone();
+        if status != server.query(query.text()).await["status"] {
+            failed.push((query.text().to_owned(), corrected));
         }
     }
+    assert_eq!(failed, []);
 }

@@ -310,7 +310,7 @@ async fn j24_a_metric_of_every_pod_is_compared_with_an_average() {
     let per_pod = |target: Value| {
         json!({
             "name": "rate",
-            "prometheus": {"query": "rate(m[1m])", "perPod": {"podLabel": "pod_name"}},
+            "prometheus": {"query": "rate(m[1m])", "perPod": {"podLabel": "k8s.pod.name"}},
             "target": target,
         })
     };
@@ -325,20 +325,20 @@ async fn j24_a_metric_of_every_pod_is_compared_with_an_average() {
     // Nothing is defaulted into a list: GitOps tools would be out of sync for ever.
     assert_eq!(
         stored["spec"]["metrics"][0]["prometheus"]["perPod"],
-        json!({"podLabel": "pod_name"})
+        json!({"podLabel": "k8s.pod.name"})
     );
 }
 
 #[rstest]
-#[case("podLabel", "pod-name")]
+#[case("podLabel", "pod name")]
 #[case("podLabel", "")]
-#[case("namespaceLabel", "1st")]
+#[case("namespaceLabel", "name\nspace")]
 #[case("namespaceLabel", "namespace ")]
 #[tokio::test]
 async fn labels_are_what_prometheus_calls_so(#[case] field: &str, #[case] name: &str) {
     let at = format!("metrics.0.prometheus.perPod.{field}");
     let expected = format!(
-        "spec.{}: Invalid value: {name:?}: must be the name of a Prometheus label: letters, digits and '_', not a digit first",
+        "spec.{}: Invalid value: {name:?}: must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces",
         at.replace(".0.", "[0].")
     );
     assert_eq!(

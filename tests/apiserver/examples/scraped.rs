@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Evidence, Reading, Replicas, ReplicasBefore};
-use autoscaler_promql::{OwnPods, PlannedQuery, PodNames, ProbeContext, Prometheus as Source, SourceConfig};
+use autoscaler_core::{Evidence, Reading, Replicas};
+use autoscaler_promql::{PlannedQuery, PodNames, ProbeContext, Prometheus as Source, SourceConfig, Workload};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -73,21 +73,19 @@ pub(super) async fn answers(
     let (names, replicas) = (own.0.clone(), Replicas::new(own.1));
     let namespace = example.env.namespace.clone();
     let context = ProbeContext {
-        max_sample_age: planned.look_back(),
-        replicas,
-        replicas_before: ReplicasBefore::of(replicas),
-        have_replicas_come: false,
-        own_pods: Some(OwnPods {
+        namespace,
+        pod_names: Some(names),
+        workload: Workload {
+            replicas,
             ready: replicas,
-            namespace,
-            names,
-        }),
-        own_labels: None,
+            ..Workload::default()
+        },
+        ..ProbeContext::new(planned.look_back())
     };
     eventually("the reading is fresh, by the probes", DEADLINE, || async {
         let deadline = Instant::now() + DEADLINE;
         let reading = source.read(&planned, deadline).await;
-        match source.probe(&planned, reading, &context, deadline).await {
+        match source.probe(&planned, reading.into(), &context, deadline).await.reading {
             Reading::Fresh {
                 evidence: Evidence::Probed,
                 ..

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
-use rstest::rstest;
 use serde_json::json;
 
 use super::coverage::shop;
@@ -106,32 +105,25 @@ async fn shrinks_as_without_load(workload: &SteadyWorkload, class: &str) {
     assert_eq!(workload.status().await.current_metrics[0].reading, class);
 }
 
-#[rstest]
-#[case::missing("zero", "whenMissing", "MetricMissing", "Missing")]
-#[case::not_a_number("nan-zero", "whenNaN", "MetricNotANumber", "NotANumber")]
 #[tokio::test]
-async fn r4_absence_is_no_load_only_where_the_source_scrapes_targets(
-    #[case] name: &'static str,
-    #[case] field: &str,
-    #[case] reason: &str,
-    #[case] class: &str,
-) {
-    let (workload, _operator) = begin_with_zero(name, Duration::from_secs(1), field).await;
+async fn r4_without_up_series_nan_counts_as_zero_and_an_absence_does_not() {
     let nothing = json!({"status": "success", "data": {"resultType": "vector", "result": []}});
-    let scrapes_nothing = workload.trouble_where(|query| query.contains("count(up)"), Fault::Answer(nothing));
-    match field {
-        "whenNaN" => workload.set_load(f64::NAN).await,
-        _ => workload.env.exporter.remove(&workload.series("")),
-    }
-    let told = if class == "Missing" {
-        "no series"
-    } else {
-        "not a number"
-    };
-    workload.wait_unread(reason, class, told).await;
+    let has_up = |query: &str| query.contains("count(up)");
+
+    let (workload, _operator) = begin_with_zero("nan-zero", Duration::from_secs(1), "whenNaN").await;
+    let _without_up = workload.trouble_where(has_up, Fault::Answer(nothing.clone()));
+    workload.set_load(f64::NAN).await;
+    shrinks_as_without_load(&workload, "NotANumber").await;
+
+    let (workload, _operator) = begin_with_zero("zero", Duration::from_secs(1), "whenMissing").await;
+    let without_up = workload.trouble_where(has_up, Fault::Answer(nothing));
+    workload.env.exporter.remove(&workload.series(""));
+    workload
+        .wait_unread("MetricMissing", "Missing", "without up series")
+        .await;
     workload.is_held(REPLICAS).await;
-    scrapes_nothing.lift();
-    shrinks_as_without_load(&workload, class).await;
+    without_up.lift();
+    shrinks_as_without_load(&workload, "Missing").await;
 }
 
 /// A scrape that fails, for a network policy or a port renamed, while everything else is scraped as ever.

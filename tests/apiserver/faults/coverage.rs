@@ -110,7 +110,9 @@ async fn r2_half_of_the_targets_no_longer_scraped_allows_growth_and_no_shrink() 
     let second = Exporter::start();
     env.exporter.set(&shop("load", "a"), 150.0);
     second.set(&shop("load", "b"), 150.0);
-    env.prometheus.add_target("second", second.address(), &[]).unwrap();
+    env.prometheus
+        .add_target("second", second.address(), &[("job", "web"), ("instance", "b")])
+        .unwrap();
     env.prometheus.wait_for("sum(up)", |up| up > 1.5).await;
     let _operator = env.operator().await;
     let workload = SteadyWorkload::in_env(env, "half").asking(|_| "sum(load{namespace=\"shop\"})".to_owned());
@@ -119,7 +121,7 @@ async fn r2_half_of_the_targets_no_longer_scraped_allows_growth_and_no_shrink() 
     second.refuse(true);
     blocks_shrinking(
         &workload,
-        "covers only part of the load (1 series now, 2 one look-back ago)",
+        r#"scrape target {job="web", instance="b"} had series of load{namespace="shop"} and is down"#,
     )
     .await;
     workload.env.exporter.set(&shop("load", "a"), MUCH);
@@ -146,27 +148,22 @@ async fn r2_series_of_a_prometheus_that_has_just_returned_allow_growth_and_no_sh
     let _operator = env.operator().await;
     let workload = SteadyWorkload::in_env(env, "young").asking(|_| query.to_owned());
     workload.create(workload.spec()).await;
-    blocks_shrinking(
-        &workload,
-        "reads low until Prometheus has 180 s of its series (the query's range)",
-    )
-    .await;
+    blocks_shrinking(&workload, "this ends when Prometheus has 180 s of samples").await;
     workload.env.exporter.set_rate(&requests, 1e6);
     workload.wait_replicas(10).await;
 }
 
 #[tokio::test]
-async fn r1_without_a_probe_there_is_no_change() {
-    const PROBE_FAILED: &str = "metric load: read, but the check of its age and coverage failed: the source is overloaded or \
-                                shutting down (HTTP 503)";
+async fn r1_a_failed_probe_allows_a_scale_up_and_no_scale_down() {
     let workload = SteadyWorkload::shared("blind").await;
     let trouble = workload.trouble_for_probes(Fault::status(503));
     workload.begin(workload.spec()).await;
-    for load in [MUCH, LITTLE] {
-        workload.set_load(load).await;
-        workload.wait_unread("ProbeFailed", "Failed", PROBE_FAILED).await;
-        workload.is_held(REPLICAS).await;
-    }
+    workload.set_load(LITTLE).await;
+    blocks_shrinking(&workload, "a probe of its series failed: the source is overloaded").await;
+    workload.set_load(MUCH).await;
+    workload.wait_replicas(5).await;
+    workload.set_load(LITTLE).await;
+    workload.is_held(5).await;
     trouble.lift();
     workload.wait_replicas(1).await;
     workload.is_well().await;
@@ -181,8 +178,7 @@ async fn r2_a_fill_that_cannot_be_checked_allows_growth_and_no_shrink() {
     let trouble = workload.trouble_where(reads_ranges, Fault::status(422));
     workload.begin(workload.spec()).await;
     workload.set_load(LITTLE).await;
-    let words =
-        "may read low, for whether its series fill the range could not be checked (the source answers with an error)";
+    let words = "a probe of its series failed: the source answers with an error (HTTP 422)";
     blocks_shrinking(&workload, words).await;
     workload.set_load(MUCH).await;
     workload.wait_replicas(5).await;

@@ -12,6 +12,8 @@ mod operator;
 pub mod parser;
 mod pods;
 mod probe;
+#[cfg(test)]
+mod properties;
 pub mod query;
 pub mod reasons;
 mod runner;
@@ -23,7 +25,7 @@ pub mod time;
 mod world;
 
 pub use parser::parse;
-pub use probe::{Context, NAMESPACE, STATEFUL_SET, probe};
+pub use probe::{NAMESPACE, Probes, STATEFUL_SET};
 pub use runner::{Form, Mismatch, run};
 pub use scenario::Scenario;
 pub use text::ParseError;

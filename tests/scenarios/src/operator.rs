@@ -6,17 +6,16 @@ use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::per_pod::{Pod, PodSample};
 use autoscaler_core::{
-    Change, ChangeCause, Continuity, Decision, Expected, Failure, FailureClass, History, MetricReading, Observation,
-    Reading, Replicas, Standing, WhenMissing, WhenNan, decide, explain,
+    Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, MetricReading,
+    Observation, Reading, Replicas, Standing, decide_with, explain,
 };
+use autoscaler_promql::{Checked, Workload};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::probe::{Context, may_be_down, probe};
-use crate::query::OfPods;
+use crate::probe::Probes;
 use crate::reasons;
 use crate::runner::Form;
 use crate::scenario::{Answers, Metric, Mode, Next};
-use crate::series::{Selector, Series};
 use crate::time;
 use crate::world::{Status, World};
 
@@ -45,7 +44,7 @@ pub(crate) struct Outcome {
 
 impl Operator {
     /// A process takes the object up with what its status remembers.
-    pub(crate) fn resume(form: Form, world: &World<'_>, continuity: Continuity, now: SignedDuration) -> Self {
+    pub(crate) fn resume(form: Form, world: &World, continuity: Continuity, now: SignedDuration) -> Self {
         let status = world.object.status.as_ref();
         let stored = status.map_or(Stored::Nothing, |status| Stored::Memory {
             text: &status.history,
@@ -59,6 +58,7 @@ impl Operator {
         if continuity == Continuity::Broken {
             history.readiness.interrupted(at);
         }
+        history.estimated_since = status.map(|status| status.estimated_since.clone()).unwrap_or_default();
         Self {
             form,
             history,
@@ -70,7 +70,7 @@ impl Operator {
     }
 
     /// One evaluation.
-    pub(crate) fn evaluate(&mut self, world: &mut World<'_>, now: SignedDuration) -> Outcome {
+    pub(crate) fn evaluate(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
         let outcome = self.reconcile(world, now);
         self.write_status(world);
         match self.form {
@@ -80,7 +80,7 @@ impl Operator {
         outcome
     }
 
-    fn reconcile(&mut self, world: &mut World<'_>, now: SignedDuration) -> Outcome {
+    fn reconcile(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
         let replicas = world.target.replicas;
         if world.object.mode == Mode::Paused {
             self.history.acting = false;
@@ -112,7 +112,7 @@ impl Operator {
     }
 
     /// Another writer takes our changes back: all that is kept up is the minimum (R22).
-    fn stand_back(&mut self, world: &mut World<'_>, now: SignedDuration) -> Option<Outcome> {
+    fn stand_back(&mut self, world: &mut World, now: SignedDuration) -> Option<Outcome> {
         let (policy, at, replicas) = (world.object.spec.policy(), self.clock(now), world.target.replicas);
         if world.object.mode != Mode::Active {
             return None;
@@ -137,69 +137,79 @@ impl Operator {
         self.history.not_before(time::timestamp(now + self.clock))
     }
 
-    fn decide(&mut self, world: &World<'_>, now: SignedDuration) -> Decision {
-        let policy = world.object.spec.policy();
+    fn decide(&mut self, world: &World, now: SignedDuration) -> Decision {
         let at = self.clock(now);
-        let mut observation = self.observe(world, now);
-        if let Some(ready) = observation.ready {
+        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
+        if let Some(ready) = ready {
             let template = world.target.template.to_string();
-            self.history
-                .readiness
-                .observe(&template, ready, observation.replicas, at);
+            self.history.readiness.observe(&template, ready, replicas, at);
         }
-        let decision = decide(&policy, &observation, &self.history, at);
+        let (metrics, pods) = (&world.object.spec.metrics, world.target.pods.at(now));
+        let results: Vec<_> = metrics
+            .iter()
+            .map(|metric| self.read(metric, world, &pods, now))
+            .collect();
+        let decision = self.decide_on(&results, world, now);
         if !decision.needs_probe {
             return decision;
         }
-        for (metric, read) in world.object.spec.metrics.iter().zip(&mut observation.readings) {
-            let replicas = world.target.replicas;
-            let expected = Expected {
-                max_sample_age: metric.max_sample_age,
-                replicas,
-                replicas_before: decision
-                    .history
-                    .changes
-                    .replicas_before(metric.look_back(), at, replicas),
-                // Of a metric of every pod those without a series are reckoned one by one.
-                ready: world
-                    .target
-                    .ready(now)
-                    .filter(|_| !metric.per_pod)
-                    .map(|ready| ready.min(replicas)),
-            };
-            let changes = &decision.history.changes;
-            let context = Context {
-                expected,
-                have_replicas_come: changes.have_replicas_come(metric.look_back(), at),
-            };
-            let reading = probe(metric, world.series, now, read.reading.clone(), &context);
-            read.reading = self.proven(reading, metric, world, now);
-        }
-        decide(&policy, &observation, &self.history, at)
+        let probe = |(metric, result): (&Metric, Checked)| {
+            let workload = Workload::new(replicas, ready, &decision.history, metric.look_back(), at);
+            self.probes(metric, world, now)
+                .before_change(result, &metric.context(workload))
+        };
+        self.decide_on(&metrics.iter().zip(results).map(probe).collect::<Vec<_>>(), world, now)
     }
 
-    fn observe(&mut self, world: &World<'_>, now: SignedDuration) -> Observation {
-        let spec = &world.object.spec;
+    fn decide_on(&self, results: &[Checked], world: &World, now: SignedDuration) -> Decision {
+        let (spec, at) = (&world.object.spec, self.clock(now));
+        let (mut readings, mut details) = (Vec::new(), Details::default());
+        for (metric, result) in spec.metrics.iter().zip(results) {
+            let name = &metric.policy.name;
+            let since = at.saturating_sub(metric.planned.spans()).unwrap_or(at);
+            let samples = result
+                .amounts
+                .iter()
+                .map(|(pod, &value)| (pod.clone(), PodSample { value, since }));
+            readings.push(MetricReading {
+                name: name.clone(),
+                reading: result.reading.clone(),
+                pods: metric.per_pod.then(|| samples.collect()),
+            });
+            let findings = result.causes.iter().map(|cause| Finding::new(name, cause.clone()));
+            details.findings.extend(findings);
+        }
         let skew = world.skew + self.clock;
-        let pods = world.target.pods.at(now);
-        let readings = spec.metrics.iter().map(|metric| self.read(metric, world, &pods, now));
-        Observation {
+        let observation = Observation {
             replicas: world.target.replicas,
             ready: world.target.ready(now),
-            readings: readings.collect(),
-            pods: spec.metrics.iter().any(|metric| metric.per_pod).then_some(pods),
+            readings,
+            pods: spec
+                .metrics
+                .iter()
+                .any(|metric| metric.per_pod)
+                .then(|| world.target.pods.at(now)),
             rollout: world.target.rollout(),
             clock_skew: (skew.abs() > allowed_skew(spec.interval)).then_some(skew),
             standing: match world.object.mode {
                 Mode::Active => Standing::Acts,
                 Mode::DryRun | Mode::Paused => Standing::Reports,
             },
+        };
+        decide_with(&spec.policy(), &observation, &details, &self.history, at)
+    }
+
+    fn probes<'a>(&self, metric: &'a Metric, world: &'a World, now: SignedDuration) -> Probes<'a> {
+        Probes {
+            metric,
+            series: &world.series,
+            at: now,
+            responded_for: self.answering_since.map(|since| now - since),
         }
     }
 
-    fn read(&mut self, metric: &Metric, world: &World<'_>, pods: &[Pod], now: SignedDuration) -> MetricReading {
-        let name = metric.policy.name.as_str();
-        let answers = world.answers(name);
+    fn read(&mut self, metric: &Metric, world: &World, pods: &[Pod], now: SignedDuration) -> Checked {
+        let answers = world.answers(&metric.policy.name);
         if let Answers::Fails(class) = answers {
             // Where the query is at fault, the source has spoken (`crates/promql/src/health.rs`).
             let spoke = matches!(
@@ -210,58 +220,21 @@ impl Operator {
                     | FailureClass::WrongResultType
             );
             self.answering_since = spoke.then(|| self.answering_since.unwrap_or(now));
-            return MetricReading::one(name, Reading::Failed(Failure::of(class)));
+            return Reading::Failed(Failure::of(class)).into();
         }
         self.answering_since.get_or_insert(now);
-        let of_pods = metric.per_pod.then(|| {
-            let names = pods.iter().map(|pod| pod.name.clone()).collect();
-            metric.query.read_pods(world.series, now, &names)
-        });
-        let (reading, amounts) = match of_pods {
-            None => (metric.query.read(world.series, now), None),
-            Some(OfPods { reading, amounts }) => (reading, Some(amounts)),
-        };
-        // That there is no series of ours proves nothing while there are others.
-        let only_others = amounts.is_some()
-            && matches!(reading, Reading::Missing { .. })
-            && metric.query.finds_any(world.series, now);
-        let reading = match (reading, answers) {
-            (reading, Answers::WithWarning) => reading.warned(),
-            (reading, Answers::Well) if !only_others => self.proven(reading, metric, world, now),
-            (reading, Answers::Well | Answers::Fails(_)) => reading,
-        };
-        let at = self.clock(now);
-        let since = at.saturating_sub(metric.spans()).unwrap_or(at);
-        let sample = |(pod, value)| (pod, PodSample { value, since });
-        MetricReading {
-            name: name.to_owned(),
-            reading,
-            pods: amounts.map(|amounts| amounts.into_iter().map(sample).collect()),
-        }
+        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
+        let workload = Workload::new(replicas, ready, &self.history, metric.look_back(), self.clock(now));
+        let names = pods.iter().map(|pod| pod.name.clone()).collect();
+        let probes = self.probes(metric, world, now);
+        probes.measure(&names, answers == Answers::WithWarning, &metric.context(workload))
     }
 
-    /// Whether an absence can be believed, where the policy asks (R4): the source has answered for one look-back, and
-    /// has known targets now and one look-back ago, none of which is down that had the series.
-    fn proven(&self, reading: Reading, metric: &Metric, world: &World<'_>, now: SignedDuration) -> Reading {
-        let policy = &metric.policy;
-        if policy.when_missing != WhenMissing::Zero && policy.when_nan != WhenNan::Zero {
-            return reading;
-        }
-        let look_back = metric.look_back();
-        let answered = self.answering_since.is_some_and(|since| now - since >= look_back);
-        let scrapes = knows_up(world.series, now) && knows_up(world.series, now - look_back);
-        let source_proven = answered && scrapes && !may_be_down(metric, world.series, now);
-        match reading {
-            Reading::Missing { .. } => Reading::Missing { source_proven },
-            Reading::NotANumber { .. } => Reading::NotANumber { source_proven },
-            other => other,
-        }
-    }
-
-    fn write_status(&mut self, world: &mut World<'_>) {
+    fn write_status(&mut self, world: &mut World) {
         let status = Some(Status {
             history: self.history.encode(),
             readiness: self.history.readiness.encode(),
+            estimated_since: self.history.estimated_since.clone(),
             last_replicas: self.history.last_replicas,
             target_uid: world.target.uid,
         });
@@ -287,13 +260,8 @@ fn through_text(history: &History) -> History {
     let mut back = until(&history.shrink);
     back.growth = until(&history.growth).growth;
     back.readiness = Readiness::decode(&history.readiness.encode());
+    back.estimated_since.clone_from(&history.estimated_since);
     back
-}
-
-/// Whether Prometheus has a target at a time.
-fn knows_up(series: &[Series], at: SignedDuration) -> bool {
-    let up = Selector::of_metric("up");
-    up.instant(series, at).next().is_some()
 }
 
 impl Outcome {

@@ -8,6 +8,7 @@
 //!     bounds MIN MAX                              # required, as is one metric
 //!     interval TIME
 //!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME] [perPod]
+//!         [dataChecks ?]                          # on the same line
 //!     scaleUp|scaleDown [window TIME] [tolerance N] [select ?] [pods|percent N per TIME]...
 //!     cooldown [up TIME] [down TIME]
 //!     fallback after TIME minReplicas N

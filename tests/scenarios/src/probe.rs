@@ -1,211 +1,288 @@
-//! What is found behind a number (R1, R2): what `autoscaler-promql` asks Prometheus for, counted from the series of the
-//! scenario. Whether the number is then believed is judged by the core.
+//! Answers the probes of the operator's data checks from the series of a scenario.
 //!
-//! A test keeps the counting and the asking equal: `tests/scenarios_against_prometheus.rs`.
+//! `tests/scenarios_against_prometheus.rs` checks that a real Prometheus leads the checks to the same results.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use autoscaler_core::coverage::ended::{Ends, LINGERS, may_just_have_ended, without_ended};
-use autoscaler_core::coverage::{self, Coverage, Expected, Fill, judge};
-use autoscaler_core::{Quantity, Reading};
-use jiff::SignedDuration;
+use autoscaler_core::coverage::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
+use autoscaler_core::{Failure, Reading};
+use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+use autoscaler_promql::checks::{self, HISTORY, Store};
+use autoscaler_promql::plan::Correction;
+use autoscaler_promql::{Checked, Leaf, OfPods, ProbeContext};
+use futures::FutureExt;
+use jiff::{SignedDuration, Timestamp};
 
-use crate::query::Query;
 use crate::scenario::Metric;
-use crate::series::{LOOKBACK_DELTA, Labels, NAME, Selector, Series};
+use crate::series::{LOOKBACK_DELTA, Labels, Selector, Series};
 
 /// Where the target of every scenario is.
 pub const NAMESPACE: &str = "default";
 /// What it is called. Its pods are `web-0`, `web-1` and so on.
 pub const STATEFUL_SET: &str = "web";
 
-/// What the series behind a number are compared with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Context {
-    /// For their coverage.
-    pub expected: Expected,
-    /// Whether replicas came within the look-back.
-    pub have_replicas_come: bool,
+const NOW: SignedDuration = SignedDuration::ZERO;
+
+/// The probes of one metric at one time.
+#[derive(Debug, Clone, Copy)]
+pub struct Probes<'a> {
+    /// The metric.
+    pub metric: &'a Metric,
+    /// All series of the scenario.
+    pub series: &'a [Series],
+    /// The time.
+    pub at: SignedDuration,
+    /// For how long the source has responded without a gap.
+    pub responded_for: Option<SignedDuration>,
 }
 
-/// The reading in hand, with what the series behind it say.
-pub fn probe(metric: &Metric, series: &[Series], at: SignedDuration, reading: Reading, context: &Context) -> Reading {
-    if !reading.is_unprobed() {
-        return reading;
+impl<'a> Probes<'a> {
+    /// Evaluates the query, and runs the checks of every evaluation. `pods` are the target's, for `perPod`.
+    pub fn measure(&self, pods: &BTreeSet<String>, is_warned: bool, context: &ProbeContext) -> Checked {
+        let mut result = self.evaluate(self.series, self.at, pods);
+        let has_only_others =
+            matches!(result.reading, Reading::Missing { .. }) && self.metric.query.finds_any(self.series, self.at);
+        if is_warned {
+            result.reading = result.reading.warned();
+        }
+        let may_be_zero = !(is_warned || has_only_others && context.is_checked);
+        let checked = checks::after_query(self, self.metric.planned.plan().ok(), result, may_be_zero, context);
+        checked.now_or_never().expect("no probe of a scenario waits")
     }
-    let coverage = narrowest(metric, series, at);
-    let judged = judge(reading, std::slice::from_ref(&coverage), &context.expected);
-    // In a rate a series that has ended counts for as long as it lived, and in a metric of every pod not at all.
-    if judged.value().is_none() || metric.query.range.is_some() || metric.per_pod {
-        return judged;
-    }
-    let ends = ends(metric, series, at);
-    // Where some have ended, others may just have.
-    let may_have_ended =
-        ends.any(&coverage) || may_just_have_ended(&coverage, &context.expected, context.have_replicas_come);
-    let Some(silence) = ends.silence().filter(|_| may_have_ended) else {
-        return judged;
-    };
-    let living = |ago| living(&metric.query, series, (at, silence), ago);
-    let earlier = living(silence).max(living(silence * 2));
-    living(SignedDuration::ZERO).map_or_else(
-        || judged.clone(),
-        |living| without_ended(judged.clone(), living, earlier),
-    )
-}
 
-fn ends(metric: &Metric, series: &[Series], at: SignedDuration) -> Ends {
-    let selector = &metric.query.selector;
-    let within = |range| selector.all(series).map(move |series| series.range(at, range).len());
-    let look_back = metric.over().filter(|range| coverage::is_fill_looked_at(*range));
-    Ends {
-        oldest: selector.instant(series, at).map(|sample| at - sample.at).max(),
-        samples: count(within(LINGERS).max().unwrap_or_default()),
-        within: look_back.map_or(0, |range| count(within(range).filter(|samples| *samples > 0).count())),
+    /// Runs the checks before a change of the replica count.
+    pub fn before_change(&self, measured: Checked, context: &ProbeContext) -> Checked {
+        let Some(plan) = self
+            .metric
+            .planned
+            .plan()
+            .ok()
+            .filter(|_| measured.reading.is_unprobed())
+        else {
+            return measured;
+        };
+        let checked = checks::before_change(self, plan, measured.into_result(), context);
+        checked.now_or_never().expect("no probe of a scenario waits")
     }
-}
 
-/// The number so long ago without series that have no sample since, or, for the present one, have been silent for so long; 0 without
-/// any.
-fn living(
-    query: &Query,
-    series: &[Series],
-    (at, silence): (SignedDuration, SignedDuration),
-    ago: SignedDuration,
-) -> Option<Quantity> {
-    let since = silence.max(ago);
-    let living = series.iter().filter(|series| !series.range(at, since).is_empty());
-    match query.read(&living.cloned().collect::<Vec<_>>(), at - ago) {
-        Reading::Missing { .. } => Some(Quantity::ZERO),
-        other => other.value(),
-    }
-}
-
-/// Of a metric with `perPod` the series of the target's own pods only, or else of the namespace, if there are any.
-fn narrowest(metric: &Metric, series: &[Series], at: SignedDuration) -> Coverage {
-    let Query { selector, .. } = &metric.query;
-    let is_up = |series: &Series| series.labels.get(NAME).is_some_and(|name| name == "up");
-    let is_ours = |series: &Series| series.labels.get("namespace").is_some_and(|name| name == NAMESPACE);
-    let is_of_our_pods = |series: &Series| is_ours(series) && own_pod(&series.labels).is_some();
-    let narrower: [&dyn Fn(&Series) -> bool; 2] = [&is_of_our_pods, &is_ours];
-    for is_own in narrower.into_iter().filter(|_| metric.per_pod) {
-        let own = series.iter().filter(|series| is_up(series) || is_own(series));
-        let found = coverage(metric, selector, &own.cloned().collect::<Vec<_>>(), at);
-        if found.now > 0 || found.before > 0 {
-            return found;
+    fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> OfPods {
+        if self.metric.per_pod {
+            self.metric.query.read_pods(series, at, pods)
+        } else {
+            self.metric.query.read(series, at).into()
         }
     }
-    coverage(metric, selector, series, at)
-}
 
-fn coverage(metric: &Metric, selector: &Selector, series: &[Series], at: SignedDuration) -> Coverage {
-    let (range, look_back) = (metric.query.range, metric.look_back());
-    let newest = selector.instant(series, at).map(|sample| sample.at).max();
-    let own_pods: BTreeSet<_> = selector
-        .instant(series, at)
-        .filter_map(|sample| own_pod(sample.labels))
-        .collect();
-    let filled = |at, range| selector.all(series).map(move |series| series.range(at, range).len());
-    let in_range = |at, range| filled(at, range).filter(|samples| *samples > 0).count();
-    let instant = |at| selector.instant(series, at).count();
-    let age = newest.map(|newest| at - newest);
-    let (now, age) = match range {
-        // Older than an instant selector looks back, and no older than the range.
-        Some(range)
-            if instant(at) == 0
-                && in_range(at, range) > 0
-                && range > LOOKBACK_DELTA
-                && coverage::is_fill_looked_at(range) =>
-        {
-            (in_range(at, range), Some(range))
+    fn leaf(&self) -> &Leaf {
+        &self
+            .metric
+            .planned
+            .plan()
+            .expect("only a planned query is probed")
+            .leaves[0]
+    }
+
+    fn up(&self) -> Vec<&'a Series> {
+        let is_up = |series: &&Series| series.labels[crate::series::NAME] == "up";
+        self.series.iter().filter(is_up).collect()
+    }
+
+    /// Returns the scrape targets that no Prometheus could scrape at a time.
+    fn down(&self, at: SignedDuration) -> BTreeSet<ScrapeTarget> {
+        &self.targets(false, at) - &self.targets(true, at)
+    }
+
+    /// Returns the scrape targets whose `up` had this value at a time.
+    fn targets(&self, is_up: bool, at: SignedDuration) -> BTreeSet<ScrapeTarget> {
+        let samples = self.up().into_iter().filter_map(|up| up.instant(at));
+        let matching = samples.filter(|up| (up.value > 0.0) == is_up);
+        matching.map(|up| target(up.labels)).collect()
+    }
+
+    fn current_of(&self, scope: &[&Series]) -> Current {
+        let at = self.at;
+        let samples = || scope.iter().filter_map(|series| series.instant(at));
+        let suppliers = |at| {
+            let samples = scope.iter().filter_map(|series| series.instant(at));
+            let supplier = |labels: &Labels| ["job", "instance", "pod", "id"].map(|label| labels.get(label).cloned());
+            count(samples.map(|sample| supplier(sample.labels)).collect::<BTreeSet<_>>())
+        };
+        let had = scope.iter().filter(|series| series.has_sample(at, HISTORY));
+        let had: BTreeSet<_> = had.map(|series| target(&series.labels)).collect();
+        Current {
+            series: count(samples()),
+            newest: samples().map(|sample| at - sample.at).min(),
+            oldest: samples().map(|sample| at - sample.at).max(),
+            suppliers: suppliers(at),
+            suppliers_before: suppliers(at - self.metric.look_back()),
+            pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
+            pods_left_out: 0,
+            down: &had & &self.down(at),
         }
-        // A series that ended without a marker lingers in an instant selector, while its range is empty. It did so before, too.
-        Some(range) => (instant(at).min(in_range(at, range)), age),
-        None => (instant(at), age),
-    };
-    let of_range = range.filter(|range| *range == look_back && coverage::is_fill_looked_at(*range));
-    let before = of_range.map_or(usize::MAX, |range| in_range(at - range, range));
-    let before = count(instant(at - look_back).min(before));
-    let fill = range.filter(|range| coverage::is_fill_looked_at(*range)).map(|range| {
-        let most = |ago| count(filled(at - ago, range).max().unwrap_or_default());
-        Fill::Samples {
-            now: most(SignedDuration::ZERO),
-            lately: most(range).max(most(LOOKBACK_DELTA + range)),
-        }
-    });
-    Coverage {
-        age,
-        now: count(now),
-        before,
-        old: before,
-        back: range.map_or(0, |range| back(selector, series, at, range)),
-        down: down_targets(selector, series, at, &coverage::had_series(look_back)),
-        own_pods: count(own_pods.len()),
-        over: metric.over(),
-        fill: fill.unwrap_or(Fill::NotAsked),
+    }
+
+    /// Counts the series that a failed scrape had interrupted when the range began.
+    fn resumed(&self, scope: &[&Series], at: SignedDuration, range: SignedDuration) -> u64 {
+        let [first, second] = down_as_it_began(range).map(|ago| self.down(at - ago));
+        let (down, earlier) = (&first & &second, had_series_before_the_range(range));
+        count(scope.iter().filter(|series| {
+            let existed = |ago: &SignedDuration| series.instant(at - *ago).is_some();
+            existed(&NOW) && down.contains(&target(&series.labels)) && earlier.iter().any(existed)
+        }))
     }
 }
 
-/// Series that a failed scrape had taken away as the range began.
-fn back(selector: &Selector, series: &[Series], at: SignedDuration, range: SignedDuration) -> u64 {
-    let labels = |ago: &SignedDuration| -> BTreeSet<&Labels> {
-        selector
-            .instant(series, at - *ago)
-            .map(|sample| sample.labels)
-            .collect()
-    };
-    let had: BTreeSet<&Labels> = coverage::had_series_before_the_range(range)
-        .iter()
-        .flat_map(labels)
-        .collect();
-    let down = coverage::down_as_it_began(range).map(|ago| down(series, at - ago));
-    let was_down = |labels: &Labels| {
-        let is_among = |down: &Vec<Labels>| down.iter().any(|up| scrape_target(up) == scrape_target(labels));
-        down.iter().all(is_among)
-    };
-    let now = labels(&SignedDuration::ZERO);
-    count(now.intersection(&had).filter(|labels| was_down(labels)).count())
+impl<'a> Store for Probes<'a> {
+    type Scope = Vec<&'a Series>;
+
+    async fn current(&self, _: &Leaf, _: &Reading) -> Result<(Self::Scope, Current), Failure> {
+        let all: Vec<_> = self.metric.query.selector.all(self.series).collect();
+        let is_in_namespace = |labels: &Labels| labels.get("namespace").is_some_and(|name| name == NAMESPACE);
+        let is_of_own_pod = |labels: &Labels| is_in_namespace(labels) && own_pod(labels).is_some();
+        let narrower: [&dyn Fn(&Labels) -> bool; 2] = [&is_of_own_pod, &is_in_namespace];
+        for is_in_scope in narrower.into_iter().filter(|_| self.metric.per_pod) {
+            let scope: Vec<_> = all
+                .iter()
+                .copied()
+                .filter(|series| is_in_scope(&series.labels))
+                .collect();
+            let current = self.current_of(&scope);
+            if current.has_any() {
+                return Ok((scope, current));
+            }
+        }
+        let current = self.current_of(&all);
+        Ok((all, current))
+    }
+
+    async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure> {
+        let (at, leaf) = (self.at - delay, self.leaf());
+        let samples = |range, ago| {
+            let samples = scope.iter().map(move |series| count(series.range(at - ago, range)));
+            samples.filter(|samples| *samples > 0)
+        };
+        let most = |range, ago| samples(range, ago).max().unwrap_or_default();
+        let mut found = Range::default();
+        if leaf.range.is_none() {
+            found.most_recent = most(LOOKBACK_DELTA, NOW);
+        }
+        if leaf.over_time {
+            found.series_before = match leaf
+                .range
+                .filter(|range| *range > LOOKBACK_DELTA && is_fill_looked_at(*range))
+            {
+                Some(range) => count(samples(range, leaf.look_back)),
+                None => count(scope.iter().filter_map(|series| series.instant(at - leaf.look_back))),
+            };
+        }
+        if leaf.over_time && is_fill_looked_at(leaf.look_back) {
+            found.series = count(samples(leaf.look_back, NOW));
+        }
+        if let Some(range) = leaf.range {
+            found.series = found.series.max(count(samples(range, NOW)));
+            (found.most, found.fewest) = (most(range, NOW), samples(range, NOW).min().unwrap_or_default());
+            if is_fill_looked_at(range) {
+                found.most_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
+            }
+            found.resumed = self.resumed(scope, at, range);
+        }
+        Ok(found)
+    }
+
+    async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure> {
+        let (at, look_back) = (self.at - delay, self.leaf().look_back);
+        let had = scope.iter().filter(|series| series.has_sample(at, look_back));
+        let had = &had.map(|series| target(&series.labels)).collect() & &self.targets(true, at);
+        Ok(self
+            .up()
+            .iter()
+            .filter(|up| had.contains(&target(&up.labels)))
+            .any(|up| {
+                let scrapes = count(up.range(at, look_back).iter().filter(|(_, up)| *up > 0.0));
+                let expected = count(up.range(at - look_back - LOOKBACK_DELTA, look_back));
+                expected > 0 && scrapes * 10 >= expected * 9
+            }))
+    }
+
+    async fn past_pods(&self, scope: &Self::Scope) -> Result<Vec<PodSeries>, Failure> {
+        let had = scope.iter().filter(|series| series.has_sample(self.at, HISTORY));
+        Ok(own_pods(had.map(|series| (&series.labels, NOW))))
+    }
+
+    async fn scrapes(&self, _: &Self::Scope) -> Result<Scrapes, Failure> {
+        let up = self.up();
+        let current = || up.iter().filter_map(|up| up.instant(self.at));
+        Ok(Scrapes {
+            up: own_pods(current().filter(|up| up.value > 0.0).map(|up| (up.labels, NOW))),
+            known: self.past_pods(&up).await?,
+            jobs: current().map(|up| target(up.labels).job).collect(),
+        })
+    }
+
+    async fn last_sample(&self, _: &Self::Scope, _: &ScrapeTarget) -> Option<Timestamp> {
+        // Only a message uses the time.
+        None
+    }
+
+    async fn corrected(&self, correction: &Correction<'_>) -> Option<OfPods> {
+        let (adjustment, ago) = (correction.selectors[0], correction.ago);
+        let at = self.at - adjustment.delay - ago;
+        let pods = self.series.iter().filter_map(|series| own_pod(&series.labels));
+        let pods = pods.filter(|_| self.metric.per_pod).map(str::to_owned).collect();
+        // On Prometheus, `fades_rates` changes nothing.
+        let Some(within) = adjustment
+            .living_within
+            .map(|within| if ago.is_zero() { within } else { ago })
+        else {
+            return Some(self.evaluate(self.series, at, &pods));
+        };
+        let living = self.metric.query.selector.all(self.series);
+        let living: Vec<_> = living
+            .filter(|series| series.has_sample(self.at, within))
+            .cloned()
+            .collect();
+        Some(self.evaluate(&living, at, &pods))
+    }
+
+    fn has_responded_for(&self, look_back: SignedDuration) -> bool {
+        self.responded_for >= Some(look_back)
+    }
+
+    async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {
+        let up = Selector::of_metric("up");
+        let has_up = |at| up.instant(self.series, at).next().is_some();
+        Ok(has_up(self.at) && has_up(self.at - look_back))
+    }
 }
 
-/// Whether an absence of the query's series may be that of the targets which had them (R4).
-pub(crate) fn may_be_down(metric: &Metric, series: &[Series], at: SignedDuration) -> bool {
-    let times = coverage::had_series_before_the_absence(metric.look_back());
-    // Where the query names no metric nobody can say whose series are absent.
-    !metric.query.is_probeable() || down_targets(&metric.query.selector, series, at, &times) > 0
+/// Groups series by the target's pod and scrape target, each with its lowest age.
+fn own_pods<'a>(series: impl Iterator<Item = (&'a Labels, SignedDuration)>) -> Vec<PodSeries> {
+    let mut ages = BTreeMap::new();
+    for (labels, age) in series {
+        if let Some(pod) = own_pod(labels) {
+            let lowest = ages.entry((pod.to_owned(), target(labels))).or_insert(age);
+            *lowest = age.min(*lowest);
+        }
+    }
+    let pods = ages.into_iter();
+    pods.map(|((pod, target), age)| PodSeries { pod, target, age })
+        .collect()
 }
 
-/// Scrape targets that had such series at one of these times and are down now.
-fn down_targets(selector: &Selector, series: &[Series], at: SignedDuration, times: &BTreeSet<SignedDuration>) -> u64 {
-    let had: Vec<&Labels> = times
-        .iter()
-        .flat_map(|ago| selector.instant(series, at - *ago))
-        .map(|sample| sample.labels)
-        .collect();
-    let is_ours = |up: &&Labels| had.iter().any(|had| scrape_target(had) == scrape_target(up));
-    count(down(series, at).iter().filter(is_ours).count())
+fn target(labels: &Labels) -> ScrapeTarget {
+    let [job, instance] = ["job", "instance"].map(|label| labels.get(label).cloned().unwrap_or_default());
+    ScrapeTarget { job, instance }
 }
 
-/// The scrape targets that were down at this time.
-fn down(series: &[Series], at: SignedDuration) -> Vec<Labels> {
-    let up = Selector::of_metric("up");
-    let down = up.instant(series, at).filter(|up| up.value.abs() < f64::EPSILON);
-    down.map(|up| up.labels.clone()).collect()
-}
-
-/// What a scrape target is known by; Prometheus takes a label that is not there as empty.
-fn scrape_target(labels: &Labels) -> [&str; 2] {
-    ["job", "instance"].map(|label| labels.get(label).map_or("", String::as_str))
-}
-
-/// The pod that a series belongs to, if it is one of the target's. A server of a single namespace may not label it.
-fn own_pod(labels: &Labels) -> Option<(&str, &str)> {
+/// Returns the pod that a series belongs to, if it is one of the target's. The namespace label may be absent.
+fn own_pod(labels: &Labels) -> Option<&str> {
     let namespace = labels.get("namespace").map_or("", String::as_str);
     let pod = labels.get("pod")?;
     let ordinal = pod.strip_prefix(STATEFUL_SET)?.strip_prefix('-')?;
     let is_own = !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit());
-    (is_own && ["", NAMESPACE].contains(&namespace)).then_some((namespace, pod))
+    (is_own && ["", NAMESPACE].contains(&namespace)).then_some(pod)
 }
 
-fn count(number: usize) -> u64 {
-    u64::try_from(number).unwrap_or(u64::MAX)
+fn count(items: impl IntoIterator) -> u64 {
+    items.into_iter().count() as u64
 }

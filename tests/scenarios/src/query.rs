@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
+use autoscaler_promql::OfPods;
 use jiff::SignedDuration;
 
 use crate::probe::NAMESPACE;
@@ -19,22 +20,6 @@ pub struct Query {
     pub selector: Selector,
     /// The range of `rate`, if it is one.
     pub range: Option<SignedDuration>,
-}
-
-/// What a query tells of some pods.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OfPods {
-    /// The sum, and whether it can be believed.
-    pub reading: Reading,
-    /// The amounts by the names of the pods.
-    pub amounts: BTreeMap<String, Quantity>,
-}
-
-impl From<Reading> for OfPods {
-    fn from(reading: Reading) -> Self {
-        let amounts = BTreeMap::new();
-        Self { reading, amounts }
-    }
 }
 
 impl Query {

@@ -1,7 +1,7 @@
 //! The words that `because` is made of: the trail of a decision without its numbers.
 
 use autoscaler_core::decision::{Asked, Basis, MetricStep, Part};
-use autoscaler_core::{Decision, Direction, FailureClass, LimitCause, PartialCause, Reading, Rollout, Trail};
+use autoscaler_core::{Cause, Decision, Direction, FailureClass, LimitCause, PartialCause, Reading, Rollout, Trail};
 
 /// The autoscaler is paused.
 pub const PAUSED: &str = "paused";
@@ -13,7 +13,7 @@ pub const CORRECTED: &str = "corrected";
 const NOTHING_ASKED: &str = "nothing-asked";
 
 /// Every word with what it says of the decision, those of one meaning together.
-pub const WORDS: [(&[&str], &str); 29] = [
+pub const WORDS: [(&[&str], &str); 32] = [
     (&[PAUSED], "the mode is Paused: nothing is measured"),
     (
         &[CONTENDED],
@@ -29,16 +29,18 @@ pub const WORDS: [(&[&str], &str); 29] = [
         "the reading is in this state (R1, R4)",
     ),
     (
-        &[
-            "warning",
-            "fewer-series",
-            "targets-down",
-            "young-series",
-            "unknown-fill",
-            "fewer-pods",
-        ],
-        "the reading is Partial, for this reason (R2, R3)",
+        &["warning", "targets-down", "young-series", "samples-stopped"],
+        "the reading is Partial, or an absence is not proven, for this reason (R2, R3, R4)",
     ),
+    (
+        &["unscraped-pods", "silent-pods"],
+        "the result lacks the load of some of the target's pods (R2)",
+    ),
+    (
+        &["estimate"],
+        "those pods count as fully loaded, which limits the scale-down (R2)",
+    ),
+    (&["late-samples"], "the result at the newest sample counts (R2)"),
     (
         &[
             "source-not-configured",
@@ -134,10 +136,15 @@ pub fn of(decision: &Decision) -> Vec<String> {
         asked,
         corrected,
         limits,
+        findings,
     } = &decision.trail;
     let mut words: Vec<String> = foreign_change.iter().map(|_| "foreign-change".to_owned()).collect();
     for metric in metrics {
-        words.extend(of_metric(metric).map(|word| named(&metric.metric, word)));
+        let causes: Vec<_> = decision
+            .findings(&metric.metric)
+            .filter_map(|it| of_cause(&it.cause))
+            .collect();
+        words.extend(of_metric(metric).chain(causes).map(|word| named(&metric.metric, word)));
     }
     match asked {
         Asked::Nothing => words.push(NOTHING_ASKED.to_owned()),
@@ -155,6 +162,8 @@ pub fn of(decision: &Decision) -> Vec<String> {
             words.extend(decision.floor().map(|_| "fallback".to_owned()));
         }
     }
+    let estimates = findings.iter().filter(|finding| finding.limit.is_some());
+    words.extend(estimates.filter_map(|finding| Some(named(finding.metric.as_ref()?, "estimate"))));
     words.extend(corrected.map(|_| CORRECTED.to_owned()));
     words.extend(limits.iter().map(|limit| match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. }
@@ -173,14 +182,8 @@ fn of_metric(step: &MetricStep) -> impl Iterator<Item = &'static str> {
         Reading::Missing { .. } => Some("missing"),
         Reading::NotANumber { .. } => Some("not-a-number"),
         Reading::TooMany { .. } => Some("too-many-series"),
-        Reading::Partial { cause, .. } => Some(match cause {
-            PartialCause::Warning { .. } => "warning",
-            PartialCause::FewerSeries { .. } => "fewer-series",
-            PartialCause::TargetsDown { .. } => "targets-down",
-            PartialCause::YoungSeries { .. } => "young-series",
-            PartialCause::UnknownFill { .. } => "unknown-fill",
-            PartialCause::FewerPods { .. } => "fewer-pods",
-        }),
+        // Every other cause has a finding.
+        Reading::Partial { cause, .. } => matches!(cause, PartialCause::Warning { .. }).then_some("warning"),
         Reading::Failed(failure) => Some(of_failure(failure.class)),
     };
     let part = match step.part {
@@ -189,6 +192,19 @@ fn of_metric(step: &MetricStep) -> impl Iterator<Item = &'static str> {
         Part::Ignored => Some("ignored"),
     };
     state.into_iter().chain(part)
+}
+
+/// Returns the word of a finding, unless the state of the reading says as much.
+fn of_cause(cause: &Cause) -> Option<&'static str> {
+    match cause {
+        Cause::TargetDown { .. } => Some("targets-down"),
+        Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
+        Cause::SilentPods { .. } => Some("silent-pods"),
+        Cause::RangeNotFull { .. } => Some("young-series"),
+        Cause::SamplesStopped { .. } => Some("samples-stopped"),
+        Cause::LateSamples { .. } => Some("late-samples"),
+        _ => None,
+    }
 }
 
 /// The word of a failure, which is also how a scenario calls for it.

@@ -68,8 +68,8 @@ pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
     mismatches
 }
 
-struct Run<'a> {
-    world: World<'a>,
+struct Run {
+    world: World,
     operator: Operator,
     form: Form,
     interval: SignedDuration,
@@ -79,7 +79,7 @@ struct Run<'a> {
     starts: Option<Continuity>,
 }
 
-impl Run<'_> {
+impl Run {
     fn happen(&mut self, event: &Event) {
         self.evaluate_until(event.time);
         self.world.happen(event);

@@ -1,10 +1,13 @@
 //! What a scenario says, parsed once into types that cannot be wrong.
 
 use autoscaler_core::{
-    Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Replicas, ScalingRules, Seconds, policy,
+    Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Replicas, ScalingRules, Seconds, Target,
+    TargetKind, policy,
 };
+use autoscaler_promql::{PlannedQuery, PodLabels, PodNames, ProbeContext, Workload};
 use jiff::SignedDuration;
 
+use crate::probe::{NAMESPACE, STATEFUL_SET};
 use crate::query::Query;
 use crate::series::Series;
 
@@ -49,12 +52,16 @@ pub struct Metric {
     pub policy: MetricPolicy,
     /// What it asks.
     pub query: Query,
+    /// The same query as the operator plans it.
+    pub planned: PlannedQuery,
     /// The user's word on the look-back.
     pub look_back: Option<SignedDuration>,
     /// The largest age of a sample.
     pub max_sample_age: SignedDuration,
     /// Whether the query has one series for each pod.
     pub per_pod: bool,
+    /// Whether the data checks run: false with `dataChecks Disabled`.
+    pub is_checked: bool,
 }
 
 /// One setting of a policy.
@@ -245,18 +252,19 @@ impl Metric {
         self.look_back.unwrap_or_else(|| self.query.look_back())
     }
 
-    /// The same, if it looks at all of that: without a range only the user's word says so.
-    pub(crate) fn over(&self) -> Option<SignedDuration> {
-        let over_time = self.query.range.is_some() || self.look_back.is_some();
-        over_time.then(|| self.look_back())
-    }
-
-    /// How long a pod must have run before a number tells all of it. What cannot be planned may look back anywhere.
-    pub(crate) fn spans(&self) -> SignedDuration {
-        if self.query.is_probeable() {
-            self.over().unwrap_or_default()
-        } else {
-            self.look_back()
+    /// Returns the context of the data checks for this metric of the scenarios' StatefulSet.
+    pub fn context(&self, workload: Workload) -> ProbeContext {
+        let policy = &self.policy;
+        ProbeContext {
+            is_checked: self.is_checked,
+            when_missing: Some(policy.when_missing),
+            when_nan: policy.when_nan,
+            per_pod: self.per_pod.then(PodLabels::default),
+            can_estimate: policy.target.map(Target::kind) == Some(TargetKind::AverageValue),
+            namespace: NAMESPACE.to_owned(),
+            pod_names: Some(PodNames::of_stateful_set(STATEFUL_SET)),
+            workload,
+            ..ProbeContext::new(self.max_sample_age)
         }
     }
 }

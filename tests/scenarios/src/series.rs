@@ -55,19 +55,25 @@ pub(crate) struct Sample<'a> {
 impl Series {
     /// The numbers in `(at - range, at]`.
     pub(crate) fn range(&self, at: SignedDuration, range: SignedDuration) -> Vec<(SignedDuration, f64)> {
+        self.samples(at, range).collect()
+    }
+
+    /// Returns whether there is a number in `(at - range, at]`.
+    pub(crate) fn has_sample(&self, at: SignedDuration, range: SignedDuration) -> bool {
+        self.samples(at, range).next().is_some()
+    }
+
+    fn samples(&self, at: SignedDuration, range: SignedDuration) -> impl Iterator<Item = (SignedDuration, f64)> {
         let up_to = |time: SignedDuration| self.points.partition_point(|(taken, _)| *taken <= time);
         let within = &self.points[up_to(at - range)..up_to(at)];
-        within
-            .iter()
-            .filter_map(|(time, point)| match point {
-                Point::Value(value) => Some((*time, *value)),
-                Point::Stale => None,
-            })
-            .collect()
+        within.iter().filter_map(|(time, point)| match point {
+            Point::Value(value) => Some((*time, *value)),
+            Point::Stale => None,
+        })
     }
 
     /// The newest number at a time, if the series has not ended.
-    fn instant(&self, at: SignedDuration) -> Option<Sample<'_>> {
+    pub(crate) fn instant(&self, at: SignedDuration) -> Option<Sample<'_>> {
         let newer = self.points.partition_point(|(time, _)| *time <= at);
         let (time, point) = self.points[..newer].last()?;
         match point {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use autoscaler_core::{Replicas, Rollout};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::pods::Pods;
 use crate::scenario::{Answers, Event, Mode, Readiness, RolloutSeen, Scenario, Spec, TimelineEvent};
@@ -11,9 +11,9 @@ use crate::series::Series;
 use crate::time;
 
 /// The world at the present time.
-pub(crate) struct World<'a> {
+pub(crate) struct World {
     /// What Prometheus holds, of all times.
-    pub(crate) series: &'a [Series],
+    pub(crate) series: Vec<Series>,
     /// The autoscaler as the API server has it.
     pub(crate) object: Object,
     /// What it scales.
@@ -39,6 +39,7 @@ pub(crate) struct Object {
 pub(crate) struct Status {
     pub(crate) history: String,
     pub(crate) readiness: String,
+    pub(crate) estimated_since: BTreeMap<String, Timestamp>,
     pub(crate) last_replicas: Option<Replicas>,
     pub(crate) target_uid: u32,
 }
@@ -56,10 +57,10 @@ pub(crate) struct Target {
     pub(crate) pods: Pods,
 }
 
-impl<'a> World<'a> {
-    pub(crate) fn new(scenario: &'a Scenario) -> Self {
+impl World {
+    pub(crate) fn new(scenario: &Scenario) -> Self {
         Self {
-            series: &scenario.series,
+            series: scenario.series.clone(),
             object: Object {
                 spec: scenario.spec.clone(),
                 mode: Mode::Active,

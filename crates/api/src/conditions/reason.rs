@@ -37,6 +37,8 @@ pub const OPERATION_DONE: &str = "OperationDone";
 pub const OPERATION_ABORTED: &str = "OperationAborted";
 /// The reason of the event about an operation that was given up because its autoscaler was deleted and it did not end.
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
+/// The reason of the event about a scale to zero on a query that has had no series for six hours.
+pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 
 /// What is told by an event: its reason, and when it is sent.
 pub const EVENTS: &[(&str, &str)] = &[
@@ -84,6 +86,11 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         SCALE_DOWN_BLOCKED_BY_METRIC,
         "A metric blocks scaling down, and other metrics can be read. If none can be read, the event of Ready says so.",
+    ),
+    (SCALE_DOWN_LIMITED_BY_METRIC, "Pods without data limit a scale-down."),
+    (
+        METRIC_NEVER_SEEN,
+        "The operator has scaled the target to zero on a query that has had no series for 6 hours. If the query is wrong, nothing wakes the target. A Warning.",
     ),
 ];
 
@@ -170,7 +177,8 @@ reasons! {
     TOO_FEW_REPLICAS = "TooFewReplicas", LIMITED, "To allow fewer replicas, lower minReplicas.";
     /// There is no work and minReplicas is 0, but the last replica stays. The message says until when, or why.
     LAST_REPLICA_STAYS = "LastReplicaStays", LIMITED,
-        "If nothing could wake the target, add a metric that has a value without its pods, such as the length of a queue.";
+        "If nothing could wake the target, add a metric that has a value without its pods, such as the length of a queue. \
+         If the query does have one, set dataChecks: Disabled.";
     /// The metrics ask for more replicas than maxReplicas, or the target had more and was corrected. The message says
     /// which.
     TOO_MANY_REPLICAS = "TooManyReplicas", LIMITED,
@@ -187,12 +195,17 @@ reasons! {
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
-        "Repair the metric that the message names. status.currentMetrics says what is wrong with it.";
+        "Repair the metric that the message names. The message also says what ends the hold. If the data is complete, set \
+         dataChecks: Disabled on the metric.";
+    /// Some of the target's pods are not scraped, or have stopped pushing their series. Each counts as one fully loaded
+    /// replica, so a scale-down stops earlier.
+    SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
+        "Check the up series of the target's pods. If some pods have no data on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
     /// or down.
     NO_USABLE_METRIC = "NoUsableMetric", LIMITED,
         "Repair the metrics. `ScalingActive` says what is wrong with them. If the workload must not stay small \
-         meanwhile, set fallback. It has no effect while `Ready` has the reason ProbeFailed.";
+         meanwhile, set fallback.";
     /// A metric had a gap. Its value is too low until the range of the query, such as `[5m]`, is full again. Until then
     /// the target does not scale down.
     DATA_GAP = "DataGap", LIMITED, "Wait until status.nextChangeTime.";
@@ -407,8 +420,8 @@ reasons! {
     WRONG_RESULT_TYPE = "WrongResultType", CANNOT_DECIDE,
         "For a histogram, use histogram_count, histogram_sum or histogram_quantile. For a range, use a function such \
          as rate. With perPod, aggregate by namespace and pod.";
-    /// The query can be read, but the operator could not check the age and coverage of its series. Without this check
-    /// the target does not scale.
+    /// Only version 0.1.0 reports this: the query can be read, but its probe failed. Later versions still scale up, and
+    /// report ScaleDownBlockedByMetric.
     PROBE_FAILED = "ProbeFailed", CANNOT_DECIDE,
         "The message says what failed. If there was no answer in time, make the selectors cheaper (a recording rule \
          with lookBackSeconds), or make the interval longer.";

@@ -31,6 +31,10 @@ pub(super) fn policies(
             && let Some(above) = activation(&path, metric)?
         {
             policy.target = policy.target.map(|target| target.with_activation(above));
+            // Some adapters also return 0 when they have no data.
+            if metric.prometheus.is_none() && metric.when_missing == Some(WhenMissing::Hold) {
+                policy.target = policy.target.map(Target::distrusting_zero);
+            }
         }
         policies.push(policy);
     }
@@ -56,18 +60,30 @@ fn of_metric(
     Ok(MetricPolicy {
         name: name.to_owned(),
         target: target(path, name, metric)?,
-        when_missing: match metric.when_missing.unwrap_or_default() {
-            WhenMissing::Hold => autoscaler_core::WhenMissing::Hold,
-            WhenMissing::Zero => autoscaler_core::WhenMissing::Zero,
-            WhenMissing::Ignore => autoscaler_core::WhenMissing::Ignore,
-        },
-        when_nan: match metric.when_nan.unwrap_or_default() {
-            WhenNan::Hold => autoscaler_core::WhenNan::Hold,
-            WhenNan::Zero => autoscaler_core::WhenNan::Zero,
-        },
+        when_missing: metric.when_missing.unwrap_or_default().into(),
+        when_nan: metric.when_nan.unwrap_or_default().into(),
         look_back: source.map_or_else(|| look_back(name), |_| hpa::LOOK_BACK),
         warm_up: source.map_or(WarmUp::Ready { lasting: GROWTH_SETTLE }, hpa::warm_up),
     })
+}
+
+impl From<WhenMissing> for autoscaler_core::WhenMissing {
+    fn from(when_missing: WhenMissing) -> Self {
+        match when_missing {
+            WhenMissing::Hold => Self::Hold,
+            WhenMissing::Zero => Self::Zero,
+            WhenMissing::Ignore => Self::Ignore,
+        }
+    }
+}
+
+impl From<WhenNan> for autoscaler_core::WhenNan {
+    fn from(when_nan: WhenNan) -> Self {
+        match when_nan {
+            WhenNan::Hold => Self::Hold,
+            WhenNan::Zero => Self::Zero,
+        }
+    }
 }
 
 /// Above which amount a metric wakes the target, if it may have a value without pods.
@@ -160,12 +176,11 @@ fn check_labels(path: &str, labels: &PerPod) -> Result<(), SpecError> {
     check_label(&format!("{path}.namespaceLabel"), labels.namespace_label())
 }
 
-/// It is written into queries as it stands.
+/// Prometheus 3 accepts any name, which the probes write in quotes. A space is more likely a typing error.
 fn check_label(path: &str, name: &str) -> Result<(), SpecError> {
-    let mut characters = name.chars();
-    let first = characters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
-    let is_label = first && characters.all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if !is_label || name.len() > MAX_LABEL_NAME {
+    if !(1..=MAX_LABEL_NAME).contains(&name.chars().count())
+        || name.contains(|c: char| c == ' ' || c.is_ascii_control())
+    {
         return Err(SpecError::new(
             path,
             format!("{name:?} is not the name of a Prometheus label"),

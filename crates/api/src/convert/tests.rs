@@ -262,8 +262,8 @@ fn a_metric_of_an_unknown_kind_does_not_fail_the_policy() {
 )]
 #[case(
     "metrics.0.prometheus.perPod",
-    json!({"podLabel": "pod-name"}),
-    "spec.metrics[0].prometheus.perPod.podLabel: \"pod-name\" is not the name of a Prometheus label"
+    json!({"podLabel": "pod name"}),
+    "spec.metrics[0].prometheus.perPod.podLabel: \"pod name\" is not the name of a Prometheus label"
 )]
 #[case(
     "metrics.0.prometheus.perPod",

@@ -48,6 +48,9 @@ pub(crate) const SOURCES: [&str; 6] = [
 #[x_kube(validation = Rule::new("!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))")
     .message("a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod")
     .field_path(".activationValue"))]
+#[x_kube(validation = Rule::new("!has(self.dataChecks) || has(self.prometheus)")
+    .message("dataChecks is only for a PromQL query")
+    .field_path(".dataChecks"))]
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
     /// label of at most 63 characters, such as publish-rate. Default: made from what is measured, such as cpu.
@@ -119,29 +122,53 @@ pub struct Metric {
     #[schemars(with = "i32", range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
 
-    /// What it means when there is no answer at all: no series, or no sample. Default Hold.
+    /// What it means when there is no result at all: no series, or no sample. Default Hold. If the field is not set, the
+    /// 0 of `... or vector(0)` counts as Zero, and an adapter's 0 is no work.
     ///
-    /// Hold: the load is unknown, so the target does not scale down.
+    /// Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, an adapter's 0 keeps the
+    /// last replica too.
     ///
     /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see
-    /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a
-    /// scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir,
-    /// Thanos): a scraper that stops looks like no load. An adapter's 0 can mean no load or no data. So a 0 of an
-    /// external or object metric lets the target sleep only with whenMissing: Zero.
+    /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had
+    /// the series is down, or a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one
+    /// store (Mimir, Thanos): a scraper that stops looks like no load.
     ///
     /// Ignore: the decision is made without this metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
-    /// What it means when the query answers NaN or an infinity, such as 0/0 for a ratio without load. Default Hold.
+    /// What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is
+    /// always work: it blocks scaling down, and keeps the last replica.
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. The operator believes this under the same conditions as for whenMissing.
+    /// Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh
+    /// series behind every selector are enough.
     #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
+
+    /// Whether the operator probes the series behind a PromQL query before it scales. Default Enabled.
+    ///
+    /// Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
+    ///
+    /// Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once,
+    /// and the metric is trusted to wake the target. A failed query or a warning still blocks scaling down.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DataChecks")]
+    pub data_checks: Option<DataChecks>,
+}
+
+/// Whether the data checks run for a query.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum DataChecks {
+    /// The operator probes the query's series before it scales.
+    #[default]
+    Enabled,
+    /// The operator scales on the query's result.
+    Disabled,
 }
 
 pub(crate) const SERIES_OR_PER_POD: &str =
@@ -186,6 +213,11 @@ impl Metric {
     /// Its PromQL query, if it has one.
     pub fn query(&self) -> Option<&PrometheusQuery> {
         self.prometheus.as_ref().map(|prometheus| &prometheus.query)
+    }
+
+    /// Returns false if the user has disabled the data checks.
+    pub fn is_checked(&self) -> bool {
+        self.data_checks != Some(DataChecks::Disabled)
     }
 
     /// Its sources but `prometheus`: one at most, if it is valid.

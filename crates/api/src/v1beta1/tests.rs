@@ -118,3 +118,19 @@ fn metrics_in_the_annotation_of_an_old_export_are_not_replaced_by_the_default() 
     let error = parse(&exported).spec.unwrap_err().to_string();
     assert!(error.ends_with("kubectl get hpa.v2.autoscaling"), "{error}");
 }
+
+#[test]
+fn r25_only_an_explicit_hold_distrusts_the_zero_of_an_adapter() {
+    let target = |when_missing: Value| {
+        let external = json!({"metric": {"name": "queue"}, "target": {"averageValue": 5}});
+        let metrics = json!([{"external": external, "whenMissing": when_missing}]);
+        policy_with(json!({"minReplicas": 0, "metrics": metrics}))
+            .unwrap()
+            .metrics[0]
+            .target
+            .unwrap()
+    };
+    assert_eq!(target(json!("Zero")), target(Value::Null));
+    assert_eq!(target(json!("Hold")), target(Value::Null).distrusting_zero());
+    assert_ne!(target(json!("Hold")), target(Value::Null));
+}

@@ -1,3 +1,5 @@
+#![expect(deprecated, reason = "the released function keeps its tests")]
+
 use proptest::prelude::*;
 
 use super::*;

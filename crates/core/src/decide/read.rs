@@ -9,8 +9,8 @@ use crate::history::Gap;
 use crate::per_pod::{PodCounts, PodMetric, PodMetricError, PodProposal};
 use crate::reading::ReadingClass;
 use crate::{
-    Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Observation, Quantity, Question,
-    Reading, Replicas, WhenMissing, WhenNan,
+    Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, MetricPolicy, MetricReading, Observation,
+    Quantity, Question, Reading, Replicas, WhenMissing, WhenNan,
 };
 
 /// What all metrics together ask for.
@@ -102,8 +102,11 @@ impl Pipeline<'_> {
         }
         self.note_gap(metric, &reading);
         let (load, part) = self.load_of(metric, &reading);
+        if self.is_infinite(metric) && !self.history.sleep.is_asleep() {
+            self.trail.findings.push(Finding::new(&metric.name, Cause::Infinite));
+        }
         let proposal = match (metric.target, load) {
-            (Some(target), _) if self.history.sleep.is_asleep() && self.details.infinite.contains(&metric.name) => {
+            (Some(target), _) if self.history.sleep.is_asleep() && self.is_infinite(metric) => {
                 Some(propose_one(target))
             }
             (Some(target), Some(load)) if self.history.sleep.is_asleep() => Some(propose_from_zero(target, load)),
@@ -198,7 +201,7 @@ impl Pipeline<'_> {
             | Reading::Partial { .. }
             | Reading::Failed(_) => false,
         };
-        if zero || reading.class() == ReadingClass::Fresh {
+        if (zero || reading.class() == ReadingClass::Fresh) && !self.is_infinite(metric) {
             self.history.not_fresh_since.remove(&metric.name);
             let part = if zero { Part::AssumedZero } else { Part::Counts };
             return (Some(reading.value().unwrap_or(Quantity::ZERO)), part);
@@ -209,6 +212,10 @@ impl Pipeline<'_> {
             .entry(metric.name.clone())
             .or_insert(self.now);
         (reading.value(), Part::BlocksShrink { since })
+    }
+
+    pub(super) fn is_infinite(&self, metric: &MetricPolicy) -> bool {
+        self.details.infinite.contains(&metric.name)
     }
 
     /// A query that cannot be probed locks shrinking for one look-back after a gap of more than two intervals (R2).

@@ -73,9 +73,9 @@ impl Pipeline<'_> {
     ///
     /// What could not be read, or only in part, for no more than a few evaluations is no recommendation of its own: a pod that is
     /// replaced every few minutes, or a poll that fails now and then, would keep a window from ever ending. The one before it goes on.
-    pub(super) fn remember(&mut self, merged: &Merged) -> Replicas {
+    pub(super) fn remember(&mut self, merged: &Merged, estimate: Replicas) -> Replicas {
         let Merged { proposal, may_shrink } = *merged;
-        let wanted = proposal.unwrap_or(self.current);
+        let wanted = proposal.unwrap_or(self.current).max(estimate);
         // One that may not shrink is not below the present count (R14): merging has seen to that.
         if wanted > self.current || !self.is_brief_trouble() {
             self.history

@@ -9,10 +9,7 @@ use crate::decision::{Basis, MetricStep, Part, Proposal, Rescale};
 use crate::history::{LastReplica, Sleep};
 use crate::policy::Source;
 use crate::ratio::Ratio;
-use crate::{
-    Decision, Direction, Limit, LimitCause, MetricPolicy, Quantity, RateUnit, Replicas, SelectPolicy, Target,
-    WhenMissing,
-};
+use crate::{Decision, Direction, Limit, LimitCause, MetricPolicy, Quantity, RateUnit, Replicas, SelectPolicy, Target};
 
 const ONE: Replicas = Replicas::new(1);
 
@@ -22,7 +19,7 @@ enum Work {
     None,
     /// One poll that fails now and then must not keep a target awake for ever.
     BrieflyUnknown,
-    /// None that this metric knows of, and nobody has declared that this means none.
+    /// None that this metric knows of, but the user says that its absence or its 0 proves nothing.
     MayBeAbsent(String),
     Unknown,
     Some,
@@ -109,15 +106,15 @@ impl Pipeline<'_> {
             return Some(Work::Unknown);
         };
         let (above, load) = (target.activation()?, step.reading.value().unwrap_or_default());
-        // Adapters answer 0 where they know nothing, too.
-        let may_be_absent =
-            target.source() == Source::Adapter && load <= Quantity::ZERO && metric.when_missing != WhenMissing::Zero;
-        Some(match step.part {
-            _ if load > above => Work::Some,
-            Part::BlocksShrink { since } if since > self.long_ago() => Work::BrieflyUnknown,
-            Part::BlocksShrink { .. } => Work::Unknown,
-            Part::Counts | Part::AssumedZero if !may_be_absent => Work::None,
-            Part::Counts | Part::AssumedZero | Part::Ignored => Work::MayBeAbsent(metric.name.clone()),
+        let estimated_since = self.history.estimated_since.get(&metric.name).copied();
+        Some(match step.blocks_since().or(estimated_since) {
+            _ if load > above || self.is_infinite(metric) => Work::Some,
+            Some(since) if since > self.long_ago() => Work::BrieflyUnknown,
+            Some(_) => Work::Unknown,
+            None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
+                Work::MayBeAbsent(metric.name.clone())
+            }
+            None => Work::None,
         })
     }
 

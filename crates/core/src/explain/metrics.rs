@@ -2,20 +2,28 @@
 
 use jiff::Timestamp;
 
-use super::{put, span, time};
+use super::{causes, put, span, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
 use crate::reading::{PartialCause, Question};
-use crate::{Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
+use crate::{Cause, Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// One metric: "metric publish-rate: 173 per replica, target 100, asks for 6".
 pub fn metric(step: &MetricStep) -> String {
+    described(step, "")
+}
+
+/// Describes a metric. The messages of its `findings` replace the coarser cause in its reading.
+fn described(step: &MetricStep, findings: &str) -> String {
     let name = &step.metric;
     let mut text = match step.target.zip(step.proposal) {
         Some((target, proposal)) => format!("metric {name}: {}", proposed(step, target, proposal)),
         None => format!("metric {name}: {}", reading_of(step)),
     };
+    if step.proposal.is_some() && (findings.is_empty() || is_warned(&step.reading)) {
+        text.push_str(&reservation(&step.reading));
+    }
     if let Some(counts) = step.pods {
         text.push_str(&pods(counts, source(step)));
     }
@@ -24,15 +32,49 @@ pub fn metric(step: &MetricStep) -> String {
         Part::Ignored => text.push_str(", left out (whenMissing: Ignore)"),
         Part::BlocksShrink { since } => text.push_str(&blocks(since)),
     }
-    text
+    text + findings
+}
+
+const fn is_warned(reading: &Reading) -> bool {
+    matches!(
+        reading,
+        Reading::Partial {
+            cause: PartialCause::Warning { .. },
+            ..
+        }
+    )
+}
+
+/// Returns the messages of a metric's findings, each after a semicolon. The wake check has a sentence of its own.
+fn findings(decision: &Decision, step: &MetricStep) -> String {
+    let findings = decision.findings(&step.metric);
+    let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
+    findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding))
+}
+
+/// Returns the reading of a metric with its findings, and without its target.
+pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
+    let findings = findings(decision, step);
+    match step.reading.value() {
+        Some(value) if !findings.is_empty() && !is_warned(&step.reading) => format!("{value}{findings}"),
+        _ if decision.findings(&step.metric).any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
+        _ => reading_of(step) + &findings,
+    }
+}
+
+/// Describes the metrics whose missing pods limit a scale-down, if there are any.
+pub fn estimated(decision: &Decision) -> Option<String> {
+    let limits = |step: &&MetricStep| decision.findings(&step.metric).any(|finding| finding.limit.is_some());
+    let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));
+    (!text.is_empty()).then_some(text)
 }
 
 /// The same within its decision: without replicas other things count (R25).
 pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     if decision.is_asleep() {
-        of_a_sleeper(step)
+        of_a_sleeper(decision, step)
     } else {
-        metric(step)
+        described(step, &findings(decision, step))
     }
 }
 
@@ -41,7 +83,7 @@ pub fn metrics(decision: &Decision) -> String {
     match decision.trail.asked {
         // Where none can be used, it is not only scaling down that they block.
         Asked::Unread { .. } => join(decision.metrics().map(|step| match step.part {
-            Part::BlocksShrink { since } => format!("{}, since {}", unusable(step), time(since)),
+            Part::BlocksShrink { since } => format!("{}, since {}", unusable(decision, step), time(since)),
             Part::Counts | Part::AssumedZero | Part::Ignored => metric_of(decision, step),
         })),
         Asked::Nothing | Asked::Disabled | Asked::Merged { .. } => {
@@ -66,9 +108,10 @@ fn blocks(since: Timestamp) -> String {
     format!(", blocks scaling down since {}", time(since))
 }
 
-pub(super) fn unusable(step: &MetricStep) -> String {
+fn unusable(decision: &Decision, step: &MetricStep) -> String {
     let pods = step.pods.map(|counts| pods(counts, source(step))).unwrap_or_default();
     let advice = match step.reading {
+        Reading::Missing { .. } if decision.findings(&step.metric).next().is_some() => "",
         Reading::Missing { .. } => match source(step) {
             Source::Query => " (check the names and labels in its query)",
             Source::Resource | Source::Memory => {
@@ -83,12 +126,12 @@ pub(super) fn unusable(step: &MetricStep) -> String {
         | Reading::Partial { .. }
         | Reading::Failed(_) => "",
     };
-    format!("metric {}: {}{pods}{advice}", step.metric, reading_of(step))
+    format!("metric {}: {}{pods}{advice}", step.metric, reading_in(decision, step))
 }
 
 /// That nothing could be read, with what each metric told instead.
 pub(super) fn unread(decision: &Decision, since: Timestamp, floor: Option<Floor>) -> String {
-    let told = join(decision.metrics().map(unusable));
+    let told = join(decision.metrics().map(|step| unusable(decision, step)));
     let mut text = format!("no metric has been usable since {} ({told})", time(since));
     if let Some(floor) = floor {
         let words = format!("fallback.minReplicas ({})", floor.replicas);
@@ -131,20 +174,24 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         Basis::AboveTarget | Basis::BelowTarget => put(&mut text, format_args!(", asks for {}", proposal.replicas)),
         Basis::AwaitsReplicas => text.push_str(", waiting for replicas that are still starting"),
     }
+    text
+}
+
+/// Returns what qualifies the number of a reading.
+fn reservation(reading: &Reading) -> String {
     match reading {
-        Reading::Partial { cause, .. } => put(&mut text, format_args!(", but {}", partial(cause))),
+        Reading::Partial { cause, .. } => format!(", but {}", partial(cause)),
         Reading::Fresh {
             evidence: Evidence::Lingering { .. },
             ..
-        } => text.push_str(" (some of its series have just ended)"),
+        } => " (some of its series have just ended)".to_owned(),
         Reading::Fresh { .. }
         | Reading::Missing { .. }
         | Reading::NotANumber { .. }
         | Reading::Stale { .. }
         | Reading::TooMany { .. }
-        | Reading::Failed(_) => {}
+        | Reading::Failed(_) => String::new(),
     }
-    text
 }
 
 /// The pods behind a number, if it does not rest on all of them: ", 3 of 5 pods measured (2 starting)".
@@ -197,7 +244,7 @@ pub fn amount(target: Target, amount: Quantity) -> String {
 }
 
 /// One metric of a target without replicas.
-fn of_a_sleeper(step: &MetricStep) -> String {
+fn of_a_sleeper(decision: &Decision, step: &MetricStep) -> String {
     let name = &step.metric;
     match (step.target.and_then(Target::activation), step.proposal) {
         (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
@@ -214,7 +261,7 @@ fn of_a_sleeper(step: &MetricStep) -> String {
             )
         }
         (None, _) if step.target.is_some() => format!("metric {name}: not measured without pods"),
-        (None, _) | (Some(_), None) => format!("{}, so it cannot wake the target", unusable(step)),
+        (None, _) | (Some(_), None) => format!("{}, so it cannot wake the target", unusable(decision, step)),
     }
 }
 
@@ -244,20 +291,19 @@ pub fn reading(reading: &Reading) -> String {
 }
 
 fn failure(failure: &Failure) -> String {
-    let Failure {
-        class,
-        status,
-        question,
-        detail,
-    } = failure;
-    let what = match question {
+    let what = match failure.question {
         Question::Value => "cannot be read",
         Question::Probe => "read, but the check of its age and coverage failed",
     };
-    let why = detail.as_deref().unwrap_or_else(|| class.describe());
-    match status {
-        Some(status) => format!("{what}: {why} (HTTP {status})"),
-        None => format!("{what}: {why}"),
+    format!("{what}: {}", why_failed(failure))
+}
+
+/// Returns why a request failed, with its HTTP status.
+pub fn why_failed(failure: &Failure) -> String {
+    let why = failure.detail.as_deref().unwrap_or_else(|| failure.class.describe());
+    match failure.status {
+        Some(status) => format!("{why} (HTTP {status})"),
+        None => why.to_owned(),
     }
 }
 

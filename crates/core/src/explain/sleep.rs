@@ -1,10 +1,10 @@
 //! Why a target has no replicas, or keeps its last one (R25).
 
 use super::metrics::metrics;
-use super::{reason, time};
+use super::{cause, reason, time};
 use crate::decision::Asked;
 use crate::history::LastReplica;
-use crate::{Decision, Replicas};
+use crate::{Cause, Decision, Replicas};
 
 /// The summary of a target that sleeps on.
 pub(super) fn summary(decision: &Decision) -> Option<String> {
@@ -48,13 +48,16 @@ pub fn last_replica(decision: &Decision) -> Option<String> {
             )
         }
         LastReplica::NothingWakes => {
-            "the last replica stays, because as far as Prometheus shows nothing could wake the target: query series that do not \
-            come from the target's own pods or from a recording rule, such as the length of a queue, and do not divide by the replicas"
-                .to_owned()
+            let findings = decision.trail.findings.iter();
+            let mut findings = findings.filter(|finding| matches!(finding.cause, Cause::CannotWake { .. }));
+            match findings.find_map(|finding| Some((finding.metric.as_ref()?, cause(&finding.cause)))) {
+                Some((metric, why)) => format!("the last replica stays: metric {metric} shows no work, but {why}"),
+                None => "the last replica stays, because no metric could wake the target".to_owned(),
+            }
         }
         LastReplica::MayBeAbsent(metric) => format!(
             "the last replica stays, because metric {metric} may have lost its data: set whenMissing: Zero on it, so that both 0 \
-             and an empty answer mean no work"
+             and an empty result mean no work"
         ),
     })
 }

@@ -51,6 +51,13 @@ impl Readiness {
         lost.map_or(Replicas::ZERO, |(count, _)| *count)
     }
 
+    /// Returns how many replicas turned unready within a time and still are, and when the last of them did.
+    pub fn turned_unready(&self, within: SignedDuration, now: Timestamp) -> Option<(Replicas, Timestamp)> {
+        let (missing, since) = self.missing.last()?;
+        let recent = missing.get().saturating_sub(self.lost(within, now).get());
+        (recent > 0).then_some((Replicas::new(recent), *since))
+    }
+
     /// Whoever takes over does not know what was Ready meanwhile: nothing is missing for longer than since now (R16).
     pub fn interrupted(&mut self, now: Timestamp) {
         let missing = self.missing.pop();

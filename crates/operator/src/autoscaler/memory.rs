@@ -1,7 +1,8 @@
 //! What the evaluations of one autoscaler remember of its target and of their decisions. Pure.
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::history::{Readiness, Stored};
+use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
@@ -14,6 +15,8 @@ use crate::workload::shortage::Shortage;
 pub(crate) struct Memory {
     /// Recommendations and changes of size.
     pub history: History,
+    /// Whether the next leader needs the readiness in the history.
+    pub stores_readiness: bool,
     /// The target that it belongs to.
     pub target_uid: Option<String>,
     /// The sources whose numbers it is made of. Held here, a tenant's client keeps what it knows between evaluations.
@@ -46,8 +49,13 @@ impl Memory {
         if history.uncertain_since != Some(when.now) {
             history.sleep.idle_since = status.idle_since.as_ref().map(|since| since.0);
         }
+        let is_fresh = |metric: &&MetricStatus| metric.reading == ReadingClass::Fresh.as_str();
+        let estimated = status.current_metrics.iter().filter(is_fresh);
+        let estimated = estimated.filter_map(|metric| Some((metric.name.clone(), metric.since.as_ref()?.0)));
+        history.estimated_since = estimated.collect();
         Self {
             history,
+            stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
             sources: Chosen::remembered(status.sources.clone()),
             unconfirmed: None,
@@ -61,7 +69,9 @@ impl Memory {
     pub(super) fn resume_again(&mut self, when: Resumption) {
         let text = &self.history.encode();
         let (last_replicas, asleep_since) = (self.history.last_replicas, self.history.sleep.since);
+        let estimated_since = std::mem::take(&mut self.history.estimated_since);
         self.history = when.history(Stored::Memory { text, last_replicas }, self.history.readiness.clone());
+        self.history.estimated_since = estimated_since;
         self.history.sleep.since = asleep_since;
     }
 

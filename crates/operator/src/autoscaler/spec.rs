@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
-use autoscaler_api::{Mode, SpecError, WhenMissing, WhenNan};
+use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::{Policy, Seconds};
-use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels};
+use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::SignedDuration;
 
 use crate::args::MaxMode;
@@ -50,6 +50,8 @@ pub(crate) struct CompiledSpec {
     pub flaws: Vec<String>,
     /// Where something else than the spec says is followed, in the words that end it.
     pub notes: Vec<String>,
+    /// Whether `spec.membership` is set.
+    pub has_membership: bool,
 }
 
 /// One metric of the spec, by the kind of its source.
@@ -77,10 +79,8 @@ pub(crate) struct QueryMetric {
     pub query: PlannedQuery,
     /// The name of the source that receives the query.
     pub source: String,
-    /// The maximum age of a usable sample.
-    pub max_sample_age: SignedDuration,
-    /// The labels that identify a pod, if the query returns one series for each pod.
-    pub per_pod: Option<PodLabels>,
+    /// The settings of its data checks. Each evaluation adds the target.
+    pub checks: ProbeContext,
 }
 
 impl CompiledSpec {
@@ -109,6 +109,7 @@ impl CompiledSpec {
             metrics,
             interval,
             notes: clamped.into_iter().collect(),
+            has_membership: spec.membership.is_some(),
         })
     }
 
@@ -129,11 +130,16 @@ impl CompiledSpec {
 
     /// Whether the pods of the target have to be known.
     pub(crate) fn needs_pods(&self) -> bool {
-        // Whoever is to sleep has to know whether others than its own pods would tell of work.
-        let sleeps = self.policy.bounds.sleeps_after().is_some();
-        self.metrics
-            .iter()
-            .any(|metric| metric.is_of_pods() || sleeps && metric.as_query().is_some())
+        // The wake check must recognize the series of the target's own pods.
+        let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake();
+        let has_query = self.queries().next().is_some();
+        checks_waking && has_query || self.metrics.iter().any(CompiledMetric::is_of_pods)
+    }
+
+    /// Returns whether a query with `dataChecks: Disabled` makes the wake check unnecessary (R25).
+    pub(crate) fn is_trusted_to_wake(&self) -> bool {
+        self.queries()
+            .any(|metric| !metric.checks.is_checked && metric.checks.per_pod.is_none())
     }
 
     /// Whether a query could not be planned for a reason that passes, such as a limit on threads: it is to be compiled
@@ -188,7 +194,7 @@ impl CompiledMetric {
     /// Returns whether the metric has one value for each pod.
     pub(crate) fn is_of_pods(&self) -> bool {
         match self {
-            Self::Query(metric) => metric.per_pod.is_some(),
+            Self::Query(metric) => metric.checks.per_pod.is_some(),
             Self::Api { api, .. } => api.is_of_pods(),
             Self::Unknown { .. } => false,
         }
@@ -203,26 +209,25 @@ impl QueryMetric {
             series,
         } = prometheus;
         let planned = PlannedQuery::new(&prometheus.query, prometheus.look_back());
-        let planned = match series {
+        let query = match series {
             Some(labels) => planned.with_pick(Pick(labels.clone()), shared_for),
             None => planned,
         };
-        let wants_proof = metric.when_missing == Some(WhenMissing::Zero) || metric.when_nan == Some(WhenNan::Zero);
-        let query = if wants_proof {
-            planned.with_proof_of_absence()
-        } else {
-            planned
-        };
-        let max_sample_age = prometheus.max_sample_age(query.look_back_seconds()).duration();
-        Self {
-            name,
-            query,
-            source: source.as_deref().unwrap_or(DEFAULT).to_owned(),
-            max_sample_age,
+        let checks = ProbeContext {
+            is_checked: metric.is_checked(),
+            when_missing: metric.when_missing.map(Into::into),
+            when_nan: metric.when_nan.unwrap_or_default().into(),
             per_pod: prometheus.per_pod.as_ref().map(|labels| PodLabels {
                 pod: labels.pod_label().to_owned(),
                 namespace: labels.namespace_label().to_owned(),
             }),
+            ..ProbeContext::new(prometheus.max_sample_age(query.look_back_seconds()).duration())
+        };
+        Self {
+            name,
+            query,
+            source: source.as_deref().unwrap_or(DEFAULT).to_owned(),
+            checks,
         }
     }
 }

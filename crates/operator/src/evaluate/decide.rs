@@ -1,11 +1,11 @@
 //! Step 3: the core decides how many. Pure.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, History, Policy, Reading, decide_with};
+use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, decide_with};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, EffectiveMode};
 
 /// What is to be done.
 #[derive(Debug)]
@@ -27,6 +27,17 @@ pub(crate) struct Decided {
     pub seen: Seen,
 }
 
+/// The results of the probes of one evaluation.
+#[derive(Debug)]
+pub(crate) struct Probed {
+    /// The reading of every metric.
+    pub readings: Vec<MetricReading>,
+    /// What the checks found.
+    pub findings: Vec<Finding>,
+    /// The result of the wake check, if it ran.
+    pub would_wake: Option<bool>,
+}
+
 impl Decided {
     /// `has_goal`: members are on the way to a size that was decided before.
     pub(crate) fn of(seen: Seen, history: &History, has_goal: bool) -> Self {
@@ -38,16 +49,27 @@ impl Decided {
 
     /// Whether it would change the size on readings that nobody has looked behind.
     pub(crate) fn needs_probe(&self) -> bool {
-        self.decision.needs_probe || self.free.as_ref().is_some_and(|free| free.needs_probe)
+        self.decision.needs_probe
+            || self.free.as_ref().is_some_and(|free| free.needs_probe)
+            || self.counts_down_on_a_constant()
+    }
+
+    /// Returns whether the countdown to sleep runs on a result that may come from `or vector(0)`, whose proof can fail (R4).
+    fn counts_down_on_a_constant(&self) -> bool {
+        let mut metrics = self.seen.spec.metrics.iter().zip(&self.seen.observation.readings);
+        let may_be_constant = |(metric, read): (&CompiledMetric, &MetricReading)| {
+            let plan = metric.as_query().and_then(|metric| metric.query.plan().ok());
+            read.reading.is_unprobed() && plan.is_some_and(|plan| plan.has_constant)
+        };
+        self.decision.history.sleep.idle_since.is_some() && metrics.any(may_be_constant)
     }
 
     /// What was seen, with what the probes have found.
-    pub(crate) fn probed(self, (readings, would_wake): (Vec<Reading>, Option<bool>)) -> Seen {
+    pub(crate) fn probed(self, probed: Probed) -> Seen {
         let mut seen = self.seen;
-        seen.details.would_wake = would_wake;
-        for (metric, reading) in seen.observation.readings.iter_mut().zip(readings) {
-            metric.reading = reading;
-        }
+        seen.observation.readings = probed.readings;
+        seen.details.findings.extend(probed.findings);
+        seen.details.would_wake = seen.details.would_wake.or(probed.would_wake);
         seen
     }
 }
@@ -77,6 +99,7 @@ impl Plan {
         // What is found after that may be anybody's.
         memory.unconfirmed.take_if(|attempt| attempt.is_over(blocked.now));
         let history = &mut memory.history;
+        history.estimated_since.clear();
         if !(blocked.is_passing && history.acting) {
             // Whatever the reason, from here on we do not act: acting again starts the clocks anew (R14), so what others
             // do to the size meanwhile need not be remembered.

@@ -282,15 +282,21 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
     }
 }
 
-/// Whoever was Ready once is not starting (R8). Only a `value` target asks.
+/// Tracks replicas that were Ready and are not: a `value` target needs them (R8), and so do the data checks (R2).
 fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
     let kinds = spec.policy.metrics.iter().filter_map(|metric| metric.target);
-    let is_asked = kinds.map(Target::kind).any(|kind| kind == TargetKind::Value);
+    let has_value_target = kinds.map(Target::kind).any(|kind| kind == TargetKind::Value);
+    let is_needed = has_value_target || spec.queries().any(|metric| metric.checks.is_checked);
     let readiness = &mut memory.history.readiness;
     match (&target.template, target.ready, target.replicas) {
-        (Some(template), Some(ready), Some(replicas)) if is_asked => readiness.observe(template, ready, replicas, now),
+        (Some(template), Some(ready), Some(replicas)) if is_needed => readiness.observe(template, ready, replicas, now),
         _ => *readiness = Readiness::default(),
     }
+    // Otherwise every pod that becomes Ready would cause a status write.
+    let matters = spec
+        .queries()
+        .any(|it| readiness.turned_unready(it.query.look_back(), now).is_some());
+    memory.stores_readiness = has_value_target || matters;
 }
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {

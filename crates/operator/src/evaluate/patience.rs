@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_core::{FailureClass, Reading, explain};
+use autoscaler_core::{Failure, FailureClass, Reading, explain};
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
@@ -29,21 +29,24 @@ impl Patience {
     /// The same reading; one that did not come in time says how long was waited.
     pub(super) fn explain(self, reading: Reading) -> Reading {
         match reading {
-            // With a status the source gave up, and with a detail another deadline ended the wait.
-            Reading::Failed(failure)
-                if failure.class == FailureClass::Timeout && failure.status.is_none() && failure.detail.is_none() =>
-            {
-                let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
-                Reading::Failed(failure.because(format!("no answer within {}", explain::span(waited))))
-            }
+            Reading::Failed(failure) => Reading::Failed(self.with_length(failure)),
             other => other,
         }
+    }
+
+    /// Adds to a timeout how long the operator waited. With an HTTP status the source gave up, and with a detail
+    /// another deadline ended the wait.
+    pub(super) fn with_length(self, failure: Failure) -> Failure {
+        if failure.class != FailureClass::Timeout || failure.status.is_some() || failure.detail.is_some() {
+            return failure;
+        }
+        let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
+        failure.because(format!("no answer within {}", explain::span(waited)))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use autoscaler_core::Failure;
     use rstest::rstest;
 
     use super::*;

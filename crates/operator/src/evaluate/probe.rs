@@ -1,101 +1,152 @@
-//! Step 4: no probe, no change (R1). Like reading, it borrows nothing of the autoscaler.
+//! Step 4: the data checks before a change (R1), and the wake check (R25). Like reading, it borrows nothing of the autoscaler.
 
-use autoscaler_core::{Decision, MetricReading, Reading};
-use autoscaler_promql::{OwnLabels, OwnPods, PodNames, ProbeContext};
+use autoscaler_core::per_pod::PodSample;
+use autoscaler_core::{Cause, Decision, Finding, History, MetricReading, TargetKind};
+use autoscaler_promql::{Checked, OfPods, PodNames, ProbeContext, Workload};
 use futures::future::{join, join_all};
 use tokio::time::Instant;
 
-use super::decide::Decided;
+use super::decide::{Decided, Probed};
 use super::observe::Seen;
 use super::patience::Patience;
-use crate::autoscaler::spec::CompiledMetric;
+use crate::autoscaler::spec::{CompiledMetric, QueryMetric};
 use crate::context::Context;
 use crate::workload::pods::OwnPod;
 use crate::workload::target::Shape;
 
-/// The readings with what is known of their age and coverage, and whether the target would wake.
-pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> (Vec<Reading>, Option<bool>) {
+/// Probes every query whose result has not been probed, and checks whether the target could wake.
+pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probed {
     let Decided { seen, decision, .. } = decided;
-    join(probe_all(context, seen, decision), would_wake(context, seen, decision)).await
-}
-
-/// Whether a query would tell of work without the target's pods, if there is none now (R25).
-async fn would_wake(context: &Context, seen: &Seen, decision: &Decision) -> Option<bool> {
-    decision.history.sleep.idle_since?;
-    let Ok(Some(pods)) = &seen.pods else {
-        return Some(false);
-    };
-    let addresses: Vec<String> = pods.iter().flat_map(OwnPod::addresses).collect();
-    let deadline = Patience::begin(context, seen.spec.interval).deadline;
-    let names = own_pods(seen).map(|pods| pods.names);
-    let totals = seen.spec.queries().filter(|metric| metric.per_pod.is_none());
-    let queries = totals.filter_map(|metric| Some((seen.sources.client(&metric.source).ok()?, &metric.query)));
-    let queries: Vec<_> = queries.collect();
-    let asked = queries
-        .iter()
-        .map(|(prometheus, query)| prometheus.would_wake(query, &addresses, names.as_ref(), deadline));
-    Some(join_all(asked).await.contains(&true))
-}
-
-async fn probe_all(context: &Context, seen: &Seen, decision: &Decision) -> Vec<Reading> {
     let patience = Patience::begin(context, seen.spec.interval);
-    let readings = seen.spec.metrics.iter().zip(&seen.observation.readings);
-    let probe = async |(metric, read): (_, &MetricReading)| {
-        patience.explain(probe(seen, decision, metric, &read.reading, patience.deadline).await)
-    };
-    join_all(readings.map(probe)).await
+    let metrics = seen.spec.metrics.iter().zip(&seen.observation.readings);
+    let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, patience));
+    let (probed, (would_wake, mut findings)) =
+        join(join_all(probes), would_wake(seen, decision, patience.deadline)).await;
+    let (readings, found): (_, Vec<_>) = probed.into_iter().unzip();
+    findings.extend(found.into_iter().flatten());
+    Probed {
+        readings,
+        findings,
+        would_wake,
+    }
 }
 
 async fn probe(
     seen: &Seen,
     decision: &Decision,
     metric: &CompiledMetric,
-    reading: &Reading,
-    deadline: Instant,
-) -> Reading {
-    let CompiledMetric::Query(metric) = metric else {
-        return reading.clone();
+    read: &MetricReading,
+    patience: Patience,
+) -> (MetricReading, Vec<Finding>) {
+    let query = metric.as_query().filter(|_| read.reading.is_unprobed());
+    let Some((metric, Ok(prometheus))) = query.map(|metric| (metric, seen.sources.client(&metric.source))) else {
+        return (read.clone(), Vec::new());
     };
-    match seen.sources.client(&metric.source) {
-        Ok(prometheus) if reading.is_unprobed() => {
-            let query = &metric.query;
-            let replicas = seen.observation.replicas;
-            let (changes, look_back) = (&decision.history.changes, query.look_back());
-            let probe = ProbeContext {
-                max_sample_age: metric.max_sample_age,
-                replicas,
-                replicas_before: changes.replicas_before(look_back, seen.now, replicas),
-                have_replicas_come: changes.have_replicas_come(look_back, seen.now),
-                // Of a metric of every pod those without a series are reckoned one by one.
-                own_pods: own_pods(seen).filter(|_| metric.per_pod.is_none()),
-                own_labels: metric.per_pod.as_ref().map(|labels| OwnLabels {
-                    namespace: (labels.namespace.clone(), seen.namespace.clone()),
-                    pods: own_pods(seen).map(|pods| (labels.pod.clone(), pods.names)),
-                }),
-            };
-            prometheus.probe(query, reading.clone(), &probe, deadline).await
+    let samples = read.pods.iter().flatten();
+    let result = OfPods {
+        reading: read.reading.clone(),
+        amounts: samples.map(|(pod, sample)| (pod.clone(), sample.value)).collect(),
+    };
+    let context = probe_context(seen, metric, &decision.history);
+    let mut checked = prometheus
+        .probe(&metric.query, result, &context, patience.deadline)
+        .await;
+    for cause in &mut checked.causes {
+        if let Cause::ProbeFailed(failure) = cause {
+            *failure = patience.with_length(failure.clone());
         }
-        _ => reading.clone(),
+    }
+    for_the_core(seen, metric, checked)
+}
+
+/// Converts the checked result of a query to the types that a decision takes.
+pub(super) fn for_the_core(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
+    let since = seen.now.saturating_sub(metric.query.spans()).unwrap_or(seen.now);
+    let samples = checked
+        .amounts
+        .into_iter()
+        .map(|(pod, value)| (pod, PodSample { value, since }));
+    let reading = MetricReading {
+        name: metric.name.clone(),
+        reading: checked.reading,
+        pods: metric.checks.per_pod.is_some().then(|| samples.collect()),
+    };
+    let findings = checked
+        .causes
+        .into_iter()
+        .map(|cause| Finding::new(&metric.name, cause));
+    (reading, findings.collect())
+}
+
+/// Returns the settings of a metric's data checks, completed with the target.
+pub(super) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History) -> ProbeContext {
+    let policy = seen
+        .spec
+        .policy
+        .metrics
+        .iter()
+        .find(|policy| policy.name == metric.name);
+    let kind = policy.and_then(|policy| Some(policy.target?.kind()));
+    let (observed, look_back) = (&seen.observation, metric.query.look_back());
+    ProbeContext {
+        can_estimate: kind == Some(TargetKind::AverageValue) && !seen.spec.has_membership,
+        namespace: seen.namespace.clone(),
+        pod_names: name_pattern(seen).or_else(|| watched_names(seen)),
+        workload: Workload::new(observed.replicas, observed.ready, history, look_back, seen.now),
+        ..metric.checks.clone()
     }
 }
 
-/// The target's own pods, where they are known or its kind tells how they are called.
-fn own_pods(seen: &Seen) -> Option<OwnPods> {
+/// Returns whether a query would show work without the target's pods, and the findings that go with that (R25).
+///
+/// The check runs only when the last replica is about to go.
+async fn would_wake(seen: &Seen, decision: &Decision, deadline: Instant) -> (Option<bool>, Vec<Finding>) {
+    let idle_for = decision
+        .history
+        .sleep
+        .idle_since
+        .map(|since| decision.at.duration_since(since));
+    let is_due = idle_for.zip(seen.spec.policy.bounds.sleeps_after());
+    if is_due.is_none_or(|(idle_for, after)| idle_for < after.duration()) || seen.spec.is_trusted_to_wake() {
+        return (None, Vec::new());
+    }
+    let totals: Vec<_> = seen.spec.queries().filter(|it| it.checks.per_pod.is_none()).collect();
+    let outcomes = join_all(totals.iter().map(|metric| wake_check(seen, metric, deadline))).await;
+    let would_wake = outcomes.iter().any(Result::is_ok);
+    let findings = totals.iter().zip(outcomes).filter_map(|(metric, outcome)| {
+        let cause = if would_wake { outcome.ok()? } else { outcome.err() };
+        Some(Finding::new(&metric.name, cause?))
+    });
+    (Some(would_wake), findings.collect())
+}
+
+async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Result<Option<Cause>, Cause> {
+    let cannot = |reason| Cause::CannotWake { reason };
+    let pods = seen.pods.as_ref();
+    let pods = pods.map_err(|error| cannot(format!("the target's pods are unknown: {error}")))?;
+    let addresses: Vec<String> = pods.iter().flatten().flat_map(OwnPod::addresses).collect();
+    let prometheus = seen.sources.client(&metric.source);
+    let prometheus = prometheus.map_err(|_| cannot("its source is not configured".to_owned()))?;
+    let names = name_pattern(seen);
+    prometheus
+        .would_wake(&metric.query, &addresses, names.as_ref(), deadline)
+        .await
+}
+
+/// Returns the pattern of the names of the target's pods, if its kind has one that no other workload shares.
+fn name_pattern(seen: &Seen) -> Option<PodNames> {
     let name = &seen.reference.name;
-    let names = match seen.target.shape {
-        Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => {
-            let pods = seen.observation.pods.as_ref()?;
-            PodNames::of_pods(pods.iter().map(|pod| pod.name.as_str()))
-        }
-        Shape::Deployment => PodNames::of_deployment(name),
-        Shape::StatefulSet => PodNames::of_stateful_set(name),
-        Shape::ReplicaSet => PodNames::of_replica_set(name),
-        Shape::Custom => return None,
-    };
-    let ready = seen.observation.ready?.min(seen.observation.replicas);
-    Some(OwnPods {
-        ready,
-        namespace: seen.namespace.clone(),
-        names,
-    })
+    match seen.target.shape {
+        Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => None,
+        Shape::Deployment => Some(PodNames::of_deployment(name)),
+        Shape::StatefulSet => Some(PodNames::of_stateful_set(name)),
+        Shape::ReplicaSet => Some(PodNames::of_replica_set(name)),
+        Shape::Custom => None,
+    }
+}
+
+/// Returns the names of the target's current pods, if the operator watches them anyway.
+fn watched_names(seen: &Seen) -> Option<PodNames> {
+    let pods = seen.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
+    Some(PodNames::of_pods(pods.iter().map(|pod| pod.name.as_str())))
 }

@@ -1,12 +1,11 @@
 //! Step 2: the answers of the metrics. Borrows nothing of the autoscaler, so its members can be looked after while this waits.
 
-use autoscaler_core::per_pod::PodSample;
-use autoscaler_core::{Details, Failure, FailureClass, MetricReading, Reading, Replicas, TargetKind};
-use autoscaler_promql::{OfPods, OwnSeries};
+use autoscaler_core::{Details, Failure, FailureClass, Finding, History, MetricReading, Reading, Replicas, TargetKind};
 use futures::future::join_all;
 
 use super::observe::Seen;
 use super::patience::Patience;
+use super::probe::{for_the_core, probe_context};
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
 use crate::metrics_api::{ApiMetric, Scope, When};
@@ -14,7 +13,7 @@ use crate::workload::pods::OwnPod;
 
 /// What all metrics say now, and what the pods request where a target is in percent of that.
 pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
-    let (spec, sources, target, pods) = (&seen.spec, &seen.sources, &seen.target, &seen.pods);
+    let (spec, target, pods) = (&seen.spec, &seen.target, &seen.pods);
     let patience = Patience::begin(context, spec.interval);
     let when = When {
         now: seen.now,
@@ -23,8 +22,8 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
     };
     let own = pods.as_ref().ok().and_then(Option::as_deref).unwrap_or_default();
     let read = async |metric: &CompiledMetric| {
-        let unasked = |reading| MetricReading::one(metric.name(), reading);
-        let answer = match pods {
+        let unasked = |reading| MetricReading::one(metric.name(), reading).into();
+        let mut read: Read = match pods {
             _ if metric.is_of_pods() && target.replicas == Some(Replicas::ZERO) => {
                 unasked(Reading::Missing { source_proven: false })
             }
@@ -33,29 +32,41 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
             )),
             Ok(_) | Err(_) => read(context, seen, metric, own, when).await,
         };
-        MetricReading {
-            reading: patience.explain(answer.reading),
-            ..answer
-        }
+        read.metric.reading = patience.explain(read.metric.reading);
+        read
     };
-    let mut readings = join_all(spec.metrics.iter().map(read)).await;
-    let mut details = requests(spec, &mut readings, own);
-    if target.replicas == Some(Replicas::ZERO) {
-        for (metric, answer) in spec.metrics.iter().zip(&readings) {
-            if let (Reading::NotANumber { .. }, CompiledMetric::Query(metric)) = (&answer.reading, metric)
-                && let Ok(source) = sources.client(&metric.source)
-                && source.is_infinite(&metric.query, when.deadline).await
-            {
-                details.infinite.push(metric.name.clone());
-            }
-        }
+    let (mut readings, mut details) = (Vec::new(), Details::default());
+    for read in join_all(spec.metrics.iter().map(read)).await {
+        details.findings.extend(read.findings);
+        details
+            .infinite
+            .extend(read.is_infinite.then(|| read.metric.name.clone()));
+        readings.push(read.metric);
     }
+    add_requests(spec, &mut readings, own, &mut details);
+    details.would_wake = spec.is_trusted_to_wake().then_some(true);
     (readings, details)
 }
 
+/// The reading of one metric, with what a query adds to it.
+struct Read {
+    metric: MetricReading,
+    findings: Vec<Finding>,
+    is_infinite: bool,
+}
+
+impl From<MetricReading> for Read {
+    fn from(metric: MetricReading) -> Self {
+        Self {
+            metric,
+            findings: Vec::new(),
+            is_infinite: false,
+        }
+    }
+}
+
 /// What one metric says now.
-async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[OwnPod], when: When) -> MetricReading {
-    let failed = |failure| MetricReading::one(metric.name(), Reading::Failed(failure));
+async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[OwnPod], when: When) -> Read {
     match metric {
         CompiledMetric::Query(metric) => read_query(seen, metric, pods, when).await,
         CompiledMetric::Api {
@@ -69,44 +80,36 @@ async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[O
                 pods,
             };
             let (reading, pods) = context.metrics_api.read(api, scope, *max_sample_age, when).await;
-            MetricReading {
-                name: name.clone(),
-                reading,
-                pods,
-            }
+            let name = name.clone();
+            MetricReading { name, reading, pods }.into()
         }
-        CompiledMetric::Unknown { .. } => failed(Failure::of(FailureClass::UnknownMetricKind)),
+        CompiledMetric::Unknown { name } => {
+            let failure = Failure::of(FailureClass::UnknownMetricKind);
+            MetricReading::one(name, Reading::Failed(failure)).into()
+        }
     }
 }
 
 /// Sends the query of a metric to its source.
-async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: When) -> MetricReading {
-    let (query, namespace) = (&metric.query, &seen.namespace);
+async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: When) -> Read {
     let prometheus = match seen.sources.client(&metric.source) {
         Ok(prometheus) => prometheus,
-        Err(failure) => return MetricReading::one(metric.name.as_str(), Reading::Failed(failure)),
+        Err(failure) => return MetricReading::one(metric.name.as_str(), Reading::Failed(failure)).into(),
     };
-    let Some(labels) = &metric.per_pod else {
-        return MetricReading::one(metric.name.as_str(), prometheus.read(query, when.deadline).await);
-    };
-    let series = OwnSeries {
-        labels,
-        namespace,
-        pods: &pods.iter().map(|own| own.pod.name.as_str()).collect(),
-    };
-    let OfPods { reading, amounts } = prometheus.read_pods(query, series, when.deadline).await;
-    let since = when.now.saturating_sub(query.spans()).unwrap_or(when.now);
-    let sample = |(pod, value)| (pod, PodSample { value, since });
-    MetricReading {
-        name: metric.name.clone(),
-        reading,
-        pods: Some(amounts.into_iter().map(sample).collect()),
+    let pods = pods.iter().map(|own| own.pod.name.as_str()).collect();
+    // The proof of an absence needs no past replica counts.
+    let context = probe_context(seen, metric, &History::default());
+    let measured = prometheus.measure(&metric.query, &pods, &context, when.deadline).await;
+    let (reading, findings) = for_the_core(seen, metric, measured.checked);
+    Read {
+        metric: reading,
+        findings,
+        is_infinite: measured.is_infinite,
     }
 }
 
 /// What the pods request, for each metric whose target is in percent of that. A request that is missing fails its metric.
-fn requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[OwnPod]) -> Details {
-    let mut details = Details::default();
+fn add_requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[OwnPod], details: &mut Details) {
     let kinds = spec.policy.metrics.iter().map(|metric| Some(metric.target?.kind()));
     for ((metric, kind), answer) in spec.metrics.iter().zip(kinds).zip(readings) {
         let (
@@ -126,5 +129,4 @@ fn requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[OwnPod]
             Err(failure) => answer.reading = Reading::Failed(failure),
         }
     }
-    details
 }

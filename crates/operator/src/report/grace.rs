@@ -23,7 +23,7 @@ pub(super) fn withhold(autoscaler: &mut Autoscaler, acted: &Acted) -> bool {
     withholds
 }
 
-/// Whether a reading that the status shows as Fresh is not, and nothing else has happened that people wait for.
+/// Whether a reading that the status shows as Fresh is not, or has begun to lack pods, and nothing else has happened that people wait for.
 fn is_only_a_bad_reading(autoscaler: &Autoscaler, acted: &Acted) -> bool {
     let (Effect::Held, Some(decided)) = (acted.effect(), acted.decided()) else {
         return false;
@@ -34,7 +34,9 @@ fn is_only_a_bad_reading(autoscaler: &Autoscaler, acted: &Acted) -> bool {
             .current_metrics
             .iter()
             .filter(|it| it.reading == ReadingClass::Fresh.as_str());
-        step.reading.class() != ReadingClass::Fresh && fresh.any(|it| it.name == step.metric)
+        let is_estimated = decision.history.estimated_since.contains_key(&step.metric);
+        let is_bad = step.reading.class() != ReadingClass::Fresh;
+        fresh.any(|it| it.name == step.metric && (is_bad || is_estimated && it.since.is_none()))
     };
     decision.metrics().any(has_turned_bad)
         && decision.change().is_none()

@@ -59,7 +59,8 @@ fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
     status.idle_since = history.sleep.idle_since.map(time);
     status.sources.clone_from(&memory.sources.identities);
     status.last_replicas = history.last_replicas.map(Replicas::as_i32);
-    status.readiness = (history.readiness != Readiness::default()).then(|| history.readiness.encode());
+    status.readiness =
+        (memory.stores_readiness && history.readiness != Readiness::default()).then(|| history.readiness.encode());
 }
 
 /// What concerns the members of a cluster.
@@ -175,9 +176,16 @@ pub(crate) fn summary(decided: &Decided) -> String {
 
 fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
     let (words, since) = match step.part {
-        Part::Counts => (None, None),
+        Part::Counts => {
+            let findings = decision.findings(&step.metric).next();
+            let estimated_since = decision.history.estimated_since.get(&step.metric);
+            (
+                findings.map(|_| explain::metric_of(decision, step)),
+                estimated_since.copied().map(time),
+            )
+        }
         Part::AssumedZero | Part::Ignored => (Some(explain::metric_of(decision, step)), None),
-        Part::BlocksShrink { since } => (Some(explain::reading_of(step)), Some(time(since))),
+        Part::BlocksShrink { since } => (Some(explain::reading_in(decision, step)), Some(time(since))),
     };
     let notes = [
         unprobeable(seen, step),
@@ -218,7 +226,7 @@ fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
 /// That a target can hardly ever ask for more than a few replicas, because an average is divided by them again.
 fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
     let metric = seen.spec.query(&step.metric)?;
-    let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.per_pod.is_none();
+    let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.checks.per_pod.is_none();
     let is_mean = metric.query.plan().ok()?.is_mean;
     let hint = "the query answers with an average or a ratio, and averageValue divides it by the replicas once more: use value";
     (is_divided && is_mean).then(|| hint.to_owned())
@@ -228,7 +236,10 @@ fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
 fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     /// The sentence may name a selector of any length.
     const MAX_SENTENCE: usize = 256;
-    let metric = seen.spec.query(&step.metric)?;
+    let metric = seen
+        .spec
+        .query(&step.metric)
+        .filter(|metric| metric.checks.is_checked)?;
     let query = &metric.query;
     let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
     match step.reading {
@@ -242,7 +253,14 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
         | Reading::Missing { .. }
         | Reading::NotANumber { .. }
         | Reading::TooMany { .. }
-        | Reading::Partial { .. } => Some(format!("its age and coverage cannot be checked: {why}")),
+        | Reading::Partial { .. } => {
+            let wants_zero = metric.checks.counts_as_zero(&step.reading);
+            let remedy = wants_zero.then_some("; so Zero applies only with dataChecks: Disabled");
+            Some(format!(
+                "its age and coverage cannot be checked: {why}{}",
+                remedy.unwrap_or_default()
+            ))
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 
 use super::{Answer, Series, Value};
+use crate::probe::label;
 
 /// Which labels tell whose series it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,6 +15,15 @@ pub struct PodLabels {
     pub pod: String,
     /// The label with its namespace.
     pub namespace: String,
+}
+
+impl Default for PodLabels {
+    fn default() -> Self {
+        Self {
+            pod: "pod".to_owned(),
+            namespace: "namespace".to_owned(),
+        }
+    }
 }
 
 /// Whose series are looked for. What an answer tells of other pods is not even judged: it may be of another workload that
@@ -47,6 +57,11 @@ impl From<Reading> for OfPods {
 }
 
 impl Answer {
+    /// Returns the reading of these pods, or else of the one number.
+    pub(crate) fn result(&self, own: Option<OwnSeries<'_>>, evidence: Evidence) -> OfPods {
+        own.map_or_else(|| self.reading(evidence).into(), |own| self.of_pods(own, evidence))
+    }
+
     /// The reading of these pods. `evidence` is what numbers are given along.
     pub fn of_pods(&self, own: OwnSeries<'_>, evidence: Evidence) -> OfPods {
         let OwnSeries {
@@ -74,6 +89,32 @@ impl Answer {
         match amounts(ours.map(|(_, pod, series)| (pod, series.sample))) {
             Ok(amounts) => self.sum(amounts, evidence),
             Err(reading) => reading.into(),
+        }
+    }
+
+    /// Returns whether the result of one of these pods, or else the only result, is +Inf.
+    pub(crate) fn is_infinite(&self, own: Option<OwnSeries<'_>>) -> bool {
+        let is_infinite = |sample: f64| sample.is_infinite() && sample.is_sign_positive();
+        let counts = |series: &&Series| {
+            own.is_none_or(
+                |OwnSeries {
+                     labels,
+                     namespace,
+                     pods,
+                 }| {
+                    let pod = series.labels.get(&labels.pod);
+                    series.labels.get(&labels.namespace) == Some(namespace) && pod.is_some_and(|pod| pods.contains(pod))
+                },
+            )
+        };
+        match &self.value {
+            Value::Scalar(sample) => is_infinite(*sample),
+            Value::Vector(series) if own.is_some() || series.len() == 1 => series
+                .iter()
+                .filter(counts)
+                .filter_map(|one| one.sample)
+                .any(is_infinite),
+            Value::Vector(_) | Value::Other => false,
         }
     }
 
@@ -112,7 +153,7 @@ fn amounts<'a>(samples: impl Iterator<Item = (&'a str, Option<f64>)>) -> Result<
 }
 
 fn not_per_pod(labels: &PodLabels, what: &str) -> Reading {
-    let PodLabels { pod, namespace } = labels;
+    let (pod, namespace) = (label(&labels.pod), label(&labels.namespace));
     let detail = format!(
         "{what}, and perPod needs one series for each pod: aggregate with sum by ({namespace}, {pod}), or with nothing"
     );

@@ -12,14 +12,6 @@ use super::{Answer, Series, Value};
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Pick(pub BTreeMap<String, String>);
 
-impl Pick {
-    /// Whether a series may be behind the one that is picked: it has no other value for any of the labels.
-    pub(crate) fn admits(&self, series: &Series) -> bool {
-        let agrees = |(name, value): (&String, &String)| series.labels.get(name).is_none_or(|own| own == value);
-        self.0.iter().all(agrees)
-    }
-}
-
 /// An answer, and an index for each set of labels that somebody has picked by.
 #[derive(Debug)]
 pub(crate) struct Indexed {

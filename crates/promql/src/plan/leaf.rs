@@ -7,6 +7,7 @@ use super::selector::Selector;
 
 /// One distinct selector of a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties of a selector")]
 pub struct Leaf {
     /// The selector without its time modifiers.
     pub selector: Selector,
@@ -22,6 +23,10 @@ pub struct Leaf {
     pub offset: SignedDuration,
     /// Whether a series that has ended counts in full while it is found. In a rate it counts for as long as it lived.
     pub lingers: bool,
+    /// Whether it is the argument of `rate`.
+    pub is_in_rate: bool,
+    /// Whether its look-back is the user's `lookBackSeconds`.
+    pub is_declared: bool,
     /// What its series are matched with.
     pub(super) partners: Partners,
 }
@@ -30,11 +35,6 @@ impl Leaf {
     /// The series that the query finds through it, as they were so long before.
     pub fn instant(&self, ago: SignedDuration) -> String {
         self.matched(self.selector.instant(self.offset + ago), ago)
-    }
-
-    /// Those of them that further matchers select.
-    pub fn narrowed(&self, matchers: &[String]) -> String {
-        self.matched(self.selector.narrowed(matchers, self.offset), SignedDuration::ZERO)
     }
 
     /// What a function tells of the selector, likewise.
@@ -67,10 +67,26 @@ impl Leaf {
         }
     }
 
+    /// Returns the same selector, shifted further into the past.
+    #[must_use]
+    pub fn delayed(&self, delay: SignedDuration) -> Self {
+        Self {
+            offset: self.offset + delay,
+            partners: self.partners.delayed(delay),
+            ..self.clone()
+        }
+    }
+
+    /// Returns whether a join decides which of its series count.
+    pub fn is_joined(&self) -> bool {
+        self.partners != Partners::default()
+    }
+
     /// Whether the two are one selector at one time.
     pub(super) fn selects_as(&self, other: &Self) -> bool {
         let of = |leaf: &Self| Self {
             lingers: false,
+            is_in_rate: false,
             ..leaf.alone()
         };
         of(self) == of(other)

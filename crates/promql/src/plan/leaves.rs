@@ -42,6 +42,10 @@ struct Leaves<'a> {
 
 /// What the subqueries around an expression add to it.
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent properties of a position in the query"
+)]
 struct Frame {
     /// Ranges of the enclosing subqueries, summed: the outermost evaluates the inner ones at its oldest step too.
     look_back: SignedDuration,
@@ -53,6 +57,8 @@ struct Frame {
     fades: bool,
     /// A function around it keeps what each series once was, whether or not that fades.
     is_kept: bool,
+    /// The innermost function around it is `rate`.
+    is_in_rate: bool,
 }
 
 /// Of these a series that has ended gets no more than it lived for, or they say something else of it than a value. Not so `irate()` and
@@ -142,6 +148,7 @@ impl Leaves<'_> {
                 let frame = Frame {
                     fades,
                     is_kept,
+                    is_in_rate: call.func.name == "rate",
                     ..frame
                 };
                 let mut arguments = call.args.args.iter();
@@ -174,12 +181,15 @@ impl Leaves<'_> {
             over_time: range.is_some() || !outer.is_zero(),
             offset: frame.offset,
             lingers: !frame.fades,
+            is_in_rate: frame.is_in_rate,
+            is_declared: false,
             partners: matches.partners(self.query),
         };
         match self.found.iter_mut().find(|found| found.selects_as(&leaf)) {
             None => self.found.push(leaf),
             Some(found) => {
                 found.lingers |= leaf.lingers;
+                found.is_in_rate |= leaf.is_in_rate;
                 if found.partners != leaf.partners {
                     found.partners = Partners::default();
                 }

@@ -64,6 +64,15 @@ enum Matching {
 }
 
 impl Partners {
+    /// Returns the same partners, shifted further into the past.
+    pub(super) fn delayed(&self, delay: SignedDuration) -> Self {
+        let mut delayed = self.clone();
+        for partner in &mut delayed.0 {
+            partner.offset += delay;
+        }
+        delayed
+    }
+
     /// Of an expression with the labels of the selector the series that have their partners, so long ago.
     pub(super) fn matched(&self, expression: String, ago: SignedDuration) -> String {
         let partners = self.0.iter().map(|partner| {

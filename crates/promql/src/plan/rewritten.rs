@@ -23,7 +23,7 @@ pub(super) fn rewritten(
     query: &Lifted<'_>,
     replace: &mut dyn FnMut(&Expr) -> Option<String>,
 ) -> Option<String> {
-    if promql_parser::parser::parse(&expression.to_string()).ok()? != *expression {
+    if sorted(promql_parser::parser::parse(&expression.to_string()).ok()?) != sorted(expression.clone()) {
         return None;
     }
     let (mut rest, mut texts) = (expression.clone(), Vec::new());
@@ -39,6 +39,18 @@ pub(super) fn rewritten(
         })
         .collect();
     Some(query.restored(&text))
+}
+
+/// Sorts the matchers of every selector, as the parser does when it prints them.
+fn sorted(mut expression: Expr) -> Expr {
+    let mut left = vec![&mut expression];
+    while let Some(part) = left.pop() {
+        if let Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) = part {
+            vs.matchers.matchers.sort_by_cached_key(ToString::to_string);
+        }
+        left.extend(parts(part));
+    }
+    expression
 }
 
 fn take_out(part: &mut Expr, texts: &mut Vec<String>, replace: &mut dyn FnMut(&Expr) -> Option<String>) {

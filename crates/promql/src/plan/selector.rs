@@ -43,7 +43,7 @@ impl Selector {
         // Prometheus refuses the whole probe ("vector cannot contain metrics with the same labelset").
         if name.is_none() && !matchers.matchers.iter().any(names_one_metric) {
             return Err(PlanError::NoMetricName {
-                selector: written.text(&[]),
+                selector: written.text(),
             });
         }
         Ok(written)
@@ -52,6 +52,12 @@ impl Selector {
     /// The name in front of the braces, if one stands there.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Returns whether a series with this `instance` label comes from a recording rule: a colon in its name, and no instance.
+    pub fn is_recorded(&self, instance: &str) -> bool {
+        let quoted_name = self.matchers.iter().find(|matcher| matcher.starts_with(METRIC_NAME));
+        instance.is_empty() && quoted_name.unwrap_or(&self.name).contains(':')
     }
 
     /// The same with further matchers.
@@ -68,25 +74,19 @@ impl Selector {
 
     /// As an instant vector, `offset` into the past.
     pub fn instant(&self, offset: SignedDuration) -> String {
-        format!("{}{}", self.text(&[]), offset_text(offset))
-    }
-
-    /// As an instant vector with further matchers.
-    pub fn narrowed(&self, matchers: &[String], offset: SignedDuration) -> String {
-        format!("{}{}", self.text(matchers), offset_text(offset))
+        format!("{}{}", self.text(), offset_text(offset))
     }
 
     /// As a range.
     pub fn range(&self, range: SignedDuration, offset: SignedDuration) -> String {
-        format!("{}[{}]{}", self.text(&[]), duration_text(range), offset_text(offset))
+        format!("{}[{}]{}", self.text(), duration_text(range), offset_text(offset))
     }
 
-    fn text(&self, further: &[String]) -> String {
-        let matchers: Vec<&str> = self.matchers.iter().chain(further).map(String::as_str).collect();
-        if matchers.is_empty() {
+    fn text(&self) -> String {
+        if self.matchers.is_empty() {
             self.name.clone()
         } else {
-            format!("{}{{{}}}", self.name, matchers.join(","))
+            format!("{}{{{}}}", self.name, self.matchers.join(","))
         }
     }
 }

@@ -25,6 +25,8 @@ fn line(leaf: &Leaf) -> String {
         over_time: _,
         offset,
         lingers: _,
+        is_in_rate: _,
+        is_declared: _,
         partners: _,
     } = leaf;
     let range = range.map_or_else(String::new, |range| {
@@ -154,8 +156,16 @@ fn r2a_a_query_without_the_silent_is_written_anew() {
     let living = |query: &str, ago| {
         let planned = PlannedQuery::new(query, None);
         let leaves = &planned.plan().unwrap().leaves;
-        let silences: Vec<_> = leaves.iter().map(|leaf| (&leaf.selector, second * 30)).collect();
-        planned.living(&silences, ago)
+        let adjustment = |leaf| Adjustment {
+            leaf,
+            delay: SignedDuration::ZERO,
+            living_within: Some(second * 30),
+        };
+        planned.corrected(&Correction {
+            selectors: leaves.iter().map(adjustment).collect(),
+            ago,
+            fades_rates: false,
+        })
     };
     for (query, expected) in [
         (
@@ -422,4 +432,42 @@ fn r2_a_duration_that_would_be_misread_is_not_planned() {
     }
     assert!(QueryPlan::of("rate(m[1m4294967295ms])").is_ok());
     assert!(QueryPlan::of("rate(m[1m]) > 42949672960").is_ok());
+}
+
+#[test]
+fn r2_r2a_a_correction_shifts_only_late_ranges_and_lets_rates_fade() {
+    let corrected = |query: &str, fades_rates| {
+        let planned = PlannedQuery::new(query, None);
+        let leaves = planned.plan().unwrap().leaves.iter();
+        let selectors = leaves.map(|leaf| Adjustment {
+            leaf,
+            delay: SignedDuration::from_secs(if leaf.selector.name() == "late" && leaf.offset.is_zero() {
+                40
+            } else {
+                0
+            }),
+            living_within: None,
+        });
+        let correction = Correction {
+            selectors: selectors.collect(),
+            ago: SignedDuration::ZERO,
+            fades_rates,
+        };
+        planned.corrected(&correction).unwrap()
+    };
+    assert_eq!(
+        corrected(
+            "rate(late{a='b'}[5m]) - rate(late{a='b'}[5m] offset 1d) + rate(m[5m])",
+            false
+        ),
+        "rate(late{a='b'}[5m] offset 40s) - rate(late{a='b'}[5m] offset 86400s) + rate(m[5m])"
+    );
+    assert_eq!(
+        corrected(r#"sum by ("a.b") (rate(late{z="1",a=~"2|3"}[5m]))"#, false),
+        r#"sum by ("a.b") (rate(late{a=~"2|3",z="1"}[5m] offset 40s))"#
+    );
+    assert_eq!(
+        corrected("1 / sum(rate(late[5m])) + irate(m[1m])", true),
+        "1 / sum((increase(late[5m] offset 40s) / 300)) + irate(m[1m])"
+    );
 }

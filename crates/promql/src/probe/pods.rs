@@ -1,81 +1,82 @@
 //! Which series belong to the target's own pods, told by their names.
 
-use autoscaler_core::Replicas;
 use regex_lite::Regex;
 
-use crate::answer::{Indexed, Pick, Value};
+use crate::answer::{Pick, PodLabels};
+use crate::checks::ProbeContext;
 
-/// The target's own pods.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OwnPods {
-    /// How many are Ready.
-    pub ready: Replicas,
-    /// Their namespace.
-    pub namespace: String,
-    /// Their names.
-    pub names: PodNames,
+/// Recognizes the series of the target's pods, by a pod label and a namespace label.
+#[derive(Debug)]
+pub(crate) struct OwnPods<'a> {
+    pub(crate) labels: PodLabels,
+    namespace: &'a str,
+    names: &'a PodNames,
 }
 
-impl OwnPods {
-    /// Matchers that select their series. Prometheus servers of a single namespace may not label it.
-    pub(super) fn matchers(&self) -> [String; 2] {
-        let Self {
-            ready: _,
-            namespace,
-            names: PodNames(names),
-        } = self;
-        [
-            format!("namespace=~{}", quoted(&format!("({}|)", escaped(namespace)))),
-            format!("pod=~{}", quoted(names)),
+impl<'a> OwnPods<'a> {
+    /// Returns `None` if the names of the target's pods are unknown.
+    pub(crate) fn new(context: &'a ProbeContext) -> Option<Self> {
+        Some(Self {
+            labels: context.per_pod.clone().unwrap_or_default(),
+            namespace: &context.namespace,
+            names: context.pod_names.as_ref()?,
+        })
+    }
+
+    /// Returns the same pods by the labels `pod` and `namespace`, which `up` may have instead of those of `perPod`.
+    pub(crate) fn with_default_labels(&self) -> Self {
+        Self {
+            labels: PodLabels::default(),
+            ..*self
+        }
+    }
+
+    /// Returns the matchers that select their series. A Prometheus for a single namespace may not add that label.
+    pub(crate) fn matchers(&self) -> Vec<String> {
+        let namespace = quoted(&format!("({}|)", escaped(self.namespace)));
+        vec![
+            format!("{}=~{namespace}", label(&self.labels.namespace)),
+            self.names.matcher(&self.labels.pod, "=~"),
         ]
     }
 
-    /// How many of a group's series the same matchers would select.
-    pub(crate) fn among(&self, pods: &Indexed, group: &Pick) -> u64 {
-        let within = |namespace: &str| {
-            let mut group = group.clone();
-            let picked = group.0.entry("namespace".to_owned()).or_insert(namespace.to_owned());
-            match (picked == namespace).then(|| pods.picked(&group).value) {
-                Some(Value::Vector(series)) => series,
-                Some(Value::Scalar(_) | Value::Other) | None => Vec::new(),
-            }
-        };
-        let series = [within(&self.namespace), within("")].concat();
-        let mut pods = series.iter().filter_map(|series| series.labels.get("pod")).peekable();
-        let names = pods
-            .peek()
-            .and_then(|_| Regex::new(&format!("^(?:{})$", self.names.0)).ok());
-        names.map_or(0, |names| pods.filter(|pod| names.is_match(pod)).count() as u64)
+    /// Returns a function that tells, for a namespace and a pod name, whether [`Self::matchers`] selects them.
+    pub(crate) fn recognizer(&self) -> impl Fn(&str, &str) -> bool {
+        let names = Regex::new(&format!("^(?:{})$", self.names.0)).ok();
+        move |namespace, pod| {
+            ["", self.namespace].contains(&namespace) && names.as_ref().is_some_and(|names| names.is_match(pod))
+        }
     }
+}
+
+/// Returns the sets of matchers that select the series of a query with `perPod`, the narrowest first.
+///
+/// The query may read the series of other workloads too, and may set the pod label itself.
+pub(crate) fn per_pod_matchers(context: &ProbeContext) -> Vec<Vec<String>> {
+    let Some(labels) = &context.per_pod else {
+        return Vec::new();
+    };
+    let namespace = format!("{}={}", label(&labels.namespace), quoted(&context.namespace));
+    let names = context.pod_names.as_ref();
+    let pods = names.map(|names| vec![namespace.clone(), names.matcher(&labels.pod, "=~")]);
+    pods.into_iter().chain([vec![namespace]]).collect()
 }
 
 /// Matchers that select the series with these labels.
 pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
     labels
         .iter()
-        .map(|(name, value)| format!("{name}={}", quoted(value)))
+        .map(|(name, value)| format!("{}={}", label(name), quoted(value)))
         .collect()
 }
 
-/// What the series of the target's own pods are labelled with, in a query of every pod.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OwnLabels {
-    /// The label of the namespace, and its name.
-    pub namespace: (String, String),
-    /// The label of the pod, and how the pods are called, where that is known.
-    pub pods: Option<(String, PodNames)>,
-}
-
-impl OwnLabels {
-    /// Matchers that select them, and fewer of them for a query that makes the label of the pod itself.
-    pub(crate) fn matchers(&self) -> Vec<Vec<String>> {
-        let (label, name) = &self.namespace;
-        let namespace = format!("{label}={}", quoted(name));
-        let pods = self.pods.as_ref().map(|(label, PodNames(names))| {
-            let pods = format!("{label}=~{}", quoted(names));
-            vec![namespace.clone(), pods]
-        });
-        pods.into_iter().chain([vec![namespace]]).collect()
+/// Returns a label name as PromQL writes it. Only a name that needs quotes gets them, because Prometheus 2 rejects them.
+pub fn label(name: &str) -> String {
+    let is_legacy = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if is_legacy && !name.starts_with(|c: char| c.is_ascii_digit()) {
+        name.to_owned()
+    } else {
+        quoted(name)
     }
 }
 
@@ -91,16 +92,13 @@ const HASH: &str = "[bcdf4-9]{1,10}";
 const KEPT: usize = 58;
 
 /// The names that a kind of workload gives its pods, as an anchored regular expression (RE2).
-///
-/// A selector is compared with the Ready pods only if it holds a series of such a pod: the requests that an ingress
-/// controller counts are labelled with the controller's pods, and say nothing about ours.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodNames(pub(super) String);
 
 impl PodNames {
-    /// A matcher for the series of all other pods, and of none.
-    pub(crate) fn others(&self) -> String {
-        format!("pod!~{}", quoted(&self.0))
+    /// Returns a matcher on a label, with the operator `=~` or `!~`.
+    pub(crate) fn matcher(&self, name: &str, operator: &str) -> String {
+        format!("{}{operator}{}", label(name), quoted(&self.0))
     }
 
     /// `<name>-<ordinal>`.
@@ -147,10 +145,10 @@ impl PodNames {
 
 /// Names of Kubernetes objects hold letters, digits, `-` and `.`, of which only the dot means something to RE2; what
 /// is none of these stands for itself too.
-fn escaped(name: &str) -> String {
+pub(crate) fn escaped(name: &str) -> String {
     let mut text = String::with_capacity(name.len());
     for character in name.chars() {
-        if !character.is_ascii_alphanumeric() && character != '-' {
+        if character.is_ascii_punctuation() && character != '-' {
             text.push('\\');
         }
         text.push(character);
@@ -159,7 +157,7 @@ fn escaped(name: &str) -> String {
 }
 
 /// A PromQL string.
-fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     format!(
         "\"{}\"",
         text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', "\\n")

@@ -1,88 +1,197 @@
-//! Whether a query would tell of work without the target's own pods: asked before the last of them goes (R25).
+//! The wake check: whether a query would show work while the target has no pods (R25).
 
-use autoscaler_core::{Evidence, Quantity};
-use futures::future;
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Cause, Failure, explain};
+use futures::future::try_join_all;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
 use super::Prometheus;
-use crate::answer::Value;
+use crate::checks::HISTORY;
+use crate::checks::facts::ScrapeTarget;
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
-use crate::probe::{PodNames, Probe, matchers};
+use crate::probe::{PodNames, Probe, Row, Rows, escaped, matchers, quoted, row};
 
-/// How long ago an exporter may have had a series that it leaves out while there is no work.
-const LATELY: SignedDuration = SignedDuration::from_hours(6);
-/// So many series of a selector are looked at.
-const SERIES: usize = 64;
+/// The most series of a selector that are examined.
+const MOST_SERIES: usize = 64;
+
+/// Where the series of a selector came from in the last hours. The last variant that applies to any series counts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    NoSeries,
+    OwnPods,
+    RecordingRule,
+    /// A scrape job that has no target up.
+    DeadJob(String),
+    Independent,
+}
+
+/// One wake check.
+struct Check<'a> {
+    prometheus: &'a Prometheus,
+    /// The names and addresses of the target's current pods.
+    addresses: &'a [String],
+    /// The pattern of its pods' names, which also matches the pods that have gone.
+    names: Option<&'a PodNames>,
+    deadline: Instant,
+}
 
 impl Prometheus {
-    /// Whether others than the target's pods are behind a query, and its answer follows them alone. `own` has the names and addresses
-    /// of the pods there are, `names` tells those that have gone too. Where nobody can tell, it would not wake.
+    /// Checks whether a query could wake the target. Returns a warning if nothing shows that it could, or why it could not.
+    ///
+    /// `addresses` are the names and addresses of the target's pods. `names` also matches its earlier pods.
     pub async fn would_wake(
         &self,
         query: &PlannedQuery,
-        own: &[String],
+        addresses: &[String],
         names: Option<&PodNames>,
         deadline: Instant,
-    ) -> bool {
+    ) -> Result<Option<Cause>, Cause> {
+        let cannot = |reason| Cause::CannotWake { reason };
         let leaves = match query.plan() {
             Ok(plan) => &plan.leaves,
-            // A schedule, such as one of `hour()`, needs no pod.
-            Err(error) => return *error == PlanError::NoSeries,
+            // A schedule, such as one with `hour()`, needs no pod.
+            Err(PlanError::NoSeries) => return Ok(None),
+            Err(error) => return Err(cannot(format!("it cannot be probed: {error}"))),
         };
-        // The pods of other services are others too, and tell nothing of this one's work.
-        let picked = &Probe::group(query).as_ref().map(matchers).unwrap_or_default();
-        let asked = leaves.iter().map(|leaf| async move {
-            let stays = self.has_others(&leaf.within(picked), own, names, deadline).await;
-            (!stays).then_some(&leaf.selector)
-        });
-        let gone: Vec<_> = future::join_all(asked).await.into_iter().flatten().collect();
-        query.does_without(&gone)
-    }
-
-    /// Whether a query answers +Inf, which a reading does not tell from NaN.
-    pub async fn is_infinite(&self, query: &PlannedQuery, deadline: Instant) -> bool {
-        // The line break ends a comment.
-        let text = format!("({}\n) == bool Inf", query.shared_text()).into();
-        let answer = self.ask_as(RequestKind::Probe, query, &text, deadline).await;
-        answer.is_ok_and(|answer| answer.reading(Evidence::Unprobed).value() > Some(Quantity::ZERO))
-    }
-
-    /// Whether a selector has a series of somebody else: now, or lately and from a scrape target that is still up. A series without
-    /// `instance` is the result of a recording rule, of which nobody knows what it reads.
-    async fn has_others(&self, leaf: &Leaf, own: &[String], names: Option<&PodNames>, deadline: Instant) -> bool {
-        let matchers: Vec<String> = names
-            .map(PodNames::others)
-            .into_iter()
-            .chain([r#"instance!="""#.to_owned()])
-            .collect();
-        let selector = leaf.selector.within(&matchers);
-        let lately = format!(
-            "last_over_time({}) and on (job, instance) (up == 1)",
-            selector.range(LATELY, leaf.offset)
-        );
-        for series in [selector.instant(leaf.offset), lately] {
-            let text = format!("topk({SERIES}, {series})").into();
-            let Ok(answer) = self.ask(RequestKind::Probe, &text, deadline).await else {
-                return false;
-            };
-            if let Value::Vector(found) = &answer.value
-                && !found.is_empty()
-            {
-                return found
-                    .iter()
-                    .any(|series| !series.labels.values().any(|label| is_own(label, own)));
-            }
+        if !query.does_without(&[]) {
+            return Err(cannot("it divides by the replicas".to_owned()));
         }
-        false
+        let check = Check {
+            prometheus: self,
+            addresses,
+            names,
+            deadline,
+        };
+        // With `series`, the series of other services say nothing about this target's work.
+        let picked = Probe::group(query).as_ref().map(matchers).unwrap_or_default();
+        let origins = try_join_all(leaves.iter().map(|leaf| check.origin(leaf.within(&picked)))).await;
+        let origins =
+            origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
+
+        let name = |leaf: &Leaf| leaf.selector.instant(SignedDuration::ZERO);
+        let unable = leaves.iter().zip(&origins);
+        let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
+        let unable: Vec<_> = unable.collect();
+        let selectors: Vec<_> = unable.iter().map(|(leaf, _)| &leaf.selector).collect();
+        match unable.first() {
+            Some((leaf, obstacle)) if !query.does_without(&selectors) => Err(cannot(format!(
+                "the series of {} come only from {obstacle}",
+                name(leaf)
+            ))),
+            _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
+                Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: name(leaf) }))
+            }
+            _ => Ok(None),
+        }
     }
 }
 
-/// `web-0`, `10.0.0.7:8080`, `[fd00::7]:8080`, `web-0.web.shop.svc:8080`.
-fn is_own(label: &str, own: &[String]) -> bool {
-    let host = label.rsplit_once(':').map_or(label, |(host, _)| host);
-    let host = host.trim_matches(['[', ']']);
-    let name = host.split('.').next().unwrap_or(host);
-    own.iter().any(|own| [label, host, name].contains(&own.as_str()))
+impl Origin {
+    /// Returns why such series cannot wake the target.
+    fn obstacle(&self) -> Option<String> {
+        match self {
+            Self::NoSeries | Self::Independent => None,
+            Self::OwnPods => Some("the target's own pods".to_owned()),
+            Self::RecordingRule => Some("a recording rule, which may read the target's own pods".to_owned()),
+            Self::DeadJob(job) => Some(format!("the scrape job {job:?}, which has no target up")),
+        }
+    }
+}
+
+impl Check<'_> {
+    /// Examines the current series first, because the last hours cost more to read.
+    async fn origin(&self, leaf: Leaf) -> Result<Origin, Failure> {
+        let others: Vec<_> = self.names.iter().map(|names| names.matcher("pod", "!~")).collect();
+        let (all, others) = (&leaf.selector, leaf.selector.within(&others));
+        let history = |range| format!("count_over_time({range})");
+        let mut candidates = vec![
+            format!("timestamp({})", others.instant(leaf.offset)),
+            history(others.range(HISTORY, leaf.offset)),
+            history(all.range(HISTORY, leaf.offset)),
+        ];
+        candidates.dedup();
+        let mut origin = Origin::NoSeries;
+        for (index, series) in candidates.into_iter().enumerate() {
+            let is_of_own_pods = index == 2;
+            if origin == Origin::Independent || is_of_own_pods && origin != Origin::NoSeries {
+                break;
+            }
+            let text = row("series", &format!("topk({MOST_SERIES}, {series})")).into();
+            let answer = self.prometheus.ask(RequestKind::Probe, &text, self.deadline).await?;
+            let rows = Rows::new(&answer)?;
+            let is_own = |row: &&Row<'_>| is_of_own_pods || row.labels.values().any(|label| self.is_own(label));
+            let (own, foreign): (Vec<_>, Vec<_>) = rows.named("series").partition(is_own);
+            origin = origin.max(if own.is_empty() {
+                Origin::NoSeries
+            } else {
+                Origin::OwnPods
+            });
+            origin = origin.max(self.origin_of_others(&leaf, &foreign).await?);
+        }
+        Ok(origin)
+    }
+
+    /// Examines series that name none of the target's current pods.
+    async fn origin_of_others(&self, leaf: &Leaf, series: &[&Row<'_>]) -> Result<Origin, Failure> {
+        if series.is_empty() {
+            return Ok(Origin::NoSeries);
+        }
+        let text = self.jobs_text(series).into();
+        let answer = self.prometheus.ask(RequestKind::Probe, &text, self.deadline).await?;
+        let rows = Rows::new(&answer)?;
+        let jobs = |name| rows.named(name).map(|row| row.label("job")).collect::<BTreeSet<_>>();
+        let (scraped, up) = (jobs("scraped"), jobs("up"));
+        let targets: BTreeSet<_> = rows.named("targets").map(Row::target).collect();
+        let origin = |series: &&Row<'_>| {
+            let target = series.target();
+            let ScrapeTarget { job, instance } = &target;
+            // Without a pod label that tells, a scrape target that has left the job of the target's pods was one of them.
+            let is_named = self.names.is_some() && !series.label("pod").is_empty();
+            let scrapes_own = targets.iter().any(|it| it.job == *job && self.is_own(&it.instance));
+            if leaf.selector.is_recorded(instance) {
+                Origin::RecordingRule
+            } else if scrapes_own && !is_named && !instance.is_empty() && !targets.contains(&target) {
+                Origin::OwnPods
+            } else if scraped.contains(job.as_str()) && !up.contains(job.as_str()) {
+                Origin::DeadJob(job.clone())
+            } else {
+                Origin::Independent
+            }
+        };
+        Ok(series.iter().map(origin).max().unwrap_or(Origin::NoSeries))
+    }
+
+    /// Returns the probe of the jobs of these series: which were scraped, which have a target up, and their relevant targets.
+    fn jobs_text(&self, series: &[&Row<'_>]) -> String {
+        let any_of = |values: BTreeSet<&str>| Vec::from_iter(values.into_iter().map(escaped)).join("|");
+        let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
+        let own = any_of(self.addresses.iter().map(String::as_str).collect());
+        let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
+        let (jobs, history) = (format!("job=~{}", quoted(&of_series("job"))), HISTORY.as_secs());
+        let rows = [
+            row(
+                "scraped",
+                &format!("count by (job) (last_over_time(up{{{jobs}}}[{history}s]))"),
+            ),
+            row("up", &format!("count by (job) (up{{{jobs}}} == 1)")),
+            row(
+                "targets",
+                &format!("count by (job, instance) (up{{{jobs},instance=~{instances}}})"),
+            ),
+        ];
+        rows.join(" or ")
+    }
+
+    /// Recognizes `web-0`, `10.0.0.7:8080`, `[fd00::7]:8080` and `web-0.web.shop.svc:8080`.
+    fn is_own(&self, label: &str) -> bool {
+        let host = label.rsplit_once(':').map_or(label, |(host, _)| host);
+        let host = host.trim_matches(['[', ']']);
+        let name = host.split('.').next().unwrap_or(host);
+        self.addresses
+            .iter()
+            .any(|own| [label, host, name].contains(&own.as_str()))
+    }
 }

@@ -1,23 +1,16 @@
 //! What is asked before a change of size, and before an absence counts as zero.
 
-use autoscaler_core::{
-    Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Replicas, ReplicasBefore, Seconds,
-};
-use autoscaler_promql::{PlannedQuery, ProbeContext, SourceConfig};
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Seconds, WhenMissing};
+use autoscaler_promql::{Checked, PlannedQuery, ProbeContext, Prometheus, SourceConfig};
 use jiff::SignedDuration;
 
 use crate::fake::{Fake, answer, number, rows, vector};
 use crate::{client, patient, query};
 
 fn context() -> ProbeContext {
-    ProbeContext {
-        max_sample_age: SignedDuration::from_mins(1),
-        replicas: Replicas::new(3),
-        replicas_before: ReplicasBefore::of(Replicas::new(3)),
-        have_replicas_come: false,
-        own_pods: None,
-        own_labels: None,
-    }
+    ProbeContext::new(SignedDuration::from_mins(1))
 }
 
 /// Answers queries with 42, and probes with what is given.
@@ -30,13 +23,21 @@ async fn probed(probe: String) -> Fake {
     .await
 }
 
-async fn read_and_probe(server: &Fake, text: &str) -> Reading {
+async fn checked(server: &Fake, text: &str, context: &ProbeContext) -> Checked {
     let prometheus = client(SourceConfig::new(server.url()));
-    let reading = prometheus.read(&query(text), patient()).await;
-    prometheus.probe(&query(text), reading, &context(), patient()).await
+    let measured = prometheus
+        .measure(&query(text), &BTreeSet::new(), context, patient())
+        .await;
+    prometheus
+        .probe(&query(text), measured.checked.into_result(), context, patient())
+        .await
 }
 
-const WELL: [(&str, f64); 3] = [("age", 12.0), ("now", 3.0), ("before", 3.0)];
+async fn read_and_probe(server: &Fake, text: &str) -> Reading {
+    checked(server, text, &context()).await.reading
+}
+
+const WELL: [(&str, f64); 3] = [("newest", 12.0), ("series", 3.0), ("suppliers_before", 3.0)];
 
 #[tokio::test]
 async fn r1_a_good_probe_of_each_selector_makes_a_reading_probed() {
@@ -53,16 +54,18 @@ async fn r1_a_good_probe_of_each_selector_makes_a_reading_probed() {
 }
 
 #[tokio::test]
-async fn r2_a_probe_that_finds_fewer_series_makes_a_reading_partial() {
-    let server = probed(rows(&[("age", 12.0), ("now", 1.0), ("before", 3.0)])).await;
-    let cause = PartialCause::FewerSeries { now: 1, before: 3 };
+async fn r1_without_data_checks_only_the_query_is_sent() {
+    let server = probed("<html>".to_owned()).await;
+    let context = ProbeContext {
+        is_checked: false,
+        ..context()
+    };
+    let (value, evidence) = (Quantity::from_units(42), Evidence::Probed);
     assert_eq!(
-        read_and_probe(&server, "sum(a)").await,
-        Reading::Partial {
-            value: Quantity::from_units(42),
-            cause
-        }
+        checked(&server, "sum(a)", &context).await,
+        Reading::Fresh { value, evidence }.into()
     );
+    assert_eq!(server.texts(), ["sum(a)"]);
 }
 
 #[tokio::test]
@@ -81,13 +84,15 @@ async fn r3_a_probe_with_a_warning_makes_a_reading_partial() {
 }
 
 #[tokio::test]
-async fn r1_no_probe_no_change() {
+async fn r1_a_failed_probe_leaves_a_number_that_can_only_scale_up() {
     let server = probed("<html>".to_owned()).await;
-    let failure = Failure::of(FailureClass::MalformedAnswer).with_status(200);
-    assert_eq!(
-        read_and_probe(&server, "sum(a)").await,
-        Reading::Failed(failure.of_the_probe())
+    let Checked { reading, causes, .. } = checked(&server, "sum(a)", &context()).await;
+    assert!(
+        matches!(reading, Reading::Partial { value, .. } if value == Quantity::from_units(42)),
+        "{reading:?}"
     );
+    let failure = Failure::of(FailureClass::MalformedAnswer).with_status(200);
+    assert_eq!(causes, [Cause::ProbeFailed(failure)]);
 }
 
 /// The question about the fill reads whole ranges, so it is the first to fail. Then growth goes on, and shrinking does not.
@@ -135,7 +140,9 @@ async fn a_probe_is_asked_anew_each_time() {
     let prometheus = client(SourceConfig::new(server.url()));
     for _ in 0..3 {
         let reading = prometheus.read(&query("a"), patient()).await;
-        prometheus.probe(&query("a"), reading, &context(), patient()).await;
+        prometheus
+            .probe(&query("a"), reading.into(), &context(), patient())
+            .await;
     }
     let probes = server.texts().iter().filter(|text| text.contains("\"probe\"")).count();
     assert_eq!(probes, 6);
@@ -155,33 +162,38 @@ async fn empty_beside_up(up: String) -> Fake {
 }
 
 /// A look-back of no time has passed as soon as the source has answered once.
-fn proving(text: &str, look_back: u32) -> PlannedQuery {
-    PlannedQuery::new(text, Some(Seconds::new(look_back))).with_proof_of_absence()
+async fn proving(prometheus: &Prometheus, text: &str, look_back: u32) -> Reading {
+    let query = PlannedQuery::new(text, Some(Seconds::new(look_back)));
+    let context = ProbeContext {
+        when_missing: Some(WhenMissing::Zero),
+        ..context()
+    };
+    prometheus
+        .measure(&query, &BTreeSet::new(), &context, patient())
+        .await
+        .checked
+        .reading
 }
 
 #[tokio::test]
 async fn r4_an_absence_is_proven_once_the_source_has_answered_and_knows_up() {
     let server = empty_beside_up(number("3")).await;
     let prometheus = client(SourceConfig::new(server.url()));
-    let reading = prometheus.read(&proving("m", 0), patient()).await;
+    let reading = proving(&prometheus, "m", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: true });
 }
 
 #[tokio::test]
 async fn r4_an_absence_is_not_proven_where_up_is_unknown() {
     let server = empty_beside_up(vector("")).await;
-    let reading = client(SourceConfig::new(server.url()))
-        .read(&proving("m", 0), patient())
-        .await;
+    let reading = proving(&client(SourceConfig::new(server.url())), "m", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
 }
 
 #[tokio::test]
 async fn r4_an_absence_is_not_proven_before_a_look_back_has_passed() {
     let server = empty_beside_up(number("3")).await;
-    let reading = client(SourceConfig::new(server.url()))
-        .read(&proving("m", 3600), patient())
-        .await;
+    let reading = proving(&client(SourceConfig::new(server.url())), "m", 3600).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
     assert_eq!(server.texts(), ["m"]);
 }
@@ -190,7 +202,7 @@ async fn r4_an_absence_is_not_proven_before_a_look_back_has_passed() {
 #[tokio::test]
 async fn r4_an_absence_is_not_proven_while_a_target_that_had_the_series_is_down() {
     let table = [
-        (200, number("1"), false),
+        (200, rows(&[("down", 1.0)]), false),
         (503, String::new(), false),
         (
             200,
@@ -211,7 +223,7 @@ async fn r4_an_absence_is_not_proven_while_a_target_that_had_the_series_is_down(
         })
         .await;
         let prometheus = client(SourceConfig::new(server.url()));
-        let reading = prometheus.read(&proving("sum(a) + sum(b)", 0), patient()).await;
+        let reading = proving(&prometheus, "sum(a) + sum(b)", 0).await;
         assert_eq!(reading, Reading::Missing { source_proven }, "{status} {said}");
     }
 }
@@ -220,7 +232,7 @@ async fn r4_an_absence_is_not_proven_while_a_target_that_had_the_series_is_down(
 async fn r4_an_absence_is_not_proven_where_nobody_can_say_whose_series_are_absent() {
     let server = empty_beside_up(number("3")).await;
     let prometheus = client(SourceConfig::new(server.url()));
-    let reading = prometheus.read(&proving("sum({job=\"a\"})", 0), patient()).await;
+    let reading = proving(&prometheus, "sum({job=\"a\"})", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
     assert_eq!(server.texts(), ["sum({job=\"a\"})"]);
 }
@@ -237,9 +249,7 @@ async fn r4_an_answer_with_a_warning_proves_no_absence() {
         async move { answer(200, body) }
     })
     .await;
-    let reading = client(SourceConfig::new(server.url()))
-        .read(&proving("m", 0), patient())
-        .await;
+    let reading = proving(&client(SourceConfig::new(server.url())), "m", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
 }
 
@@ -250,13 +260,14 @@ async fn r4_the_proof_is_asked_for_only_where_it_is_wanted_and_kept_for_a_while(
     prometheus.read(&query("a"), patient()).await;
     assert_eq!(server.texts(), ["a"]);
     for text in ["b", "c"] {
-        prometheus.read(&proving(text, 0), patient()).await;
+        proving(&prometheus, text, 0).await;
     }
-    let down = |metric: &str| {
-        let offsets = [60, 120, 300, 600, 900, 1200, 2400, 4800, 9600, 21600];
-        let had = offsets.map(|ago| format!(" or {metric} offset {ago}s")).concat();
-        format!("count((up == 0) and on (job, instance) ({metric}{had}))")
-    };
-    let expected = ["a", "b", "count(up) and count(up)", &down("b"), "c", &down("c")];
-    assert_eq!(server.texts(), expected);
+    let texts = server.texts();
+    let kinds = texts
+        .iter()
+        .map(|text| if text.contains("\"probe\"") { "probe" } else { text });
+    assert_eq!(
+        Vec::from_iter(kinds),
+        ["a", "b", "probe", "count(up) and count(up)", "c", "probe"]
+    );
 }

@@ -6,6 +6,7 @@ use autoscaler_core::{
     Bounds, Cooldown, Fallback, MetricPolicy, RatePolicy, RateUnit, Replicas, ScalingRules, Seconds, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
+use autoscaler_promql::PlannedQuery;
 
 use super::promql;
 use crate::scenario::{Metric, Setting, Spec};
@@ -21,6 +22,7 @@ const WHEN_MISSING: [(&str, WhenMissing); 3] = [
     ("Ignore", WhenMissing::Ignore),
 ];
 const WHEN_NAN: [(&str, WhenNan); 2] = [("Hold", WhenNan::Hold), ("Zero", WhenNan::Zero)];
+const DATA_CHECKS: [(&str, bool); 2] = [("Enabled", true), ("Disabled", false)];
 const SELECT: [(&str, SelectPolicy); 3] = [
     ("Max", SelectPolicy::Max),
     ("Min", SelectPolicy::Min),
@@ -117,9 +119,9 @@ fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     let query = words.read(promql::QUERY, promql::query)?;
     let when_missing = words.behind("whenMissing", |words| words.one_of(&WHEN_MISSING))?;
     let when_nan = words.behind("whenNaN", |words| words.one_of(&WHEN_NAN))?;
-    let look_back = words
-        .behind("lookBack", |words| words.seconds(1, DAY))?
-        .map(Seconds::duration);
+    let look_back = words.behind("lookBack", |words| words.seconds(1, DAY))?;
+    let planned = PlannedQuery::new(&query.text, look_back);
+    let look_back = look_back.map(Seconds::duration);
     let max_sample_age = words
         .behind("maxSampleAge", |words| words.seconds(1, DAY))?
         .map(Seconds::duration);
@@ -127,8 +129,9 @@ fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         return Err(words.refuse("perPod with averageValue and a query without sum only"));
     }
     let per_pod = words.take("perPod");
+    let is_checked = words.behind("dataChecks", |words| words.one_of(&DATA_CHECKS))?;
     if words.peek().is_some() {
-        return Err(words.refuse("whenMissing, whenNaN, lookBack, maxSampleAge, perPod, in this order"));
+        return Err(words.refuse("whenMissing, whenNaN, lookBack, maxSampleAge, perPod, dataChecks, in this order"));
     }
     let reach = look_back.unwrap_or_else(|| query.look_back());
     let reach = Seconds::new(u32::try_from(reach.as_millis().unsigned_abs().div_ceil(1000)).unwrap_or(DAY));
@@ -142,9 +145,11 @@ fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
             warm_up: WarmUp::Ready { lasting: GROWTH_SETTLE },
         },
         query,
+        planned,
         look_back,
         max_sample_age: max_sample_age.unwrap_or_else(|| reach.duration()),
         per_pod,
+        is_checked: is_checked.unwrap_or(true),
     })))
 }
 

@@ -170,7 +170,7 @@ fn doubt() -> LastReplica {
 #[rstest]
 #[case::only_its_own_pods_tell(fresh("0"), Source::Query, WhenMissing::Hold, LastReplica::NothingWakes)]
 #[case::an_absence_that_is_left_out(ABSENT, Source::Query, WhenMissing::Ignore, doubt())]
-#[case::an_adapter_that_may_know_nothing(fresh("0"), Source::Adapter, WhenMissing::Hold, doubt())]
+#[case::the_zero_of_an_adapter(fresh("0"), Source::Adapter, WhenMissing::Hold, LastReplica::Goes)]
 #[case::one_whose_zero_is_declared(fresh("0"), Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
 #[case::one_whose_absence_is(ABSENT, Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
 fn r25_the_last_replica_stays_where_nothing_would_bring_it_back(
@@ -185,6 +185,18 @@ fn r25_the_last_replica_stays_where_nothing_would_bring_it_back(
     let decision = decide_with(&policy, &observe(1, reading), &probed(false), &idle(1), at(0));
     assert_eq!(decision.desired.get(), u32::from(expected != LastReplica::Goes));
     assert_eq!(decision.history.sleep.last_replica, Some(expected));
+}
+
+#[test]
+fn r25_a_zero_that_the_user_distrusts_keeps_the_last_replica() {
+    let mut policy = queue();
+    activate(&mut policy, "0", Source::Adapter);
+    policy.metrics[0].target = policy.metrics[0].target.map(Target::distrusting_zero);
+    let decision = decide_with(&policy, &observe(1, fresh("0")), &probed(false), &idle(1), at(0));
+    assert_eq!(
+        (decision.desired.get(), decision.history.sleep.last_replica),
+        (1, Some(doubt()))
+    );
 }
 
 #[rstest]

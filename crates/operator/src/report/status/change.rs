@@ -5,6 +5,7 @@
 use autoscaler_api::conditions::ConditionType;
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::Quantity;
+use autoscaler_core::reading::ReadingClass;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
@@ -95,7 +96,7 @@ fn essence_of_metric(metric: &MetricStatus) -> MetricStatus {
         proposal: _,
         reading,
         reason: _,
-        since: _,
+        since,
         target,
         target_type,
         value: _,
@@ -105,7 +106,8 @@ fn essence_of_metric(metric: &MetricStatus) -> MetricStatus {
         proposal: None,
         reading: reading.clone(),
         reason: None,
-        since: None,
+        // The next leader needs the start of an estimate (R2).
+        since: since.clone().filter(|_| reading == ReadingClass::Fresh.as_str()),
         target: target.clone(),
         target_type: target_type.clone(),
         value: None,

@@ -69,7 +69,13 @@ fn is_news(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
         // That members could not be asked is over at the next look, as a rule.
         ConditionType::MembershipHealthy => condition.reason != reason::NOT_PROBED,
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
-        ConditionType::ScalingLimited => is_ready && condition.reason == reason::SCALE_DOWN_BLOCKED_BY_METRIC,
+        ConditionType::ScalingLimited => {
+            let by_metric = [
+                reason::SCALE_DOWN_BLOCKED_BY_METRIC,
+                reason::SCALE_DOWN_LIMITED_BY_METRIC,
+            ];
+            is_ready && by_metric.contains(&condition.reason.as_str())
+        }
         ConditionType::ScalingActive => false,
         // Phases have events of their own.
         ConditionType::MembershipStable => needs_attention(&condition.reason),
@@ -271,6 +277,9 @@ fn scaling_limited(decided: &Decided) -> Finding {
         (_, Some(blocking)) => return (Status::True, reason::SCALE_DOWN_BLOCKED_BY_METRIC, blocking),
         (Some((reason, limit)), None) => return (Status::True, reason, limit),
         (None, None) => {}
+    }
+    if let Some(estimated) = explain::estimated(decision) {
+        return (Status::True, reason::SCALE_DOWN_LIMITED_BY_METRIC, estimated);
     }
     if let Some(finding) = corrected(decision) {
         return finding;

@@ -1,0 +1,119 @@
+//! The message of each [`Cause`]: what was found, what ends it, and what the user can do.
+
+use super::{span, time};
+use crate::{Cause, Finding, Replicas};
+
+/// A selector may be as long as a query, and a message has to fit into the status.
+const LONGEST_SELECTOR: usize = 100;
+
+/// Returns the message of a finding, with its effect on the replica count.
+pub(super) fn finding(finding: &Finding) -> String {
+    let since = finding.since.map(|since| format!("since {}, ", time(since)));
+    let limit = finding.limit.map(|limit| {
+        let floor = limit.to;
+        format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
+    });
+    let (since, limit) = (since.unwrap_or_default(), limit.unwrap_or_default());
+    format!("{limit}{since}{}", cause(&finding.cause))
+}
+
+/// Returns the message of a cause.
+#[expect(clippy::too_many_lines, reason = "a table of messages")]
+pub fn cause(cause: &Cause) -> String {
+    match cause {
+        Cause::ProbeFailed(failure) => hold(
+            &format!("a probe of its series failed: {}", super::metrics::why_failed(failure)),
+            "when a probe succeeds; after a timeout, try cheaper selectors or a longer interval",
+        ),
+        Cause::StaleSamples { selector } | Cause::SamplesStopped { selector } => hold(
+            &format!("{} has no recent sample", short(selector)),
+            "when samples arrive again",
+        ),
+        Cause::LateSamples { selector, age, result } => {
+            let newest = format!("the newest sample of {} is {} old", short(selector), span(*age));
+            match result {
+                Some(result) => format!("the query returned {result}, but {newest}, so the result at that time counts"),
+                None => hold(&newest, "when the query's range is two scrapes longer than that delay"),
+            }
+        }
+        Cause::TargetDown {
+            selector,
+            target,
+            count,
+            until,
+        } => {
+            let others = (*count > 1).then(|| format!(", as are {} more", count - 1));
+            let until = until.map_or("6 hours after its last sample".to_owned(), |at| {
+                format!("around {}", time(at))
+            });
+            let (target, selector, others) = (short(target), short(selector), others.unwrap_or_default());
+            hold(
+                &format!("scrape target {target} had series of {selector} and is down{others}"),
+                &format!("when it is up or removed from the scrape configuration, at the latest {until}"),
+            )
+        }
+        Cause::UnscrapedPods { selector, count } => hold(
+            &format!("Prometheus does not scrape {} for {}", pods(*count), short(selector)),
+            "when up is 1 for every pod",
+        ),
+        Cause::SilentPods { selector, count } => hold(
+            &format!("{} is missing from {}", short(selector), pods(*count)),
+            "when every Ready pod has a series, at the latest 6 hours after the last sample",
+        ),
+        Cause::UnreadyPods { selector, count, until } => hold(
+            &format!(
+                "{} turned unready, and the query leaves out their {}",
+                pods(*count),
+                short(selector)
+            ),
+            &format!("when they are Ready again, at the latest at {}", time(*until)),
+        ),
+        Cause::RangeNotFull { selector, range } => hold(
+            &format!(
+                "the samples of {} do not fill the query's range, so it may read low",
+                short(selector)
+            ),
+            &format!("when Prometheus has {} of samples", span(*range)),
+        ),
+        Cause::CountedTwice {
+            selector,
+            result,
+            corrected,
+        } => format!(
+            "the query returned {result}, corrected to {corrected} while series of {} that have just ended or begun count twice",
+            short(selector)
+        ),
+        Cause::DefaultResult => "the query returns its constant, because it has no series".to_owned(),
+        Cause::SourceUnproven { look_back } => hold(
+            "that does not count as no load yet",
+            &format!("when the source has responded to the operator for {}", span(*look_back)),
+        ),
+        Cause::NoScrapeTargets { look_back } => hold(
+            "without up series, no load cannot be told from lost data",
+            &format!("when the source has had up series for {}", span(*look_back)),
+        ),
+        Cause::Infinite => "+Inf is work, so this ends when the query returns a finite number".to_owned(),
+        Cause::NeverSeen { selector } => format!(
+            "{} has had no series for 6 hours: if its name, its labels or the source are wrong, nothing wakes the target",
+            short(selector)
+        ),
+        Cause::CannotWake { reason } => format!(
+            "it could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
+        ),
+    }
+}
+
+fn hold(found: &str, end: &str) -> String {
+    format!("{found}; this ends {end} (dataChecks: Disabled skips this check)")
+}
+
+fn pods(count: Replicas) -> String {
+    format!("{count} of the target's pods")
+}
+
+fn short(text: &str) -> String {
+    match text.char_indices().nth(LONGEST_SELECTOR) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}

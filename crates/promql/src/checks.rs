@@ -1,0 +1,213 @@
+//! The data checks: whether a query's result may change the replica count (R1, R2, R2a, R4).
+//!
+//! A result shows neither the age of its samples nor the series that it lacks. So the checks read facts about each
+//! selector from a [`Store`], and hold the replicas only on evidence of a failure. This module sends no request itself.
+
+mod absence;
+mod context;
+mod correction;
+pub mod facts;
+mod inspect;
+mod loss;
+mod selected;
+
+use std::collections::BTreeMap;
+
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Replicas};
+use futures::future::try_join_all;
+use jiff::{SignedDuration, Timestamp};
+
+use crate::answer::OfPods;
+use crate::plan::{Correction, Leaf, QueryPlan};
+pub use context::{ProbeContext, Workload};
+use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+pub(crate) use inspect::inspect;
+use selected::Selected;
+
+/// How long a scrape target or a pod counts as a supplier of a selector after its last sample.
+pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
+
+/// The probes of one query.
+#[expect(async_fn_in_trait, reason = "callers name the implementation, so `Send` is inferred")]
+pub trait Store {
+    /// Identifies the series of one selector that concern the target.
+    type Scope;
+
+    /// Probes the current series of a selector, for a query that has returned `reading`.
+    async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Self::Scope, Current), Failure>;
+    /// Probes the samples in a selector's range, as it was `delay` ago.
+    async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
+    /// Returns whether a scrape target that had series in the look-back was up throughout it, `delay` ago.
+    async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;
+    /// Returns the target's pods that had series within [`HISTORY`].
+    async fn past_pods(&self, scope: &Self::Scope) -> Result<Vec<PodSeries>, Failure>;
+    /// Probes the `up` series of the target's pods.
+    async fn scrapes(&self, scope: &Self::Scope) -> Result<Scrapes, Failure>;
+    /// Returns the time of a scrape target's last sample, up to a minute early.
+    async fn last_sample(&self, scope: &Self::Scope, target: &ScrapeTarget) -> Option<Timestamp>;
+    /// Evaluates a corrected form of the query, if it can be written and succeeds.
+    async fn corrected(&self, correction: &Correction<'_>) -> Option<OfPods>;
+    /// Returns whether the source has responded without a gap for a look-back.
+    fn has_responded_for(&self, look_back: SignedDuration) -> bool;
+    /// Returns whether the source has `up` series, now and one look-back ago.
+    async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure>;
+}
+
+/// A query's result, with what the checks have found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Checked {
+    /// The reading. With `perPod` its value is the sum of the pods.
+    pub reading: Reading,
+    /// With `perPod`, the value of each pod.
+    pub amounts: BTreeMap<String, Quantity>,
+    /// Why the reading holds the replicas, limits a scale-down, or differs from the query's result.
+    pub causes: Vec<Cause>,
+}
+
+impl From<OfPods> for Checked {
+    fn from(OfPods { reading, amounts }: OfPods) -> Self {
+        Self {
+            reading,
+            amounts,
+            causes: Vec::new(),
+        }
+    }
+}
+
+impl From<Reading> for Checked {
+    fn from(reading: Reading) -> Self {
+        OfPods::from(reading).into()
+    }
+}
+
+impl Checked {
+    /// Returns the result without its causes.
+    pub fn into_result(self) -> OfPods {
+        OfPods {
+            reading: self.reading,
+            amounts: self.amounts,
+        }
+    }
+
+    /// Makes the reading Partial, so that it can only scale up. A warning stays its cause.
+    fn hold(&mut self, cause: Cause, context: &ProbeContext) {
+        if let Reading::Fresh { value, .. } = self.reading {
+            let cause = partial_cause(&cause, context.workload.replicas);
+            self.reading = Reading::Partial { value, cause };
+        }
+        self.causes.push(cause);
+    }
+}
+
+/// Returns the variant of the released enum that is nearest to a cause.
+fn partial_cause(cause: &Cause, replicas: Replicas) -> PartialCause {
+    match cause {
+        Cause::TargetDown { count, .. } => PartialCause::TargetsDown { down: *count as u64 },
+        Cause::UnscrapedPods { count, .. } | Cause::SilentPods { count, .. } | Cause::UnreadyPods { count, .. } => {
+            PartialCause::FewerPods {
+                covered: replicas.get().saturating_sub(count.get()).into(),
+                ready: replicas,
+            }
+        }
+        Cause::RangeNotFull { range, .. } => PartialCause::YoungSeries { look_back: *range },
+        Cause::ProbeFailed(Failure { class, .. }) => PartialCause::UnknownFill { class: *class },
+        _ => PartialCause::UnknownFill {
+            class: FailureClass::Internal,
+        },
+    }
+}
+
+/// Runs the checks that apply at every evaluation: the proof for `Zero` (R4), or none with `dataChecks: Disabled`.
+///
+/// `plan` is `None` if the query cannot be probed. `may_be_zero` is false if the response itself casts doubt on an absence.
+pub async fn after_query<S: Store>(
+    store: &S,
+    plan: Option<&QueryPlan>,
+    result: OfPods,
+    may_be_zero: bool,
+    context: &ProbeContext,
+) -> Checked {
+    let mut checked = Checked::from(result);
+    if !context.is_checked {
+        checked.reading = verified(checked.reading);
+    }
+    if !may_be_zero || !context.counts_as_zero(&checked.reading) {
+        return checked;
+    }
+    let proof = match plan {
+        _ if !context.is_checked => Ok(()),
+        Some(plan) => Box::pin(absence::prove(store, plan, &checked.reading, context)).await,
+        None => return checked,
+    };
+    match (proof, &mut checked.reading) {
+        (Err(cause), _) => checked.causes.push(cause),
+        (Ok(()), Reading::Missing { source_proven } | Reading::NotANumber { source_proven }) => *source_proven = true,
+        (Ok(()), _) => {}
+    }
+    checked
+}
+
+/// Runs the checks that apply before a change of the replica count. Only an unprobed number is checked.
+pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods, context: &ProbeContext) -> Checked {
+    let mut checked = Checked::from(result);
+    if !checked.reading.is_unprobed() {
+        return checked;
+    }
+    checked.reading = verified(checked.reading);
+    let probes = plan
+        .leaves
+        .iter()
+        .map(|leaf| Selected::probe(store, leaf, &checked.reading));
+    let selectors = match try_join_all(probes).await {
+        Ok(selectors) => selectors,
+        Err(failure) => {
+            checked.hold(Cause::ProbeFailed(failure), context);
+            return checked;
+        }
+    };
+    if let Some(stale) = stale(&selectors, context.max_sample_age) {
+        return stale;
+    }
+    if plan.has_constant && selectors.iter().all(Selected::has_no_series) {
+        return absence::of_constant(store, plan, &selectors, checked, context).await;
+    }
+    let late = correction::for_delay(store, &selectors, &mut checked).await;
+    let at_newest = late.clone().unwrap_or_default();
+    let loss = loss::find(store, plan, &selectors, context).await;
+    match loss
+        .unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)))
+        .or(late.err())
+    {
+        Some(cause) if cause.missing_pods().is_some() && context.can_estimate => checked.causes.push(cause),
+        Some(cause) => checked.hold(cause, context),
+        None => {}
+    }
+    correction::for_double_count(store, &selectors, &mut checked, at_newest, context).await;
+    checked
+}
+
+/// Marks a number as needing no further probe.
+fn verified(reading: Reading) -> Reading {
+    let evidence = Evidence::Probed;
+    match reading {
+        Reading::Fresh { value, .. } => Reading::Fresh { value, evidence },
+        Reading::Partial {
+            value,
+            cause: PartialCause::Warning { .. },
+        } => Reading::Fresh { value, evidence }.warned(),
+        other => other,
+    }
+}
+
+/// Returns a Stale reading if the newest sample of any selector is older than the limit.
+fn stale<Scope>(selectors: &[Selected<'_, Scope>], limit: SignedDuration) -> Option<Checked> {
+    let ages = selectors
+        .iter()
+        .filter_map(|selected| Some((selected.age()?, selected)));
+    let (age, oldest) = ages.max_by_key(|(age, _)| *age).filter(|(age, _)| *age > limit)?;
+    let selector = oldest.name();
+    Some(Checked {
+        causes: vec![Cause::StaleSamples { selector }],
+        ..Reading::Stale { age, limit }.into()
+    })
+}

@@ -1,0 +1,168 @@
+//! Evaluates the query again where a probe has found that its result is too low (R2) or too high (R2a).
+
+use autoscaler_core::coverage::ended::without_ended;
+use autoscaler_core::{Cause, Quantity, Reading};
+use futures::future::join;
+use jiff::SignedDuration;
+
+use super::selected::Selected;
+use super::{Checked, ProbeContext, Store};
+use crate::answer::OfPods;
+use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA};
+
+/// Raises the result to what it is at the newest samples, if they are late. Returns that result, or a hold.
+pub(super) async fn for_delay<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    checked: &mut Checked,
+) -> Result<Option<Quantity>, Cause> {
+    let latest = selectors.iter().max_by_key(|selected| selected.delay);
+    let Some(latest) = latest.filter(|selected| !selected.delay.is_zero()) else {
+        return Ok(None);
+    };
+    let (selector, age) = (latest.name(), latest.age().unwrap_or_default());
+    let correction = Correction {
+        selectors: selectors.iter().map(|selected| adjustment(selected, None)).collect(),
+        ago: SignedDuration::ZERO,
+        fades_rates: false,
+    };
+    let corrected = store.corrected(&correction).await;
+    let (Some(at_newest), Reading::Fresh { value, .. } | Reading::Partial { value, .. }) =
+        (corrected.as_ref().and_then(number), &mut checked.reading)
+    else {
+        let range = latest.leaf.look_back;
+        return Err(Cause::RangeNotFull { selector, range });
+    };
+    for (pod, amount) in corrected.into_iter().flat_map(|corrected| corrected.amounts) {
+        checked.amounts.entry(pod).and_modify(|own| *own = amount.max(*own));
+    }
+    if at_newest > *value && differ(at_newest, *value) {
+        let result = Some(std::mem::replace(value, at_newest));
+        checked.causes.push(Cause::LateSamples { selector, age, result });
+    }
+    Ok(Some(at_newest))
+}
+
+/// Adds to the reading what its number is when no load is counted twice.
+///
+/// If a corrected query fails, nothing changes: too many replicas do less harm than a target that cannot scale up.
+pub(super) async fn for_double_count<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    checked: &mut Checked,
+    at_newest: Option<Quantity>,
+    context: &ProbeContext,
+) {
+    // With `perPod`, only the pods that exist count.
+    let Some(result) = checked.reading.value().filter(|_| context.per_pod.is_none()) else {
+        return;
+    };
+    let lingering = selectors.iter().find(|selected| may_linger(selected, context));
+    let changing = selectors.iter().find(|selected| has_partial_rates(selected));
+    let Some(cause) = lingering.or(changing) else {
+        return;
+    };
+    let evaluate = async |ago| {
+        let window = |selected| lingering.and_then(|_| living_window(selected));
+        let correction = Correction {
+            selectors: selectors
+                .iter()
+                .map(|selected| adjustment(selected, window(selected)))
+                .collect(),
+            ago,
+            fades_rates: changing.is_some(),
+        };
+        number(&store.corrected(&correction).await?)
+    };
+    let Some(mut corrected) = evaluate(SignedDuration::ZERO).await else {
+        return;
+    };
+    // A shifted query also differs from the result where the load has changed since the newest sample.
+    if lingering.is_none() && !differ(corrected, at_newest.unwrap_or(result)) {
+        return;
+    }
+    // A series that has only just ended looks alive, so an earlier total must agree. While a pod is replaced, the old
+    // one may have ended before the new one began, but not at both times.
+    let window = selectors.iter().filter_map(living_window).max();
+    if let Some(window) = window.filter(|_| lingering.is_some() && corrected <= result) {
+        let silence = selectors
+            .iter()
+            .filter_map(|it| Some(it.rounded_up(it.silence()?)))
+            .max();
+        let (one, other) = join(evaluate(window), evaluate(window + silence.unwrap_or_default())).await;
+        corrected = one.max(other).map_or(corrected, |earlier| corrected.min(earlier));
+    }
+    // Series that arrive later than the others look ended. They are all in the total of five minutes ago.
+    if corrected < result && differ(corrected, result) && !context.workload.has_scaled_down {
+        let complete = evaluate(LOOKBACK_DELTA).await;
+        corrected = complete.map_or(corrected, |complete| corrected.max(complete.min(result)));
+    }
+    if differ(corrected, result) {
+        checked.reading = without_ended(checked.reading.clone(), corrected, None);
+        checked.causes.push(Cause::CountedTwice {
+            selector: cause.name(),
+            result,
+            corrected,
+        });
+    }
+}
+
+fn adjustment<'a, Scope>(selected: &Selected<'a, Scope>, living_within: Option<SignedDuration>) -> Adjustment<'a> {
+    Adjustment {
+        leaf: selected.leaf,
+        delay: selected.delay,
+        living_within,
+    }
+}
+
+/// Returns how far back from the shifted query a series needs a sample to count as alive.
+fn living_window<Scope>(selected: &Selected<'_, Scope>) -> Option<SignedDuration> {
+    let age = selected.current.newest.filter(|_| selected.leaf.lingers)?;
+    let age = (age - selected.delay).max(SignedDuration::ZERO);
+    Some(selected.rounded_up(age + selected.silence()?))
+}
+
+/// Returns whether series that have ended, or may just have, count in full.
+fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> bool {
+    let (current, workload) = (&selected.current, context.workload);
+    let is_silent = current.oldest.is_some_and(|oldest| selected.has_ended(oldest));
+    let is_only_in_range = selected.range.as_ref().is_ok_and(|range| range.series > current.series);
+
+    let (replicas, before) = (
+        u64::from(workload.replicas.get()),
+        u64::from(workload.replicas_before.get()),
+    );
+    let explained = match before {
+        before if before > replicas => current.suppliers_before.saturating_mul(replicas) / before,
+        _ => current.suppliers_before,
+    };
+    // Idle pods that get their first series are new suppliers, but replace none.
+    let are_replicas = current.suppliers == current.pods.len() as u64 && current.suppliers <= replicas;
+    let has_surplus = current.suppliers_before > 0
+        && current.suppliers > explained.max(1)
+        && !workload.has_scaled_up
+        && !are_replicas;
+    living_window(selected).is_some() && (is_silent || is_only_in_range || has_surplus)
+}
+
+/// Returns whether some series of a `rate` cover only a part of its range. VictoriaMetrics counts such a series in full.
+fn has_partial_rates<Scope>(selected: &Selected<'_, Scope>) -> bool {
+    let Ok(range) = &selected.range else { return false };
+    let is_uneven = range.fewest.saturating_add(1) < range.most.max(range.most_before);
+    let has_ended = range.series > selected.current.series;
+    selected.leaf.is_in_rate && range.series > 1 && (is_uneven || has_ended)
+}
+
+/// Returns the number of a corrected result. Without series it is 0.
+fn number(result: &OfPods) -> Option<Quantity> {
+    match &result.reading {
+        Reading::Missing { .. } => Some(Quantity::ZERO),
+        other => other.value(),
+    }
+}
+
+/// Returns whether two results differ by more than 1 %, which the time between two requests can explain.
+fn differ(one: Quantity, other: Quantity) -> bool {
+    let (one, other) = (one.nanos(), other.nanos());
+    one.abs_diff(other) > one.unsigned_abs().max(other.unsigned_abs()) / 100
+}

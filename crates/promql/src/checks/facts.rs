@@ -1,0 +1,83 @@
+//! What the probes return about one selector. All of it is shifted by the selector's `offset`.
+
+use std::collections::BTreeSet;
+
+use jiff::SignedDuration;
+
+/// The series that an instant selector finds, and the scrape targets that are down.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Current {
+    /// The number of series.
+    pub series: u64,
+    /// The age of the newest sample, if there is a series.
+    pub newest: Option<SignedDuration>,
+    /// The age of the last sample of the series that has been silent for longest.
+    pub oldest: Option<SignedDuration>,
+    /// The number of scrape targets, pods or containers that supply the series.
+    pub suppliers: u64,
+    /// The same number one look-back ago.
+    pub suppliers_before: u64,
+    /// The target's pods that have a series.
+    pub pods: Vec<PodSeries>,
+    /// How many of those pods the query's join leaves out.
+    pub pods_left_out: usize,
+    /// The scrape targets that had series within [`HISTORY`](super::HISTORY), and are down.
+    pub down: BTreeSet<ScrapeTarget>,
+}
+
+impl Current {
+    /// Returns whether the selector has series, had some one look-back ago, or has lost some with a scrape target.
+    pub fn has_any(&self) -> bool {
+        self.series > 0 || self.suppliers_before > 0 || !self.down.is_empty()
+    }
+}
+
+/// The labels that identify a scrape target. A label that is absent is empty.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ScrapeTarget {
+    /// The label `job`.
+    pub job: String,
+    /// The label `instance`.
+    pub instance: String,
+}
+
+/// The series of one pod from one scrape target.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PodSeries {
+    /// The name of the pod.
+    pub pod: String,
+    /// The scrape target.
+    pub target: ScrapeTarget,
+    /// Of current series, the age of the newest sample. Of `up`, and of past series, zero.
+    pub age: SignedDuration,
+}
+
+/// The samples of a selector over time. A number that does not apply to the selector is 0.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Range {
+    /// The number of series with a sample in the range, or in the look-back of a subquery.
+    pub series: u64,
+    /// The most samples that one series has in the range.
+    pub most: u64,
+    /// The fewest samples that one series has in the range.
+    pub fewest: u64,
+    /// The most samples that one series had in an earlier range.
+    pub most_before: u64,
+    /// The most samples that one series has in the last five minutes.
+    pub most_recent: u64,
+    /// The number of series one look-back ago.
+    pub series_before: u64,
+    /// The number of series whose scrape target was down when the range began.
+    pub resumed: u64,
+}
+
+/// What `up` says about the target's pods.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Scrapes {
+    /// The pods whose `up` is 1.
+    pub up: Vec<PodSeries>,
+    /// The pods that were scrape targets within [`HISTORY`](super::HISTORY), up or down.
+    pub known: Vec<PodSeries>,
+    /// The jobs that have any scrape target.
+    pub jobs: BTreeSet<String>,
+}

@@ -1,0 +1,33 @@
+//! Runs the data checks that need neither the target's pods nor the operator's history, for `kubectl mas lint`.
+
+use autoscaler_core::{Cause, Failure, Reading};
+use futures::future::try_join_all;
+use jiff::SignedDuration;
+
+use super::selected::Selected;
+use super::{Store, loss, stale};
+use crate::plan::QueryPlan;
+
+/// Returns stale samples; or else late samples, and a range that is not full.
+pub(crate) async fn inspect<S: Store>(
+    store: &S,
+    plan: &QueryPlan,
+    reading: &Reading,
+    max_sample_age: SignedDuration,
+) -> Result<Vec<Cause>, Failure> {
+    let selectors = try_join_all(plan.leaves.iter().map(|leaf| Selected::probe(store, leaf, reading))).await?;
+    if let Some(stale) = stale(&selectors, max_sample_age) {
+        return Ok(stale.causes);
+    }
+    let late = selectors.iter().filter_map(|selected| {
+        let age = selected.current.newest.filter(|age| Some(*age) > selected.silence())?;
+        selected.silence().map(|_| Cause::LateSamples {
+            selector: selected.name(),
+            age,
+            result: None,
+        })
+    });
+    let short = loss::of_ranges(store, &selectors).await?;
+    let short = short.filter(|cause| matches!(cause, Cause::RangeNotFull { .. }));
+    Ok(late.chain(short).collect())
+}

@@ -1,0 +1,206 @@
+//! Finds evidence that a result lacks part of the load (R2). Fewer series, or a scraped pod without series, are no evidence.
+
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Cause, Failure, Replicas};
+use futures::future::try_join_all;
+
+use super::facts::{PodSeries, Range, ScrapeTarget, Scrapes};
+use super::selected::Selected;
+use super::{HISTORY, ProbeContext, Store};
+use crate::plan::QueryPlan;
+
+/// Returns the cause that restricts a scale-down most: any hold, or else the largest number of missing pods.
+pub(super) async fn find<S: Store>(
+    store: &S,
+    plan: &QueryPlan,
+    selectors: &[Selected<'_, S::Scope>],
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let is_total = context.per_pod.is_none();
+    let suppliers = of_suppliers(store, selectors, is_total, context).await?;
+    if suppliers.as_ref().is_some_and(|cause| cause.missing_pods().is_none()) {
+        return Ok(suppliers);
+    }
+    let unready = selectors.iter().find_map(|selected| unready(plan, selected, context));
+    let hold = match unready.filter(|_| is_total) {
+        Some(unready) => Some(unready),
+        None => of_ranges(store, selectors).await?,
+    };
+    Ok(hold.or(suppliers))
+}
+
+/// Returns a scrape target that is down, or else the largest number of missing pods if `counts_pods` is set.
+pub(super) async fn of_suppliers<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    counts_pods: bool,
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let found = selectors
+        .iter()
+        .map(|selected| of_selector(store, selected, counts_pods, context));
+    let causes = try_join_all(found).await?.into_iter().flatten();
+    Ok(causes.max_by_key(|cause| cause.missing_pods().unwrap_or(Replicas::MAX)))
+}
+
+async fn of_selector<S: Store>(
+    store: &S,
+    selected: &Selected<'_, S::Scope>,
+    counts_pods: bool,
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let Selected { scope, current, .. } = selected;
+    let knows_pods = context.pod_names.is_some();
+    let replicas = context.workload.replicas.get() as usize;
+    let may_lack_pods = counts_pods && knows_pods && selected.pods_with_data().len() < replicas;
+    let suppliers = match current.pods.as_slice() {
+        _ if !may_lack_pods => Vec::new(),
+        [] => store.past_pods(scope).await?,
+        pods => pods.to_vec(),
+    };
+    let scrapes = if knows_pods && !(suppliers.is_empty() && current.down.is_empty()) {
+        store.scrapes(scope).await?
+    } else {
+        Scrapes::default()
+    };
+    // This also covers a pod of another workload that has taken over the address of one of the target's pods.
+    let own: BTreeSet<_> = scrapes.known.iter().map(|pod| &pod.target).collect();
+    let foreign: Vec<_> = current.down.iter().filter(|target| !own.contains(target)).collect();
+    if let Some(target) = foreign.first() {
+        let ScrapeTarget { job, instance } = target;
+        let last_sample = store.last_sample(scope, target).await;
+        return Ok(Some(Cause::TargetDown {
+            selector: selected.name(),
+            target: format!("{{job={job:?}, instance={instance:?}}}"),
+            count: foreign.len(),
+            until: last_sample.and_then(|at| at.checked_add(HISTORY).ok()),
+        }));
+    }
+    if !may_lack_pods {
+        return Ok(None);
+    }
+    match unscraped(selected, &suppliers, &scrapes, context) {
+        Some(0) => Ok(None),
+        Some(count) => Ok(Some(Cause::UnscrapedPods {
+            selector: selected.name(),
+            count: as_replicas(count),
+        })),
+        None => silent(store, selected, &suppliers, &scrapes, context).await,
+    }
+}
+
+/// Counts the pods that are Ready or crash-looping, and not scraped. `None` if no job scrapes the series from the pods.
+fn unscraped<Scope>(
+    selected: &Selected<'_, Scope>,
+    suppliers: &[PodSeries],
+    scrapes: &Scrapes,
+    context: &ProbeContext,
+) -> Option<usize> {
+    let down = &selected.current.down;
+    let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
+    let jobs: BTreeSet<_> = targets.map(|target| &target.job).collect();
+    let supplies = |pod: &&PodSeries| jobs.contains(&pod.target.job);
+    scrapes.known.iter().find(supplies)?;
+
+    let down = names(scrapes.known.iter().filter(|pod| down.contains(&pod.target)));
+    let up = names(scrapes.up.iter().filter(supplies));
+    let (scraped, workload) = (&(&up - &down) | &selected.pods_with_data(), context.workload);
+    // A failed pod that was replaced stays in `up`, but then as many pods are scraped as there are replicas.
+    let crash_looping = down
+        .len()
+        .min((workload.replicas.get() as usize).saturating_sub(scraped.len()));
+    Some(
+        workload
+            .expected_pods()
+            .saturating_sub(scraped.len())
+            .max(crash_looping),
+    )
+}
+
+/// Counts the pods that have stopped pushing their series.
+async fn silent<S: Store>(
+    store: &S,
+    selected: &Selected<'_, S::Scope>,
+    suppliers: &[PodSeries],
+    scrapes: &Scrapes,
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let is_pushed = |PodSeries { target, .. }: &PodSeries| {
+        !scrapes.jobs.contains(&target.job) && !selected.leaf.selector.is_recorded(&target.instance)
+    };
+    let with_data = selected.pods_with_data();
+    let lacking = context.workload.expected_pods().saturating_sub(with_data.len());
+    if lacking == 0 || !suppliers.iter().any(is_pushed) {
+        return Ok(None);
+    }
+    let past = store.past_pods(&selected.scope).await?;
+    let count = names(past.iter()).difference(&with_data).count().min(lacking);
+    Ok((count > 0).then(|| Cause::SilentPods {
+        selector: selected.name(),
+        count: as_replicas(count),
+    }))
+}
+
+/// Finds pods that have turned unready, as under overload, and that a join with their readiness leaves out.
+fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &ProbeContext) -> Option<Cause> {
+    let (count, until) = context.workload.turned_unready?;
+    let current = &selected.current;
+    let is_left_out = current.pods_left_out > 0 || plan.joins_readiness && !current.pods.is_empty();
+    is_left_out.then(|| Cause::UnreadyPods {
+        selector: selected.name(),
+        count,
+        until,
+    })
+}
+
+/// Finds a range that is not full, or a result that comes only from samples that have stopped.
+pub(super) async fn of_ranges<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+) -> Result<Option<Cause>, Failure> {
+    let has_series = |selected: &Selected<'_, S::Scope>| selected.current.series > 0 || selected.is_sparse();
+    let have_all_stopped = !selectors.iter().any(has_series);
+    for selected in selectors {
+        let Selected { leaf, scope, delay, .. } = selected;
+        let is_short = leaf.over_time && is_short(&selected.range.clone()?) && has_series(selected);
+        if !is_short && !have_all_stopped {
+            continue;
+        }
+        // Series may come and go while their scrape target stays up. A young counter still makes a rate read low.
+        let may_be_healthy = leaf.over_time && !leaf.is_declared && (have_all_stopped || leaf.lingers);
+        if may_be_healthy && store.is_steady(scope, *delay).await? {
+            continue;
+        }
+        let (selector, range) = (selected.name(), leaf.look_back);
+        return Ok(Some(if is_short {
+            Cause::RangeNotFull { selector, range }
+        } else {
+            Cause::SamplesStopped { selector }
+        }));
+    }
+    Ok(None)
+}
+
+/// Returns whether all series are new, or whether more than one sample and more than a tenth of the range are lacking.
+///
+/// One sample more or less depends on when the scrapes fall, and a tenth is the default tolerance. A rate that passes can
+/// still read low, because `rate` extrapolates by only half a scrape interval:
+///
+/// | samples in a full range | 3 | 4 | 5 | 10 | 20 | 60 | 300 |
+/// |---|---|---|---|---|---|---|---|
+/// | accepted from | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
+/// | reads at least | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
+fn is_short(range: &Range) -> bool {
+    let (now, before) = (range.most, range.most_before);
+    let lacks_samples = now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9);
+    range.series_before == 0 || lacks_samples || range.resumed.saturating_mul(10) > range.series
+}
+
+fn names<'a>(pods: impl Iterator<Item = &'a PodSeries>) -> BTreeSet<&'a str> {
+    pods.map(|pod| pod.pod.as_str()).collect()
+}
+
+fn as_replicas(count: usize) -> Replicas {
+    Replicas::new(u32::try_from(count).unwrap_or(u32::MAX))
+}

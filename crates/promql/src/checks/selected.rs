@@ -1,0 +1,146 @@
+//! One probed selector, and what its facts imply: the scrape interval, the delay, and whether series have ended.
+
+use std::collections::BTreeSet;
+
+use autoscaler_core::coverage::is_fill_looked_at;
+use autoscaler_core::{Failure, Reading};
+use jiff::SignedDuration;
+
+use super::Store;
+use super::facts::{Current, Range};
+use crate::plan::{LOOKBACK_DELTA, Leaf};
+
+/// With a longer scrape interval, a series that has ended cannot be recognized before it leaves the lookback delta.
+const LONGEST_INTERVAL: SignedDuration = SignedDuration::from_mins(2);
+
+/// Measured times are rounded to one of these steps, so that autoscalers with the same query send the same text (R30).
+const STEPS_IN_MILLISECONDS: [i64; 5] = [200, 1_000, 2_000, 5_000, 10_000];
+
+pub(super) struct Selected<'a, Scope> {
+    pub leaf: &'a Leaf,
+    pub scope: Scope,
+    pub current: Current,
+    /// The range that ends `delay` ago.
+    pub range: Result<Range, Failure>,
+    /// How far the range must be shifted to end at the newest sample. Zero unless the samples are late.
+    pub delay: SignedDuration,
+    interval: Option<SignedDuration>,
+}
+
+impl<'a, Scope> Selected<'a, Scope> {
+    /// Probes the current series and the range. If the samples are late, probes the range again at the newest sample.
+    pub(super) async fn probe<S: Store<Scope = Scope>>(
+        store: &S,
+        leaf: &'a Leaf,
+        reading: &Reading,
+    ) -> Result<Self, Failure> {
+        let mut selected = Self::probe_current(store, leaf, reading).await?;
+        selected.range = store.range(&selected.scope, SignedDuration::ZERO).await;
+        selected.interval = selected.scrape_interval();
+        selected.delay = selected.measured_delay().unwrap_or_default();
+        if !selected.delay.is_zero() {
+            selected.range = store.range(&selected.scope, selected.delay).await;
+        }
+        Ok(selected)
+    }
+
+    /// Probes only the current series.
+    pub(super) async fn probe_current<S: Store<Scope = Scope>>(
+        store: &S,
+        leaf: &'a Leaf,
+        reading: &Reading,
+    ) -> Result<Self, Failure> {
+        let (scope, current) = store.current(leaf, reading).await?;
+        Ok(Self {
+            leaf,
+            scope,
+            current,
+            range: Ok(Range::default()),
+            delay: SignedDuration::ZERO,
+            interval: None,
+        })
+    }
+
+    /// Estimates the time between two samples. Each estimate is too long if the series are young or late.
+    fn scrape_interval(&self) -> Option<SignedDuration> {
+        let (found, age) = (self.range.as_ref().ok()?, self.current.newest?);
+        let spread = |length: SignedDuration, samples: u64| {
+            let samples = i32::try_from(samples).ok().filter(|samples| *samples > 0)?;
+            Some(length / samples).filter(SignedDuration::is_positive)
+        };
+        let range = self.leaf.range.unwrap_or_default();
+        let estimates = [(LOOKBACK_DELTA, found.most_recent), (range, found.most)]
+            .into_iter()
+            .flat_map(|(length, samples)| [spread(length, samples), spread(length - age, samples.saturating_sub(1))]);
+        estimates.chain([spread(range, found.most_before)]).flatten().min()
+    }
+
+    /// A range function stops extrapolating once a series' last sample is 1.1 scrape intervals old, and then reads low.
+    fn measured_delay(&self) -> Option<SignedDuration> {
+        let (age, interval) = (self.leaf.range.and(self.current.newest)?, self.interval?);
+        let step = self.step();
+        let rounded_down = step * i32::try_from(age.as_millis() / step.as_millis()).ok()?;
+        (self.current.oldest? > interval * 11 / 10).then_some(rounded_down.max(SignedDuration::ZERO))
+    }
+
+    fn step(&self) -> SignedDuration {
+        let steps = STEPS_IN_MILLISECONDS.map(SignedDuration::from_millis);
+        let fits = |step: &SignedDuration| Some(*step * 5) <= self.interval;
+        steps.into_iter().rfind(fits).unwrap_or(steps[0])
+    }
+
+    /// Rounds a time up to the step of this selector.
+    pub(super) fn rounded_up(&self, time: SignedDuration) -> SignedDuration {
+        let step = self.step();
+        let steps = time
+            .as_millis()
+            .unsigned_abs()
+            .div_ceil(step.as_millis().unsigned_abs());
+        step.saturating_mul(i32::try_from(steps).unwrap_or(i32::MAX))
+    }
+
+    /// Returns how far a series' last sample must lie before the selector's newest for the series to have ended.
+    ///
+    /// That is just under two scrape intervals, so that one failed scrape ends nothing.
+    pub(super) fn silence(&self) -> Option<SignedDuration> {
+        let interval = self.interval.filter(|interval| *interval < LONGEST_INTERVAL)?;
+        Some(interval * 19 / 10)
+    }
+
+    /// Returns whether a series with a last sample of this age has ended.
+    pub(super) fn has_ended(&self, age: SignedDuration) -> bool {
+        let limit = self.current.newest.zip(self.silence());
+        limit.is_some_and(|(newest, silence)| age > newest + silence)
+    }
+
+    /// Returns the pods whose load is in the result. A gauge that has ended still counts in full, and a rate does not.
+    pub(super) fn pods_with_data(&self) -> BTreeSet<&str> {
+        let pods = self.current.pods.iter();
+        let counted = pods.filter(|pod| self.leaf.lingers || !self.has_ended(pod.age));
+        counted.map(|pod| pod.pod.as_str()).collect()
+    }
+
+    /// Returns whether the samples are too rare for an instant selector to find them, but the range has some.
+    pub(super) fn is_sparse(&self) -> bool {
+        let is_long = |range| range > LOOKBACK_DELTA && is_fill_looked_at(range);
+        self.current.series == 0 && self.leaf.range.is_some_and(is_long) && self.series_in_range() > Some(0)
+    }
+
+    /// Returns the age of the newest sample, or an upper bound of it.
+    pub(super) fn age(&self) -> Option<SignedDuration> {
+        self.current.newest.or(self.leaf.range.filter(|_| self.is_sparse()))
+    }
+
+    pub(super) fn has_no_series(&self) -> bool {
+        self.current.series == 0 && (!self.leaf.over_time || self.series_in_range() == Some(0))
+    }
+
+    fn series_in_range(&self) -> Option<u64> {
+        self.range.as_ref().ok().map(|range| range.series)
+    }
+
+    /// Returns the selector as a message shows it.
+    pub(super) fn name(&self) -> String {
+        self.leaf.selector.instant(SignedDuration::ZERO)
+    }
+}

@@ -1,0 +1,113 @@
+//! Rewrites a query so that late samples count in full (R2), and no load counts twice (R2a).
+
+use jiff::SignedDuration;
+use promql_parser::parser::{Call, Expr, MatrixSelector, SubqueryExpr, VectorSelector};
+
+use super::leaves::{fades, followed, offset_of};
+use super::literals::Lifted;
+use super::rewritten::{Timed, rewritten};
+use super::selector::Selector;
+use super::{Leaf, offset_text};
+
+/// The changes to a query.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Correction<'a> {
+    /// The changes to each selector.
+    pub selectors: Vec<Adjustment<'a>>,
+    /// Evaluates the query this long ago. A series then counts as alive if it has a later sample.
+    pub ago: SignedDuration,
+    /// Replaces `rate(m[r])` by `increase(m[r]) / r`, in which a series counts only for as long as it existed.
+    pub fades_rates: bool,
+}
+
+/// The changes to one selector.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Adjustment<'a> {
+    /// The selector.
+    pub leaf: &'a Leaf,
+    /// The time to add to its offset.
+    pub delay: SignedDuration,
+    /// Leaves out the series that have no sample within this time.
+    pub living_within: Option<SignedDuration>,
+}
+
+impl Correction<'_> {
+    /// Returns the corrected query, unless the parser cannot print it faithfully.
+    pub(super) fn apply(&self, query: &str) -> Option<String> {
+        let text = rewrite(query, |part, query| self.without_ended(part, query))?;
+        let text = rewrite(&text, |part, query| self.delayed(part, query))?;
+        let text = rewrite(&text, |part, _| as_increase(part).filter(|_| self.fades_rates))?;
+        let query = Lifted::of(&text);
+        Some(Timed::of(&promql_parser::parser::parse(&query.text).ok()?, &query)?.at(self.ago))
+    }
+
+    /// Finds the adjustments of a selector. One selector may occur with several offsets and ranges.
+    fn adjustments(&self, selector: &VectorSelector, query: &Lifted<'_>) -> Vec<Adjustment<'_>> {
+        let (own, offset) = (
+            Selector::of(selector, query).ok(),
+            offset_of(selector.offset.as_ref()).ok(),
+        );
+        let mut same = self.selectors.clone();
+        same.retain(|known| Some(&known.leaf.selector) == own.as_ref());
+        if same.iter().any(|known| Some(known.leaf.offset) == offset) {
+            same.retain(|known| Some(known.leaf.offset) == offset);
+        }
+        same
+    }
+
+    fn without_ended(&self, part: &Expr, query: &Lifted<'_>) -> Option<String> {
+        let selector = match part {
+            Expr::VectorSelector(selector) => selector,
+            // `timestamp()` of anything but a selector is the evaluation time.
+            Expr::Call(Call { func, args }) if fades(func.name) => {
+                let is_of_selector = args.args.iter().any(|it| matches!(**it, Expr::VectorSelector(_)));
+                return is_of_selector.then(|| part.to_string());
+            }
+            Expr::Call(_) => followed(part)?,
+            _ => return None,
+        };
+        let within = self
+            .adjustments(selector, query)
+            .iter()
+            .find_map(|it| it.living_within)?;
+        let range = if self.ago.is_zero() { within } else { self.ago };
+        let since = offset_text(offset_of(selector.offset.as_ref()).ok()? - self.ago);
+        let recent = MatrixSelector {
+            vs: VectorSelector {
+                offset: None,
+                ..selector.clone()
+            },
+            range: range.try_into().ok()?,
+        };
+        Some(format!("({part} and last_over_time({recent}{since}))"))
+    }
+
+    /// Shifts a range selector. An instant selector finds a late sample by itself.
+    fn delayed(&self, part: &Expr, query: &Lifted<'_>) -> Option<String> {
+        let Expr::MatrixSelector(matrix) = part else {
+            return None;
+        };
+        let delay = self.adjustments(&matrix.vs, query).iter().map(|it| it.delay).max()?;
+        let mut matrix = matrix.clone();
+        let offset = offset_of(matrix.vs.offset.take().as_ref()).ok()?;
+        Some(format!("{matrix}{}", offset_text(offset + delay)))
+    }
+}
+
+fn as_increase(part: &Expr) -> Option<String> {
+    let Expr::Call(Call { func, args }) = part else {
+        return None;
+    };
+    let argument = args.args.first().filter(|_| func.name == "rate")?;
+    let (Expr::MatrixSelector(MatrixSelector { range, .. }) | Expr::Subquery(SubqueryExpr { range, .. })) = &**argument
+    else {
+        return None;
+    };
+    Some(format!("(increase({argument}) / {})", range.as_secs_f64()))
+}
+
+fn rewrite(query: &str, replace: impl Fn(&Expr, &Lifted<'_>) -> Option<String>) -> Option<String> {
+    let query = Lifted::of(query);
+    let parsed = promql_parser::parser::parse(&query.text).ok()?;
+    rewritten(&parsed, &query, &mut |part| replace(part, &query))
+}

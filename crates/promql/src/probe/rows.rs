@@ -1,0 +1,91 @@
+//! The rows of a probe: several results in one response, told apart by a label.
+
+use std::collections::BTreeMap;
+
+use autoscaler_core::{Failure, FailureClass};
+use jiff::SignedDuration;
+
+use crate::answer::{Answer, Labels, Value};
+use crate::checks::facts::ScrapeTarget;
+
+/// The label with the name of a row.
+pub(super) const ROW: &str = "probe";
+
+/// The label with a number of samples.
+pub(super) const SAMPLES: &str = "samples";
+
+/// Returns an expression whose series are rows of this name.
+pub(crate) fn row(name: &str, expression: &str) -> String {
+    format!(r#"label_replace({expression}, "{ROW}", "{name}", "", "")"#)
+}
+
+pub(crate) struct Rows<'a>(Vec<Row<'a>>);
+
+pub(crate) struct Row<'a> {
+    name: &'a str,
+    pub labels: &'a Labels,
+    pub number: f64,
+}
+
+impl<'a> Rows<'a> {
+    pub(crate) fn new(answer: &'a Answer) -> Result<Self, Failure> {
+        let Value::Vector(series) = &answer.value else {
+            return Err(malformed());
+        };
+        let rows = series.iter().map(|series| {
+            Some(Row {
+                name: series.labels.get(ROW)?,
+                labels: &series.labels,
+                number: series.sample?,
+            })
+        });
+        rows.collect::<Option<_>>().map(Self).ok_or_else(malformed)
+    }
+
+    pub(crate) fn named(&self, name: &str) -> impl Iterator<Item = &Row<'a>> {
+        self.0.iter().filter(move |row| row.name == name)
+    }
+
+    pub(super) fn age(&self, name: &str) -> Result<Option<SignedDuration>, Failure> {
+        self.named(name).next().map(Row::age).transpose()
+    }
+
+    /// Returns a count. A row that is absent counts 0.
+    pub(crate) fn count(&self, name: &str) -> Result<u64, Failure> {
+        self.named(name).next().map_or(Ok(0), Row::count)
+    }
+
+    /// Returns the number of series for each number of samples.
+    pub(super) fn by_samples(&self, name: &str) -> Result<BTreeMap<u64, u64>, Failure> {
+        let entry = |row: &Row<'_>| Ok((row.label(SAMPLES).parse().map_err(|_| malformed())?, row.count()?));
+        self.named(name).map(entry).collect()
+    }
+}
+
+impl<'a> Row<'a> {
+    /// Returns the value of a label, which is empty if the label is absent.
+    pub(crate) fn label(&self, name: &str) -> &'a str {
+        self.labels.get(name).unwrap_or_default()
+    }
+
+    pub(crate) fn target(&self) -> ScrapeTarget {
+        ScrapeTarget {
+            job: self.label("job").to_owned(),
+            instance: self.label("instance").to_owned(),
+        }
+    }
+
+    pub(super) fn age(&self) -> Result<SignedDuration, Failure> {
+        // Prometheus keeps milliseconds. The rest is the error of the subtraction.
+        let age = SignedDuration::try_from_secs_f64(self.number).map_err(|_| malformed())?;
+        age.round(jiff::Unit::Millisecond).map_err(|_| malformed())
+    }
+
+    fn count(&self) -> Result<u64, Failure> {
+        format!("{:.0}", self.number).parse().map_err(|_| malformed())
+    }
+}
+
+pub(super) fn malformed() -> Failure {
+    Failure::of(FailureClass::MalformedAnswer)
+}

@@ -1,0 +1,56 @@
+//! Runs the data checks against a real Prometheus.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use autoscaler_core::{Cause, Replicas};
+use autoscaler_promql::{Checked, PlannedQuery, PodNames, ProbeContext, Prometheus, Workload};
+use jiff::SignedDuration;
+use tokio::time::Instant;
+
+pub(crate) fn deadline() -> Instant {
+    Instant::now() + Duration::from_secs(30)
+}
+
+/// Returns the context of a `StatefulSet` in the namespace `shop` whose replicas are all Ready.
+pub(crate) fn context(name: &str, replicas: u32) -> ProbeContext {
+    let replicas = Replicas::new(replicas);
+    ProbeContext {
+        can_estimate: true,
+        namespace: "shop".to_owned(),
+        pod_names: Some(PodNames::of_stateful_set(name)),
+        workload: Workload {
+            replicas,
+            ready: replicas,
+            replicas_before: replicas,
+            ..Workload::default()
+        },
+        ..ProbeContext::new(SignedDuration::from_mins(5))
+    }
+}
+
+/// Reads a query and probes its result, as the operator does before a change.
+pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: &ProbeContext) -> Checked {
+    let pods = BTreeSet::from(["web-0", "web-1"]);
+    let measured = client.measure(query, &pods, context, deadline()).await.checked;
+    if !measured.reading.is_unprobed() {
+        return measured;
+    }
+    client.probe(query, measured.into_result(), context, deadline()).await
+}
+
+/// Returns the state of the reading and the kinds of its causes, without the numbers that move with the clock.
+///
+/// Late samples are left out, because backfilled samples become late on a slow machine.
+pub(crate) fn outcome(checked: &Checked) -> String {
+    let causes = checked.causes.iter();
+    let causes = causes.filter(|cause| !matches!(cause, Cause::LateSamples { result: Some(_), .. }));
+    causes.fold(checked.reading.class().as_str().to_owned(), |text, cause| {
+        let kind: String = format!("{cause:?}")
+            .chars()
+            .take_while(char::is_ascii_alphabetic)
+            .collect();
+        let count = cause.missing_pods().map(|count| format!(" {count}"));
+        format!("{text} {kind}{}", count.unwrap_or_default())
+    })
+}

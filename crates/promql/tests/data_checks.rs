@@ -1,0 +1,435 @@
+//! The data checks on a real Prometheus: healthy data moves the target, and lost data holds it (R1, R2, R2a, R4, R25).
+#![expect(clippy::unwrap_used, reason = "the whole file is a test")]
+
+mod common;
+
+use std::time::Duration;
+
+use autoscaler_core::{Cause, Evidence, Reading, Replicas, Seconds, WhenMissing, WhenNan};
+use autoscaler_promql::{Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
+use jiff::Timestamp;
+
+use common::{checked, context, deadline, outcome};
+
+const STEP: Duration = Duration::from_secs(15);
+const NOW: u64 = 0;
+const LONG_AGO: u64 = 30;
+
+/// The series of a store. A time is a number of minutes ago.
+#[derive(Default)]
+struct Store(PrometheusOptions);
+
+impl Store {
+    fn gauge(self, series: &str, (from, to): (u64, u64), value: f64) -> Self {
+        let lived = (Duration::from_mins(from), Duration::from_mins(to));
+        Self(self.0.with_history_until(series, lived, STEP, move |_| value))
+    }
+
+    /// Adds a counter that grows by 100 a second.
+    fn counter(self, series: &str, (from, to): (u64, u64)) -> Self {
+        let lived = (Duration::from_mins(from), Duration::from_mins(to));
+        Self(
+            self.0
+                .with_history_until(series, lived, STEP, |age| 100.0 * age.as_secs_f64()),
+        )
+    }
+
+    /// Adds a scraped pod with the counter `requests` and the gauge `load`.
+    fn pod(self, name: &str, lived: (u64, u64)) -> Self {
+        self.pushing(name, lived).up(name, lived, true)
+    }
+
+    fn pushing(self, name: &str, lived: (u64, u64)) -> Self {
+        let store = self.counter(&of_pod("requests", name), lived);
+        store.gauge(&of_pod("load", name), lived, 100.0)
+    }
+
+    fn up(self, name: &str, lived: (u64, u64), is_up: bool) -> Self {
+        self.gauge(&of_pod("up", name), lived, f64::from(is_up))
+    }
+
+    /// Adds a pod whose scrapes have failed since a time.
+    fn failed(self, name: &str, (from, to): (u64, u64)) -> Self {
+        let (lived, up) = (Duration::from_mins(from - to), of_pod("up", name));
+        let options = self.pushing(name, (from, to)).0;
+        Self(options.with_history(up, Duration::from_mins(from), STEP, move |age| f64::from(age <= lived)))
+    }
+
+    async fn start(self) -> Source {
+        let server = Server::start(self.0).await.unwrap();
+        let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+        Source {
+            client,
+            _server: server,
+        }
+    }
+}
+
+fn of_pod(metric: &str, pod: &str) -> String {
+    let job = pod.split('-').next().unwrap();
+    format!(r#"{metric}{{job="{job}",instance="{pod}:80",namespace="shop",pod="{pod}"}}"#)
+}
+
+struct Source {
+    client: Prometheus,
+    _server: Server,
+}
+
+impl Source {
+    async fn check(&self, query: &str, context: &ProbeContext) -> Checked {
+        checked(&self.client, &PlannedQuery::new(query, None), context).await
+    }
+
+    /// Asserts the outcome of a gauge and of a rate.
+    async fn both_are(&self, expected: &str, context: &ProbeContext) {
+        for query in ["sum(load)", "sum(rate(requests[5m]))"] {
+            let checked = self.check(query, context).await;
+            assert_eq!(outcome(&checked), expected, "{query}: {checked:?}");
+        }
+    }
+
+    /// Reads a query whose absence counts as 0. A look-back of no time has passed at the first response.
+    async fn absent(&self, query: &str, context: &ProbeContext) -> Checked {
+        checked(&self.client, &PlannedQuery::new(query, Some(Seconds::ZERO)), context).await
+    }
+}
+
+fn two_pods() -> Store {
+    Store::default()
+        .pod("web-0", (LONG_AGO, NOW))
+        .pod("web-1", (LONG_AGO, NOW))
+}
+
+fn is_about(checked: &Checked, expected: f64) -> bool {
+    let value = checked.reading.value().unwrap().as_f64();
+    (value / expected - 1.0).abs() < 0.05
+}
+
+fn zero(context: ProbeContext) -> ProbeContext {
+    ProbeContext {
+        when_missing: Some(WhenMissing::Zero),
+        when_nan: WhenNan::Zero,
+        ..context
+    }
+}
+
+#[tokio::test]
+async fn r2_idle_pods_ended_series_and_replaced_pods_are_no_loss() {
+    let rare = |metric| of_pod(metric, "web-0").replace('}', r#",status="404"}"#);
+    let store = two_pods()
+        .up("web-2", (LONG_AGO, NOW), true)
+        .pod("web-7", (LONG_AGO, 12));
+    let store = store
+        .gauge(&rare("load"), (LONG_AGO, 6), 0.0)
+        .gauge(&rare("requests"), (LONG_AGO, 6), 1.0);
+    let source = store.failed("web-8", (LONG_AGO, 8)).start().await;
+    source.both_are("Fresh", &context("web", 3)).await;
+    let per_pod = ProbeContext {
+        per_pod: Some(PodLabels::default()),
+        ..context("web", 3)
+    };
+    let checked = source.check("sum by (namespace, pod) (load)", &per_pod).await;
+    assert_eq!(outcome(&checked), "Fresh");
+}
+
+#[tokio::test]
+async fn r2_a_foreign_target_holds_while_it_is_down_however_briefly_it_had_series() {
+    let source = two_pods()
+        .failed("web-2", (100, 99))
+        .pod("web-3", (LONG_AGO, 7))
+        .start()
+        .await;
+    source.both_are("Partial TargetDown", &context("worker", 2)).await;
+    let checked = source.check("sum(load)", &context("worker", 2)).await;
+    let [
+        Cause::TargetDown {
+            target, count, until, ..
+        },
+    ] = checked.causes.as_slice()
+    else {
+        panic!("{checked:?}");
+    };
+    assert_eq!((target.as_str(), *count), (r#"{job="web", instance="web-2:80"}"#, 1));
+    let left = until.unwrap().duration_since(Timestamp::now()).as_mins();
+    assert!((250..=261).contains(&left), "{left} minutes");
+    // The scrape target has never had series of this selector.
+    let others = source.check(r#"sum(load{pod!="web-2"})"#, &context("worker", 2)).await;
+    assert_eq!(outcome(&others), "Fresh");
+}
+
+#[tokio::test]
+async fn r2_a_target_that_another_prometheus_scrapes_or_that_lost_its_series_long_ago_is_no_loss() {
+    let replica = of_pod("up", "web-0").replace('}', r#",replica="b"}"#);
+    let store = two_pods().gauge(&replica, (LONG_AGO, NOW), 0.0);
+    let source = store.failed("web-2", (400, 370)).start().await;
+    source.both_are("Fresh", &context("worker", 2)).await;
+}
+
+#[tokio::test]
+async fn r2_own_pods_that_are_not_scraped_are_counted() {
+    let source = two_pods().failed("web-2", (LONG_AGO, 10)).start().await;
+    // One pod is down, and one Ready pod has never been scraped.
+    source.both_are("Fresh UnscrapedPods 2", &context("web", 4)).await;
+    let mut crash_loop = context("web", 4);
+    crash_loop.workload.ready = Replicas::new(2);
+    source.both_are("Fresh UnscrapedPods 1", &crash_loop).await;
+    crash_loop.can_estimate = false;
+    source.both_are("Partial UnscrapedPods 1", &crash_loop).await;
+}
+
+#[tokio::test]
+async fn r2_own_pods_that_have_stopped_pushing_are_counted_unless_they_were_replaced() {
+    let store = Store::default()
+        .pushing("web-0", (LONG_AGO, NOW))
+        .pushing("web-1", (LONG_AGO, NOW));
+    let recorded = |pod| format!(r#"pod:load:sum{{namespace="shop",pod="{pod}"}}"#);
+    let store = store
+        .gauge(&recorded("web-0"), (LONG_AGO, NOW), 1.0)
+        .gauge(&recorded("web-2"), (LONG_AGO, 9), 1.0);
+    let source = store.pushing("web-2", (LONG_AGO, 9)).start().await;
+    source.both_are("Fresh", &context("web", 2)).await;
+    // The fourth pod has never pushed, so it may be idle.
+    source.both_are("Fresh SilentPods 1", &context("web", 4)).await;
+    assert_eq!(
+        outcome(&source.check("sum(pod:load:sum)", &context("web", 4)).await),
+        "Fresh"
+    );
+}
+
+#[tokio::test]
+async fn r2_late_samples_are_read_at_their_own_time() {
+    let source = Store::default()
+        .pod("web-0", (LONG_AGO, 2))
+        .pod("web-1", (LONG_AGO, 2))
+        .start()
+        .await;
+    source.both_are("Fresh", &context("web", 2)).await;
+    let rate = source.check("sum(rate(requests[5m]))", &context("web", 2)).await;
+    let [
+        Cause::LateSamples {
+            result: Some(result), ..
+        },
+    ] = rate.causes.as_slice()
+    else {
+        panic!("{rate:?}");
+    };
+    assert!(is_about(&rate, 200.0) && result.as_f64() < 130.0, "{rate:?}");
+
+    let per_pod = ProbeContext {
+        per_pod: Some(PodLabels::default()),
+        ..context("web", 2)
+    };
+    let pods = source.check("rate(requests[5m])", &per_pod).await;
+    assert!(
+        pods.amounts.len() == 2 && pods.amounts.values().all(|it| it.as_f64() > 95.0),
+        "{pods:?}"
+    );
+
+    // The delay empties this range, which is not the same as no load.
+    let constant = source
+        .check("sum(rate(requests[1m])) or vector(0)", &context("web", 2))
+        .await;
+    assert!(is_about(&constant, 200.0), "{constant:?}");
+    let absent = source.absent("sum(rate(requests[1m]))", &zero(context("web", 2))).await;
+    assert_eq!(absent.reading, Reading::Missing { source_proven: false });
+    assert_eq!(outcome(&absent), "Missing LateSamples");
+}
+
+#[tokio::test]
+async fn r2a_series_that_arrive_later_than_others_count_once_they_are_in_the_total_of_five_minutes_ago() {
+    let source = Store::default()
+        .pod("a-0", (LONG_AGO, NOW))
+        .pod("b-0", (LONG_AGO, 2))
+        .start()
+        .await;
+    let mut context = context("web", 2);
+    let checked = source.check("sum(load)", &context).await;
+    assert_eq!(outcome(&checked), "Fresh");
+    // After a scale-down, they are more likely the series of the removed pods.
+    context.workload.has_scaled_down = true;
+    let Reading::Fresh {
+        evidence: Evidence::Lingering { living },
+        ..
+    } = source.check("sum(load)", &context).await.reading
+    else {
+        panic!("no correction");
+    };
+    assert_eq!(living.to_string(), "100");
+}
+
+#[tokio::test]
+async fn r2_rare_samples_and_series_that_come_and_go_fill_their_range() {
+    let hourly = (Duration::from_hours(3), Duration::from_mins(6));
+    let options = PrometheusOptions::default().with_history_until("rare", hourly, Duration::from_mins(10), |_| 5.0);
+    let store = Store(options).up("redis-0", (LONG_AGO, NOW), true);
+    let source = store.gauge(&of_pod("list", "redis-0"), (2, 1), 3.0).start().await;
+    let context = ProbeContext {
+        max_sample_age: jiff::SignedDuration::from_mins(30),
+        ..context("web", 2)
+    };
+    for query in [
+        "sum(avg_over_time(rare[30m]))",
+        "sum(max_over_time(list[5m]))",
+        "max_over_time(sum(list)[10m:15s])",
+    ] {
+        let checked = source.check(query, &context).await;
+        assert_eq!(outcome(&checked), "Fresh", "{query}: {checked:?}");
+    }
+}
+
+#[tokio::test]
+async fn r2_pods_that_turn_unready_hold_only_a_query_that_leaves_them_out() {
+    let ready = |pod| format!(r#"kube_pod_status_ready{{pod="{pod}",condition="true"}}"#);
+    let store = two_pods()
+        .gauge(&ready("web-0"), (LONG_AGO, NOW), 1.0)
+        .gauge(&ready("web-1"), (LONG_AGO, NOW), 0.0);
+    let source = store
+        .gauge(r#"serving{pod="web-0"}"#, (LONG_AGO, NOW), 1.0)
+        .start()
+        .await;
+    let mut context = context("web", 2);
+    context.workload.ready = Replicas::new(1);
+    let joined = [
+        "sum(load and on (pod) kube_pod_status_ready == 1)",
+        "sum(load * on (pod) group_left () kube_pod_status_ready)",
+        "sum(load unless on (pod) kube_pod_status_ready == 0)",
+        "sum(load and on (pod) serving)",
+    ];
+    for query in joined {
+        context.workload.turned_unready = None;
+        assert_eq!(outcome(&source.check(query, &context).await), "Fresh", "{query}");
+        context.workload.turned_unready = Some((Replicas::new(1), Timestamp::MAX));
+        assert_eq!(
+            outcome(&source.check(query, &context).await),
+            "Partial UnreadyPods",
+            "{query}"
+        );
+    }
+    source.both_are("Fresh", &context).await;
+}
+
+#[tokio::test]
+async fn r2_names_with_dots_are_quoted_in_every_probe() {
+    let series = |pod| format!(r#"{{"http.requests","k8s.namespace.name"="shop","k8s.pod.name"="{pod}"}}"#);
+    let source = Store::default().counter(&series("web-0"), (LONG_AGO, 1)).start().await;
+    let labels = PodLabels {
+        pod: "k8s.pod.name".to_owned(),
+        namespace: "k8s.namespace.name".to_owned(),
+    };
+    let per_pod = ProbeContext {
+        per_pod: Some(labels),
+        ..context("web", 1)
+    };
+    let by_pod = r#"sum by ("k8s.namespace.name", "k8s.pod.name") (rate({"http.requests"}[5m]))"#;
+    let total = r#"sum(rate({"http.requests", "k8s.namespace.name"="shop"}[5m]))"#;
+    for (query, context) in [(by_pod, per_pod), (total, context("web", 1))] {
+        let checked = source.check(query, &context).await;
+        assert!(
+            outcome(&checked) == "Fresh" && is_about(&checked, 100.0),
+            "{query}: {checked:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn r4_zero_needs_up_and_every_pod_scraped() {
+    let proven = Reading::Missing { source_proven: true };
+    let store = Store::default().up("web-0", (LONG_AGO, NOW), true);
+    let source = store.pushing("web-0", (LONG_AGO, 10)).start().await;
+    assert_eq!(
+        source.absent("sum(load)", &zero(context("web", 1))).await.reading,
+        proven
+    );
+    let unscraped = source.absent("sum(load)", &zero(context("web", 2))).await;
+    assert_eq!(outcome(&unscraped), "Missing UnscrapedPods 1");
+    assert_ne!(unscraped.reading, proven);
+
+    let constant = "sum(load) or vector(0)";
+    assert_eq!(
+        outcome(&source.absent(constant, &context("web", 1)).await),
+        "Fresh DefaultResult"
+    );
+    assert_eq!(
+        outcome(&source.absent(constant, &context("web", 2)).await),
+        "Missing UnscrapedPods 1"
+    );
+    let hold = ProbeContext {
+        when_missing: Some(WhenMissing::Hold),
+        ..context("web", 1)
+    };
+    assert_eq!(outcome(&source.absent(constant, &hold).await), "Missing DefaultResult");
+    assert_eq!(
+        outcome(&source.absent("sum(load) or vector(7)", &hold).await),
+        "Partial DefaultResult"
+    );
+}
+
+#[tokio::test]
+async fn r4_without_up_only_nan_counts_as_zero_and_infinity_never_does() {
+    let source = Store::default().gauge("idle", (LONG_AGO, NOW), 0.0).start().await;
+    let context = zero(context("web", 1));
+    assert_eq!(
+        outcome(&source.absent("sum(none)", &context).await),
+        "Missing NoScrapeTargets"
+    );
+    let nan = source.absent("sum(idle) / sum(idle)", &context).await;
+    assert_eq!(nan.reading, Reading::NotANumber { source_proven: true });
+
+    let unchecked = ProbeContext {
+        is_checked: false,
+        ..context.clone()
+    };
+    assert_eq!(
+        source.absent("sum(none)", &unchecked).await.reading,
+        Reading::Missing { source_proven: true }
+    );
+    for context in [context, unchecked] {
+        let (query, pods) = (PlannedQuery::new("1 / sum(idle)", Some(Seconds::ZERO)), [].into());
+        let measured = source.client.measure(&query, &pods, &context, deadline()).await;
+        assert!(measured.is_infinite);
+        assert_eq!(measured.checked.reading, Reading::NotANumber { source_proven: false });
+    }
+}
+
+#[tokio::test]
+async fn r25_only_evidence_keeps_a_query_from_waking_the_target() {
+    let store = two_pods()
+        // The exporter was replaced while its queue was empty.
+        .gauge(&of_pod("queue", "redis-0"), (LONG_AGO, 20), 5.0)
+        .up("redis-0", (LONG_AGO, 15), true)
+        .up("redis-1", (15, NOW), true)
+        .gauge(&of_pod("orphan", "gone-0"), (LONG_AGO, 20), 5.0)
+        .up("gone-0", (LONG_AGO, 20), true)
+        .gauge("pushed", (LONG_AGO, NOW), 0.0)
+        .gauge("queue:length:sum", (LONG_AGO, NOW), 0.0)
+        .gauge(&of_pod("vllm:waiting", "redis-1"), (LONG_AGO, NOW), 0.0)
+        .gauge(&of_pod("of_ended_pod", "web-5"), (LONG_AGO, 20), 1.0)
+        // An earlier pod of the target, in a job that adds no pod label.
+        .gauge(r#"by_address{job="web",instance="10.0.0.9:80"}"#, (LONG_AGO, 20), 1.0);
+    let source = store.start().await;
+    let (addresses, names) = (
+        ["web-0".to_owned(), "web-1".to_owned()],
+        PodNames::of_stateful_set("web"),
+    );
+    for (query, expected) in [
+        ("sum(queue)", "Ok(None)"),
+        ("sum(pushed)", "Ok(None)"),
+        ("sum(vllm:waiting)", "Ok(None)"),
+        ("sum(queue) + (sum(load) or vector(0))", "Ok(None)"),
+        ("sum(mistyped)", "Ok(Some(NeverSeen"),
+        ("sum(load)", "own pods"),
+        ("sum(of_ended_pod)", "own pods"),
+        ("sum(by_address)", "own pods"),
+        ("sum(queue:length:sum)", "recording rule"),
+        ("sum(orphan)", "no target up"),
+        ("sum(pushed) / sum(kube_deployment_status_replicas)", "divides"),
+    ] {
+        let planned = PlannedQuery::new(query, None);
+        let found = source
+            .client
+            .would_wake(&planned, &addresses, Some(&names), deadline())
+            .await;
+        assert!(format!("{found:?}").contains(expected), "{query}: {found:?}");
+    }
+}

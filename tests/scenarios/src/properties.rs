@@ -1,0 +1,171 @@
+//! The two properties of the data checks, over generated worlds (R1, R2, R2a, R14).
+//!
+//! - Liveness: on healthy data the target follows its load as it does with `dataChecks: Disabled`.
+//! - Safety: lost data alone causes no scale-down.
+//!
+//! The worlds leave out the known limits of R2, share the load evenly, and use the default stabilization window.
+
+mod monitored;
+
+use jiff::SignedDuration;
+use proptest::prelude::*;
+use proptest::sample::select;
+
+use monitored::{INTERVAL, Loss, Monitored, Setup, Supplier};
+
+const WINDOW: SignedDuration = SignedDuration::from_mins(5);
+
+const fn seconds(seconds: i64) -> SignedDuration {
+    SignedDuration::from_secs(seconds)
+}
+
+const fn minutes(minutes: i64) -> SignedDuration {
+    SignedDuration::from_mins(minutes)
+}
+
+/// Generates a setup whose data is complete, and may be late.
+fn tidy() -> impl Strategy<Value = Setup> {
+    let suppliers = vec![
+        Supplier::Pods,
+        Supplier::Pods,
+        Supplier::PerPod,
+        Supplier::Exporters(1),
+        Supplier::Exporters(3),
+    ];
+    // The scrape interval and the range of the rate, in seconds. A range holds at least four scrapes.
+    let timings = vec![
+        (15, None),
+        (60, None),
+        (15, Some(60)),
+        (15, Some(300)),
+        (30, Some(120)),
+        (60, Some(300)),
+    ];
+    let percent_late = select(vec![0, 0, 15, 40, 90]);
+    (select(suppliers), select(timings), percent_late, any::<bool>()).prop_map(
+        |(supplier, (scrape, range), percent_late, is_pushed)| Setup {
+            supplier,
+            scrape: seconds(scrape),
+            range: range.map(seconds),
+            // At the longest delay the query still has a result, and the newest sample is not stale.
+            delay: seconds((range.unwrap_or(300) - 2 * scrape) * percent_late / 100),
+            is_pushed,
+            ..Setup::default()
+        },
+    )
+}
+
+/// Generates a setup with any mix of the healthy situations of R2.
+fn untidy() -> impl Strategy<Value = Setup> {
+    (tidy(), any::<[bool; 4]>()).prop_map(|(setup, [idle, rare, replaced, failed])| {
+        let is_total = setup.supplier != Supplier::PerPod;
+        Setup {
+            // A pod that pushes no series cannot be told from a broken one: a known limit.
+            busy_pods: (idle && setup.supplier == Supplier::Pods && !setup.is_pushed).then_some(2),
+            has_rare_series: rare && is_total,
+            replaced_every: (replaced && is_total && setup.supplier != Supplier::Exporters(1)).then_some(minutes(8)),
+            has_failed_pod: failed && matches!(setup.supplier, Supplier::Pods | Supplier::PerPod),
+            ..setup
+        }
+    })
+}
+
+/// Returns how long after a step in load the target has the replicas that the new load needs, if that is within an hour.
+fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Option<SignedDuration> {
+    let mut world = Monitored::new(setup, before, minutes(30), is_checked);
+    world.run(minutes(11)).for_each(drop);
+    world.needed = after;
+    let is_reached = |replicas: u32| {
+        if after > before {
+            replicas >= after
+        } else {
+            replicas <= after
+        }
+    };
+    let evaluations = world.run(minutes(60)).position(is_reached)?;
+    Some(INTERVAL * i32::try_from(evaluations).unwrap())
+}
+
+/// Returns how much later than the unchecked autoscaler the target may reach its new replica count.
+fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
+    // A series that has just ended looks alive for two scrapes (R2a).
+    let series_end = setup.replaced_every.is_some() || setup.has_rare_series && setup.is_pushed;
+    let wait = match (is_scale_up, series_end) {
+        (true, true) if setup.range.is_none() => setup.scrape * 3,
+        (true, _) => SignedDuration::ZERO,
+        (false, true) => setup.delay + setup.scrape * 2 + WINDOW,
+        (false, false) => setup.delay + setup.scrape * 2,
+    };
+    wait + INTERVAL * 2
+}
+
+/// Generates a setup with a loss that leaves evidence in it.
+fn lossy() -> impl Strategy<Value = (Setup, Loss)> {
+    tidy().prop_flat_map(|setup| {
+        let mut losses = vec![
+            Loss::QueryFails,
+            Loss::QueryWarns,
+            Loss::AllSamplesStop,
+            Loss::StoreLosesItsPast,
+        ];
+        for count in [1, 2, 8] {
+            match (setup.supplier, setup.is_pushed) {
+                (Supplier::Exporters(_), false) => losses.push(Loss::Down(count)),
+                // An exporter that stops pushing cannot be told from one that has ended: a known limit.
+                (Supplier::Exporters(_), true) => {}
+                (Supplier::Pods | Supplier::PerPod, true) => losses.push(Loss::Unscraped(count)),
+                (Supplier::Pods | Supplier::PerPod, false) => {
+                    losses.extend([Loss::Down(count), Loss::CrashLoop(count), Loss::Unscraped(count)]);
+                }
+            }
+        }
+        (Just(setup), select(losses))
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn r2_r14_liveness_the_target_follows_its_load_on_healthy_data(
+        setup in untidy(),
+        step in select(vec![(2, 6), (3, 4), (1, 7), (6, 2), (4, 3), (7, 1)]),
+    ) {
+        // A late rate reads low without the checks, and so scales down too early to serve as the measure.
+        let is_scale_up = step.1 > step.0;
+        let delay = if is_scale_up { setup.delay } else { SignedDuration::ZERO };
+        if let Some(plain) = reaction(&Setup { delay, ..setup.clone() }, step, false) {
+            let due = plain + allowed_wait(&setup, is_scale_up);
+            let checked = reaction(&setup, step, true);
+            prop_assert!(checked.is_some_and(|checked| checked <= due), "{checked:#?}, but due after {due:#}");
+        }
+    }
+
+    #[test]
+    fn r2_safety_lost_data_alone_causes_no_scale_down(
+        (setup, loss) in lossy(),
+        needed in 2..=7_u32,
+        length in prop_oneof![8 => 1..=20_i64, 1 => 21..=300_i64],
+    ) {
+        let mut world = Monitored::new(&setup, needed, minutes(6 * 60), true);
+        let before = world.run(minutes(6)).min();
+        world.lose(Some(loss));
+        let during = world.run(minutes(length)).min();
+        world.lose(None);
+        let after = world.run(minutes(15)).min();
+        // A rate may read 15 % low (R2).
+        let least = if setup.range.is_some() { (needed * 85).div_ceil(100) } else { needed };
+        prop_assert!([before, during, after].iter().all(|replicas| *replicas >= Some(least)), "{before:?} {during:?} {after:?}");
+    }
+}
+
+/// Shows that the safety property can fail: the generated losses do lower the query's result.
+#[test]
+fn r2_without_the_checks_a_loss_scales_the_target_down() {
+    let setup = Setup::default();
+    for loss in [Loss::Down(2), Loss::CrashLoop(2), Loss::Unscraped(2)] {
+        let mut world = Monitored::new(&setup, 6, minutes(30), false);
+        world.lose(Some(loss));
+        assert!(world.run(minutes(15)).min() < Some(6), "{loss:?}");
+    }
+}

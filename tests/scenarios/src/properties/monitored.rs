@@ -1,0 +1,301 @@
+//! Writes the series of a generated world while it runs, because the target's pods are among their suppliers.
+
+use std::collections::VecDeque;
+
+use autoscaler_core::{Continuity, FailureClass, Replicas};
+use jiff::SignedDuration;
+
+use crate::operator::Operator;
+use crate::runner::Form;
+use crate::scenario::{Answers, Event, Readiness, Scenario, TimelineEvent};
+use crate::series::{Labels, NAME, Point, Series};
+use crate::world::World;
+
+/// The time between two evaluations.
+pub(super) const INTERVAL: SignedDuration = SignedDuration::from_secs(15);
+
+/// The load of one needed replica. The target value is 100, and the count is outside the tolerance of its neighbours.
+const LOAD_PER_REPLICA: f64 = 97.0;
+
+/// What exports the series.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Supplier {
+    /// The target's pods, summed by the query.
+    Pods,
+    /// The target's pods, read with `perPod`.
+    PerPod,
+    /// This many pods of another workload.
+    Exporters(u32),
+}
+
+/// How a workload is monitored.
+#[derive(Debug, Clone)]
+pub(super) struct Setup {
+    pub supplier: Supplier,
+    pub scrape: SignedDuration,
+    /// The range of the rate; a gauge has none.
+    pub range: Option<SignedDuration>,
+    /// The time from a sample's timestamp to its arrival.
+    pub delay: SignedDuration,
+    /// Pushed data has no `up` and no staleness markers.
+    pub is_pushed: bool,
+    /// Only this many pods serve requests; the others have no series.
+    pub busy_pods: Option<usize>,
+    /// Each supplier has a series without load for one minute in four.
+    pub has_rare_series: bool,
+    pub replaced_every: Option<SignedDuration>,
+    /// A pod failed before the first evaluation, was replaced, and stays in `up` with 0.
+    pub has_failed_pod: bool,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self {
+            supplier: Supplier::Pods,
+            scrape: INTERVAL,
+            range: None,
+            delay: SignedDuration::ZERO,
+            is_pushed: false,
+            busy_pods: None,
+            has_rare_series: false,
+            replaced_every: None,
+            has_failed_pod: false,
+        }
+    }
+}
+
+/// A loss of data. A count is the number of suppliers that it affects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Loss {
+    QueryFails,
+    QueryWarns,
+    AllSamplesStop,
+    StoreLosesItsPast,
+    /// Scrapes fail, and the pods stay Ready.
+    Down(u32),
+    /// Scrapes fail, and the pods are not Ready.
+    CrashLoop(u32),
+    /// The pods stay Ready, and leave `up` or stop pushing.
+    Unscraped(u32),
+}
+
+/// One pod that exports series.
+struct Pod {
+    name: String,
+    /// A number that no other pod has had.
+    serial: u32,
+    counter: f64,
+}
+
+/// A world with an operator, a workload and its series.
+pub(super) struct Monitored {
+    /// The replica count that the load needs.
+    pub needed: u32,
+    setup: Setup,
+    world: World,
+    operator: Operator,
+    now: SignedDuration,
+    loss: Option<Loss>,
+    pods: Vec<Pod>,
+    serial: u32,
+    /// The series of the last scrape.
+    scraped: Vec<Labels>,
+    in_transit: VecDeque<(SignedDuration, Labels, Point)>,
+}
+
+impl Monitored {
+    /// Creates a world in which the target has had the needed replicas for `past`.
+    pub(super) fn new(setup: &Setup, needed: u32, past: SignedDuration, is_checked: bool) -> Self {
+        let world = World::new(&scenario(setup, is_checked));
+        let mut monitored = Self {
+            needed,
+            setup: setup.clone(),
+            operator: Operator::resume(Form::Uninterrupted, &world, Continuity::Unbroken, past),
+            world,
+            now: SignedDuration::ZERO,
+            loss: None,
+            pods: Vec::new(),
+            serial: 100,
+            scraped: Vec::new(),
+            in_transit: VecDeque::new(),
+        };
+        monitored.happen(TimelineEvent::Replicas(Replicas::new(needed)));
+        while monitored.now < past {
+            monitored.advance();
+        }
+        monitored
+    }
+
+    /// Runs the operator for a time, and yields the replica count after each evaluation.
+    pub(super) fn run(&mut self, length: SignedDuration) -> impl Iterator<Item = u32> {
+        (0..length.as_secs() / INTERVAL.as_secs()).map(|_| {
+            self.advance();
+            self.operator.evaluate(&mut self.world, self.now).to.get()
+        })
+    }
+
+    /// Begins or ends a loss.
+    pub(super) fn lose(&mut self, loss: Option<Loss>) {
+        self.loss = loss;
+        let answers = match loss {
+            Some(Loss::QueryFails) => Answers::Fails(FailureClass::Unreachable),
+            Some(Loss::QueryWarns) => Answers::WithWarning,
+            _ => Answers::Well,
+        };
+        self.happen(TimelineEvent::Source { answers, metric: None });
+        self.happen(TimelineEvent::Ready(match loss {
+            Some(Loss::CrashLoop(count)) => Readiness::Fixed(Replicas::new(self.needed.saturating_sub(count))),
+            _ => Readiness::After(SignedDuration::ZERO),
+        }));
+        if loss == Some(Loss::StoreLosesItsPast) {
+            self.world.series.clear();
+        }
+    }
+
+    fn happen(&mut self, happening: TimelineEvent) {
+        let time = self.now;
+        self.world.happen(&Event {
+            line: 0,
+            time,
+            happening,
+        });
+    }
+
+    /// Lets one interval pass. Scrapes come a few seconds before an evaluation.
+    fn advance(&mut self) {
+        self.now += INTERVAL;
+        let is_due = |every: SignedDuration| self.now.as_secs() % every.as_secs() == 0;
+        let (replaces, scrapes) = (self.setup.replaced_every.is_some_and(is_due), is_due(self.setup.scrape));
+        if replaces && self.pods.len() > 1 {
+            self.pods.remove(0);
+        }
+        self.match_replicas();
+        if scrapes {
+            self.scrape(self.now - SignedDuration::from_secs(4));
+        }
+        let arrived = self
+            .in_transit
+            .partition_point(|(at, ..)| *at + self.setup.delay <= self.now);
+        let store = &mut self.world.series;
+        for (at, labels, point) in self.in_transit.drain(..arrived) {
+            match store.iter_mut().rfind(|series| series.labels == labels) {
+                Some(series) => series.points.push((at, point)),
+                None => store.push(Series {
+                    labels,
+                    points: vec![(at, point)],
+                }),
+            }
+        }
+    }
+
+    fn match_replicas(&mut self) {
+        let count = match self.setup.supplier {
+            Supplier::Pods | Supplier::PerPod => self.world.target.replicas.get(),
+            Supplier::Exporters(count) => count,
+        };
+        self.pods.truncate(count as usize);
+        for ordinal in self.pods.len()..count as usize {
+            self.serial += 1;
+            let name = match self.setup.supplier {
+                Supplier::Pods => format!("web-{}", self.serial),
+                Supplier::PerPod => format!("web-{ordinal}"),
+                Supplier::Exporters(_) => format!("exporter-{}", self.serial),
+            };
+            // A pod of a StatefulSet continues the series of its predecessor.
+            let is_stable = self.setup.supplier == Supplier::PerPod;
+            let serial = if is_stable { 0 } else { self.serial };
+            self.pods.push(Pod {
+                name,
+                serial,
+                counter: 0.0,
+            });
+        }
+    }
+
+    fn scrape(&mut self, at: SignedDuration) {
+        let mut samples = self.samples();
+        if self.setup.is_pushed {
+            samples.retain(|(labels, _)| labels[NAME] != "up");
+        }
+        if self.loss == Some(Loss::AllSamplesStop) {
+            return;
+        }
+        let present = samples.iter().map(|(labels, _)| labels.clone()).collect();
+        for labels in std::mem::replace(&mut self.scraped, present) {
+            if !self.setup.is_pushed && !self.scraped.contains(&labels) {
+                self.in_transit.push_back((at, labels, Point::Stale));
+            }
+        }
+        let samples = samples
+            .into_iter()
+            .map(|(labels, value)| (at, labels, Point::Value(value)));
+        self.in_transit.extend(samples);
+    }
+
+    /// Returns the samples of one scrape of all pods.
+    fn samples(&mut self) -> Vec<(Labels, f64)> {
+        let setup = &self.setup;
+        let busy = setup.busy_pods.unwrap_or(usize::MAX).min(self.pods.len());
+        let share = f64::from(self.needed) * LOAD_PER_REPLICA / f64::from(u32::try_from(busy).unwrap());
+        let mut samples = Vec::new();
+        for (index, pod) in (0..).zip(&mut self.pods) {
+            pod.counter += share * setup.scrape.as_secs_f64();
+            let labels = |name, key| labels(name, &pod.name, pod.serial, key);
+            match self.loss {
+                Some(Loss::Unscraped(count)) if index < count => continue,
+                Some(Loss::Down(count) | Loss::CrashLoop(count)) if index < count => {
+                    samples.push((labels("up", None), 0.0));
+                    continue;
+                }
+                _ => samples.push((labels("up", None), 1.0)),
+            }
+            if (index as usize) < busy {
+                samples.push((labels("load", None), setup.range.map_or(share, |_| pod.counter)));
+            } else {
+                pod.counter = 0.0;
+            }
+            if setup.has_rare_series && self.now.as_mins() % 4 == 0 {
+                samples.push((labels("load", Some("rare")), 0.0));
+            }
+        }
+        if setup.has_failed_pod {
+            let is_alive = self.now < SignedDuration::from_mins(20);
+            samples.push((labels("up", "web-99", 99, None), f64::from(is_alive)));
+            samples.extend(is_alive.then(|| (labels("load", "web-99", 99, None), 0.0)));
+        }
+        samples
+    }
+}
+
+fn labels(name: &str, pod: &str, serial: u32, key: Option<&str>) -> Labels {
+    let job = pod.split('-').next().unwrap();
+    let instance = format!("{pod}.{serial}");
+    let labels = [
+        (NAME, name),
+        ("job", job),
+        ("instance", &instance),
+        ("namespace", crate::NAMESPACE),
+        ("pod", pod),
+    ];
+    let labels = labels.into_iter().chain(key.map(|key| ("key", key)));
+    labels
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+/// Returns a scenario with the autoscaler of a setup, and no series.
+fn scenario(setup: &Setup, is_checked: bool) -> Scenario {
+    let series = setup
+        .range
+        .map_or("load".to_owned(), |range| format!("rate(load[{}s])", range.as_secs()));
+    let query = match setup.supplier {
+        Supplier::PerPod => format!("{series} perPod"),
+        Supplier::Pods | Supplier::Exporters(_) => format!("sum({series})"),
+    };
+    let checks = if is_checked { "Enabled" } else { "Disabled" };
+    let text = format!(
+        "scenario generated\npolicy\n bounds 1 20\n metric load averageValue 100 of {query} dataChecks {checks}\n\
+         event 0s replicas 1\nat 0s 1 because missing"
+    );
+    crate::parse(&text).unwrap().remove(0)
+}
