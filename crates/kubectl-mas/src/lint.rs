@@ -2,6 +2,7 @@
 
 mod answers;
 mod finding;
+mod probes;
 mod query;
 mod spec;
 mod target;
@@ -126,6 +127,17 @@ async fn findings(
                 Some(archive) => answers::mistakes(archive, &autoscaler, metric).await?,
                 None => (Vec::new(), None),
             };
+            if let Some(archive) = archive.filter(|_| mistakes.iter().all(|it| !it.is_refusal())) {
+                let found = probes::run(archive, &autoscaler, metric).await;
+                mistakes.extend(found.mistakes);
+                let metric = metric.name();
+                warnings.extend(
+                    found
+                        .notes
+                        .iter()
+                        .map(|note| format!("{kind} {name}, metric {metric}: {note}")),
+                );
+            }
             let scrapes = measured.map_or(Scrapes::Assumed(assumed), Scrapes::Measured);
             mistakes.extend(query::mistakes(metric, scrapes, archive.is_some()));
             mistakes.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));

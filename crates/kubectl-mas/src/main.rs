@@ -111,7 +111,7 @@ async fn run(Arguments { command, cluster }: Arguments, said: &mut Said) -> Resu
         Command::Lint(arguments) => lint::run(*arguments, &cluster, said).await?,
         Command::Convert { filename } => *said = convert::file(&documents::read(&filename)?),
         Command::Why { name, output } => {
-            let report = Report::of(&cluster.get(&name).await?);
+            let report = Report::new(&cluster.get(&name).await?, jiff::Timestamp::now());
             said.output = match output {
                 Some(Output::Json) => text::json(&report)?,
                 None => report.why(),
@@ -122,7 +122,9 @@ async fn run(Arguments { command, cluster }: Arguments, said: &mut Said) -> Resu
             all_namespaces,
             output,
         } => {
-            let mut reports = cluster.list(all_namespaces, Report::of).await?;
+            let mut reports = cluster
+                .list(all_namespaces, |object| Report::new(object, jiff::Timestamp::now()))
+                .await?;
             if reports.is_empty() {
                 let hint = if all_namespaces {
                     ""

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Error, Result, anyhow};
 use autoscaler_core::FailureClass;
 use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
-use autoscaler_promql::{ClientCertificate, SourceConfig, When, typed};
+use autoscaler_promql::{ClientCertificate, SourceConfig, When, label, typed};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
@@ -144,11 +144,12 @@ pub(crate) fn picked(query: &str, labels: Option<&BTreeMap<String, String>>) -> 
     let Some(labels) = labels else { return query.to_owned() };
     let with = |series, (name, value): (&String, &String)| {
         format!(
-            r#"label_replace({series}, "{name}", {}, "", "")"#,
+            r#"label_replace({series}, {}, {}, "", "")"#,
+            json!(name),
             json!(value.replace('$', "$$"))
         )
     };
-    let names = labels.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
+    let names = labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ");
     let one = labels.iter().fold("vector(1)".to_owned(), with);
     format!("{} and on ({names}) {one}", bracketed(query))
 }

@@ -2,6 +2,8 @@
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::Serialize;
@@ -19,6 +21,10 @@ const CONDITIONS: [ConditionType; 5] = [
 
 /// The limits that do not pass by themselves.
 const LIMITS: [&str; 2] = [reason::TOO_MANY_REPLICAS, reason::SCALE_DOWN_BLOCKED_BY_METRIC];
+
+/// The limits that usually pass by themselves, and are a problem only if they last.
+const SLOW_LIMITS: [&str; 2] = [reason::SCALE_DOWN_LIMITED_BY_METRIC, reason::LAST_REPLICA_STAYS];
+const LASTING: SignedDuration = SignedDuration::from_mins(15);
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -41,9 +47,9 @@ struct Problem {
 }
 
 impl Report {
-    pub(crate) fn of(object: &DynamicObject) -> Self {
+    pub(crate) fn new(object: &DynamicObject, now: Timestamp) -> Self {
         let mut status = autoscaler_api::v1beta1::Spec::parse(object).status.unwrap_or_default();
-        let mut problems = problems(&status);
+        let mut problems = problems(&status, now);
         if status.observed_generation != object.metadata.generation {
             let message = "no operator has evaluated the present spec".to_owned();
             problems.insert(
@@ -101,7 +107,7 @@ impl Report {
     }
 }
 
-fn problems(status: &MetricAutoscalerStatus) -> Vec<Problem> {
+fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
     let mut problems: Vec<Problem> = Vec::new();
     let mut add = |rank, reason: &str, message: &str| {
         if problems.iter().all(|known| known.message != message) {
@@ -117,7 +123,9 @@ fn problems(status: &MetricAutoscalerStatus) -> Vec<Problem> {
             .conditions
             .iter()
             .find(|condition| condition.type_ == of.as_str());
-        if let Some(condition) = found.filter(|found| is_a_problem(of, &found.status, &found.reason)) {
+        let is_listed =
+            |found: &&Condition| is_a_problem(of, &found.status, &found.reason) || has_lasted(found, status, now);
+        if let Some(condition) = found.filter(is_listed) {
             add(rank, &condition.reason, &condition.message);
         }
     }
@@ -126,6 +134,13 @@ fn problems(status: &MetricAutoscalerStatus) -> Vec<Problem> {
         add(CONDITIONS.len(), "ReplicasNotReady", summary);
     }
     problems
+}
+
+/// Returns whether a limit has lasted too long. A countdown to sleep is no problem, however long it is.
+fn has_lasted(condition: &Condition, status: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+    let counts_down = condition.reason == reason::LAST_REPLICA_STAYS && status.next_change_time.is_some();
+    let is_old = now.duration_since(condition.last_transition_time.0) >= LASTING;
+    SLOW_LIMITS.contains(&condition.reason.as_str()) && is_old && !counts_down
 }
 
 fn is_a_problem(of: ConditionType, status: &str, reason: &str) -> bool {
@@ -144,4 +159,25 @@ pub(crate) fn table(reports: &[Report], with_namespaces: bool) -> String {
     let rows = head.into_iter().chain(reports.iter().map(Report::row));
     let shown = |row: [String; 5]| row[usize::from(!with_namespaces)..].to_vec();
     columns(&rows.map(shown).collect::<Vec<_>>())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_estimate_or_a_failed_wake_check_is_a_problem_after_15_minutes() {
+        let since: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
+        let is_listed = |reason: &str, next_change: Option<Timestamp>, minutes| {
+            let condition = json!({"type": "ScalingLimited", "status": "True", "reason": reason, "message": "", "lastTransitionTime": since});
+            let status = serde_json::from_value(json!({"conditions": [condition], "nextChangeTime": next_change}));
+            !problems(&status.unwrap(), since + SignedDuration::from_mins(minutes)).is_empty()
+        };
+        for reason in SLOW_LIMITS {
+            assert_eq!([14, 15].map(|minutes| is_listed(reason, None, minutes)), [false, true]);
+        }
+        assert!(!is_listed(reason::LAST_REPLICA_STAYS, Some(since), 60));
+    }
 }

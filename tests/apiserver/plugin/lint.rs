@@ -69,6 +69,25 @@ async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
 }
 
 #[tokio::test]
+async fn r1_r2_late_samples_are_a_warning_and_stale_ones_a_finding() {
+    let late = (Duration::from_hours(1), Duration::from_mins(2));
+    let options = PrometheusOptions::default().with_history_until("jobs", late, Duration::from_secs(15), |_| 5.0);
+    let env = TestEnv::with_prometheus("lint-late", options).await;
+    for (name, more) in [("late", ""), ("stale", ", maxSampleAgeSeconds: 60")] {
+        let spec = TestEnv::spec_of("load", &format!("query: 'sum(jobs)'{more}"));
+        env.apply_autoscaler(name, "Deployment", name, &spec).await;
+    }
+    let (_, output, errors) = viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
+    let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+    let found: Vec<_> = findings.iter().map(|it| json!([it["name"], it["rule"]])).collect();
+    assert_eq!(found, [json!(["stale", "StaleSamples"])], "{errors}");
+    assert!(
+        errors.contains("late, metric load: the samples of jobs arrive late"),
+        "{errors}"
+    );
+}
+
+#[tokio::test]
 async fn the_examples_have_no_mistake() {
     for example in std::fs::read_dir(repository().join("examples")).unwrap() {
         let file = example.unwrap().path().join("autoscaler.yaml");

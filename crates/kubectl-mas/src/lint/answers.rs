@@ -6,7 +6,7 @@ use anyhow::Result;
 use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
-use autoscaler_promql::{PlanError, PlannedQuery, When};
+use autoscaler_promql::{PlanError, PlannedQuery, When, label};
 use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
@@ -88,10 +88,12 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
         .policy
         .target
         .is_some_and(|it| it.kind() == TargetKind::AverageValue);
-    let by = written
-        .series
-        .as_ref()
-        .map(|labels| format!(" by ({}) ", labels.keys().cloned().collect::<Vec<_>>().join(", ")));
+    let by = written.series.as_ref().map(|labels| {
+        format!(
+            " by ({}) ",
+            labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ")
+        )
+    });
     let (function, query) = (if is_total { "sum" } else { "avg" }, bracketed(&written.query.query));
     Mistake::new(Rule::SeveralSeries, QUERY, message).better(format!("{function}{}{query}", by.unwrap_or_default()))
 }
@@ -117,7 +119,8 @@ fn several_for_a_pod(query: &PlannedQuery, series: &[Points], labels: [&str; 2])
     } else {
         return None;
     };
-    let better = (!pods.is_empty()).then(|| format!("sum by ({}) {}", labels.join(", "), bracketed(query.text())));
+    let better =
+        (!pods.is_empty()).then(|| format!("sum by ({}) {}", labels.map(label).join(", "), bracketed(query.text())));
     Some(Mistake::new(rule, QUERY, message).better(better))
 }
 

@@ -26,6 +26,8 @@ pub(super) enum Rule {
     RefusedQuery,
     UnreachableTarget,
     TwoWriters,
+    StaleSamples,
+    ProbeFailed,
 }
 
 #[derive(Debug)]
@@ -60,6 +62,11 @@ impl Mistake {
             message,
             better: None,
         }
+    }
+
+    /// Returns whether Prometheus rejects the query.
+    pub(super) fn is_refusal(&self) -> bool {
+        self.rule == Rule::RefusedQuery
     }
 
     pub(super) fn better(self, better: impl Into<Option<String>>) -> Self {

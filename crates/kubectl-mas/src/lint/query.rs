@@ -57,7 +57,7 @@ pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, is_asked: bool) -> Vec
         .as_ref()
         .map(|name| format!("{name} is named like a counter: that only grows, and so would the replicas"));
     let zero = query.mended(&[Mend::Zero]).map(|_| {
-        "or vector(0) turns a failed scrape into no load, which scales down; if no series does mean no load, say whenMissing: Zero".to_owned()
+        "or vector(0) turns a wrong name or label into no load, which scales down; if no series does mean no load, say whenMissing: Zero".to_owned()
     });
     // One text for all: whoever pastes one must not get another mistake back.
     let better = query.mended(&[Mend::Ranges(range), Mend::Rate(range), Mend::Zero]);

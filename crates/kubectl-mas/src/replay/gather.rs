@@ -148,7 +148,7 @@ impl<'a> Gatherer<'a> {
             if metric.query.is_some() && is_empty(&totals) {
                 self.ensure_pods(queries).await?;
             }
-            return Ok(self.of_pods(totals, spans));
+            return Ok(self.of_pods(metric, totals, spans));
         }
         if metric
             .policy
@@ -159,6 +159,7 @@ impl<'a> Gatherer<'a> {
                 totals,
                 sharing: Sharing::Total,
                 spans,
+                is_checked: metric.spec.is_checked(),
             });
         }
         let record = self.record.as_ref().ok_or_else(|| {
@@ -178,6 +179,7 @@ impl<'a> Gatherer<'a> {
             totals,
             sharing: Sharing::Mean,
             spans,
+            is_checked: metric.spec.is_checked(),
         })
     }
 
@@ -218,11 +220,11 @@ impl<'a> Gatherer<'a> {
                 *total = total.map(|used| Quantity::from_f64(used.as_f64() / request.number()?.as_f64()));
             }
         }
-        Ok(self.of_pods(totals, RESOLUTION))
+        Ok(self.of_pods(metric, totals, RESOLUTION))
     }
 
     /// That no pod had a number is no gap while there was none.
-    fn of_pods(&self, mut totals: Vec<Sample>, spans: SignedDuration) -> Load {
+    fn of_pods(&self, metric: &Metric, mut totals: Vec<Sample>, spans: SignedDuration) -> Load {
         for (total, size) in totals
             .iter_mut()
             .zip(self.record.iter().flat_map(|record| &record.sizes))
@@ -235,6 +237,7 @@ impl<'a> Gatherer<'a> {
             totals,
             sharing: Sharing::PerPod,
             spans,
+            is_checked: metric.spec.is_checked(),
         }
     }
 

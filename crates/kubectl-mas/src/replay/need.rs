@@ -18,12 +18,15 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, past: &Past) -> Vec<Option<N
     let at = |step: usize| {
         let (mut most, mut has_work) = (None::<Need>, policy.bounds.sleeps_after().is_none());
         for metric in &policy.metrics {
-            let sample = loads.get(&metric.name)?.totals[step];
+            let load = loads.get(&metric.name)?;
+            let sample = load.totals[step];
             if sample == Sample::Missing && metric.when_missing == WhenMissing::Ignore {
                 continue;
             }
             let (total, target) = (
-                total(sample, metric, || past.would_know(step, metric.look_back))?,
+                total(sample, metric, || {
+                    !load.is_checked || past.would_know(step, metric.look_back)
+                })?,
                 metric.target?,
             );
             has_work |= target.activation().is_some_and(|above| total > above);
@@ -48,7 +51,7 @@ fn total(sample: Sample, metric: &MetricPolicy, would_know: impl Fn() -> bool) -
         Sample::Number(total) => return Some(total),
         Sample::Missing => metric.when_missing == WhenMissing::Zero,
         Sample::NotANumber => metric.when_nan == WhenNan::Zero,
-        Sample::Partial(_) | Sample::Several | Sample::Unknown => false,
+        Sample::Partial(_) | Sample::Infinite | Sample::Several | Sample::Unknown => false,
     };
     (is_zero && would_know()).then_some(Quantity::ZERO)
 }

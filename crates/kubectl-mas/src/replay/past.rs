@@ -15,6 +15,8 @@ pub(super) enum Sample {
     /// From an answer with a warning.
     Partial(Quantity),
     NotANumber,
+    /// +Inf, which is work and never 0 (R4).
+    Infinite,
     Several,
     /// The answer has no series.
     Missing,
@@ -29,6 +31,8 @@ pub(super) struct Load {
     pub(super) sharing: Sharing,
     /// Over how long each number is measured.
     pub(super) spans: SignedDuration,
+    /// False with `dataChecks: Disabled`.
+    pub(super) is_checked: bool,
 }
 
 /// By the names of metrics.
@@ -87,7 +91,7 @@ impl Sample {
     pub(super) fn number(self) -> Option<Quantity> {
         match self {
             Self::Number(number) | Self::Partial(number) => Some(number),
-            Self::NotANumber | Self::Several | Self::Missing | Self::Unknown => None,
+            Self::NotANumber | Self::Infinite | Self::Several | Self::Missing | Self::Unknown => None,
         }
     }
 
@@ -96,7 +100,7 @@ impl Sample {
         match self {
             Self::Number(number) => change(number).map_or(Self::Unknown, Self::Number),
             Self::Partial(number) => change(number).map_or(Self::Unknown, Self::Partial),
-            Self::NotANumber | Self::Several | Self::Missing | Self::Unknown => self,
+            Self::NotANumber | Self::Infinite | Self::Several | Self::Missing | Self::Unknown => self,
         }
     }
 }

@@ -164,8 +164,9 @@ impl Queries<'_> {
 
     /// The sum of a query with one series for each pod.
     fn sum_of_pods(self, query: &str, labels: &PerPod) -> String {
-        let renamed =
-            |series, (to, from): (&str, &str)| format!(r#"label_replace({series}, "{to}", "$1", "{from}", "(.+)")"#);
+        let renamed = |series, (to, from): (&str, &str)| {
+            format!(r#"label_replace({series}, {}, "$1", "{from}", "(.+)")"#, json!(to))
+        };
         let names = [(labels.namespace_label(), "namespace"), (labels.pod_label(), "pod")];
         let pods = names
             .into_iter()
@@ -174,8 +175,8 @@ impl Queries<'_> {
         format!(
             "sum({} and on ({}, {}) {pods})",
             bracketed(query),
-            names[0].0,
-            names[1].0
+            autoscaler_promql::label(names[0].0),
+            autoscaler_promql::label(names[1].0)
         )
     }
 

@@ -93,9 +93,13 @@ impl<'a> Ranges<'a> {
             samples[step] = match (samples[step], Quantity::from_f64(*value)) {
                 (Sample::Unknown, Some(number)) => Sample::Partial(number),
                 (Sample::Missing, Some(number)) => Sample::Number(number),
+                (Sample::Missing, None) if *value > 0.0 => Sample::Infinite,
                 (Sample::Missing, None) => Sample::NotANumber,
                 (Sample::Unknown, None) => Sample::Unknown,
-                (Sample::Number(_) | Sample::Partial(_) | Sample::NotANumber | Sample::Several, _) => Sample::Several,
+                (
+                    Sample::Number(_) | Sample::Partial(_) | Sample::NotANumber | Sample::Infinite | Sample::Several,
+                    _,
+                ) => Sample::Several,
             };
         }
         if self.warnings.len() < 3 {

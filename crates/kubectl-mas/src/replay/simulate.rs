@@ -183,6 +183,7 @@ impl<'a> World<'a> {
     fn observe(&mut self, step: usize, now: Timestamp) {
         let ready = self.start_pods(now);
         self.observation.ready = Some(ready);
+        self.details.infinite.clear();
         for ((metric, load), read) in self.metrics.iter().zip(&mut self.observation.readings) {
             let total = load.totals[step];
             let share = |total: Quantity| total.shared_by(ready.max(Replicas::new(1)));
@@ -193,7 +194,11 @@ impl<'a> World<'a> {
             };
             let has_range =
                 !load.spans.is_zero() && metric.target.is_some_and(|target| target.source() == Source::Query);
-            read.reading = reading(sample, has_range, || self.past.would_know(step, metric.look_back));
+            let would_know = || !load.is_checked || self.past.would_know(step, metric.look_back);
+            read.reading = reading(sample, has_range && load.is_checked, would_know);
+            self.details
+                .infinite
+                .extend((sample == Sample::Infinite).then(|| metric.name.clone()));
             if let (Sharing::PerPod, Some(samples)) = (load.sharing, &mut read.pods) {
                 let (value, since) = (share(total.number().unwrap_or_default()), now - load.spans);
                 for sample in samples.values_mut() {
@@ -220,6 +225,7 @@ fn reading(sample: Sample, has_range: bool, would_know: impl Fn() -> bool) -> Re
         Sample::NotANumber => Reading::NotANumber {
             source_proven: would_know(),
         },
+        Sample::Infinite => Reading::NotANumber { source_proven: false },
         Sample::Missing => Reading::Missing {
             source_proven: would_know(),
         },

@@ -64,6 +64,7 @@ impl Case {
                 totals,
                 sharing: Sharing::Total,
                 spans: SignedDuration::ZERO,
+                is_checked: true,
             },
         }
     }

@@ -1,0 +1,53 @@
+//! Reports what the operator's probes find, as far as they need neither pods nor history.
+
+use autoscaler_core::{Cause, explain};
+use autoscaler_promql::archive::Archive;
+use autoscaler_promql::{Pick, ProbeContext};
+
+use super::finding::{Mistake, QUERY, Rule};
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
+
+#[derive(Debug, Default)]
+pub(super) struct Found {
+    /// What keeps the operator from scaling until the user acts.
+    pub(super) mistakes: Vec<Mistake>,
+    /// What the operator corrects, or what passes by itself.
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Metric) -> Found {
+    let mut found = Found::default();
+    let (Some(query), Some(written), true) = (&metric.query, &metric.spec.prometheus, metric.spec.is_checked()) else {
+        return found;
+    };
+    let query = match &written.series {
+        Some(labels) => query.clone().with_pick(Pick(labels.clone()), std::time::Duration::ZERO),
+        None => query.clone(),
+    };
+    let limit = written.query.max_sample_age(query.look_back_seconds()).duration();
+    let context = ProbeContext {
+        namespace: autoscaler.namespace.clone(),
+        ..ProbeContext::new(limit)
+    };
+    let limit = explain::span(limit);
+    for cause in archive.inspect(&query, &context).await {
+        match &cause {
+            Cause::StaleSamples { selector } => {
+                let message = format!("the newest sample of {selector} is more than {limit} old, so the operator would not scale");
+                let better = "if its samples always arrive this late, a larger maxSampleAgeSeconds".to_owned();
+                found.mistakes.push(Mistake::new(Rule::StaleSamples, QUERY, message).better(better));
+            }
+            Cause::ProbeFailed(_) => {
+                let message = format!("the operator would not scale down: {}", explain::cause(&cause));
+                found.mistakes.push(Mistake::new(Rule::ProbeFailed, QUERY, message));
+            }
+            Cause::LateSamples { selector, age, .. } => found.notes.push(format!(
+                "the samples of {selector} arrive late: the newest is {} old. The operator allows for a delay of up to {limit}, and reacts that much later",
+                explain::span(*age)
+            )),
+            _ => found.notes.push(explain::cause(&cause)),
+        }
+    }
+    found
+}
