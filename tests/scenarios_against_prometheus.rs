@@ -189,8 +189,9 @@ impl Question<'_> {
             pairs.push((probes.before_change(own.clone(), context), comparable(found)));
         }
         let different = pairs.iter().filter(|(own, found)| own != found);
-        let mut differences =
-            Vec::from_iter(different.map(|(own, found)| self.difference(&format!("{own:?}"), &format!("{found:?}"))));
+        let mut differences: Vec<_> = different
+            .map(|(own, found)| self.difference(&format!("{own:?}"), &format!("{found:?}")))
+            .collect();
         if query.look_back() != metric.policy.look_back.duration() {
             let (ours, theirs) = (metric.policy.look_back, query.look_back());
             differences.push(self.difference(&format!("look-back {ours}"), &format!("{theirs:?}")));

@@ -1,6 +1,7 @@
 //! The data checks of version 0.1.0, kept for its callers.
 //!
-//! The operator uses `autoscaler_promql::checks` instead, which takes only the times and [`ended::without_ended`] from here.
+//! The operator uses `autoscaler_promql::checks` instead, which shares the functions about times and ranges, and
+//! [`ended::without_ended`].
 
 pub mod ended;
 

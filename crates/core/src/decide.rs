@@ -75,6 +75,8 @@ pub fn decide_with(
     let is_unverified = (bounded != pipeline.base || is_idle || counts_down_again) && read::any_unprobed(observation);
     if is_unverified || is_idle && pipeline.would_wake().is_none() {
         pipeline.needs_probe = true;
+        // Only the probe can end an estimate.
+        pipeline.history.estimated_since.clone_from(&history.estimated_since);
         let held = pipeline.base;
         return pipeline.finish(held);
     }

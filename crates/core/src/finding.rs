@@ -67,7 +67,7 @@ pub enum Cause {
         target: String,
         /// The number of scrape targets.
         count: usize,
-        /// The latest end of the hold for the named scrape target, if known.
+        /// The latest end of the hold, if known.
         until: Option<Timestamp>,
     },
     /// Pods of the target supply a selector, and are not scraped (R2).
@@ -102,7 +102,7 @@ pub enum Cause {
     },
     /// No selector has a current series, so the result comes from older samples (R2).
     SamplesStopped {
-        /// The query's first selector.
+        /// One of the selectors.
         selector: String,
     },
     /// The result includes series that have ended or only just begun (R2a).
@@ -125,6 +125,11 @@ pub enum Cause {
     NoScrapeTargets {
         /// The look-back.
         look_back: SignedDuration,
+    },
+    /// An absence counts as 0, but no `up` series shows whether the sender of the series has failed (R4).
+    UnknownSender {
+        /// The selector.
+        selector: String,
     },
     /// The result is `+Inf`, which is work (R4).
     Infinite,

@@ -39,14 +39,16 @@ pub trait Store {
     async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
     /// Returns whether a scrape target that had series in the look-back was up throughout it, `delay` ago.
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;
+    /// Returns the age of the newest sample in the range, for samples that an instant selector does not find.
+    async fn newest_in_range(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure>;
     /// Returns the target's pods that had series within [`HISTORY`].
     async fn past_pods(&self, scope: &Self::Scope) -> Result<Vec<PodSeries>, Failure>;
     /// Probes the `up` series of the target's pods.
     async fn scrapes(&self, scope: &Self::Scope) -> Result<Scrapes, Failure>;
     /// Returns the time of a scrape target's last sample, up to a minute early.
     async fn last_sample(&self, scope: &Self::Scope, target: &ScrapeTarget) -> Option<Timestamp>;
-    /// Evaluates a corrected form of the query, if it can be written and succeeds.
-    async fn corrected(&self, correction: &Correction<'_>) -> Option<OfPods>;
+    /// Evaluates a corrected form of the query.
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure>;
     /// Returns whether the source has responded without a gap for a look-back.
     fn has_responded_for(&self, look_back: SignedDuration) -> bool;
     /// Returns whether the source has `up` series, now and one look-back ago.
@@ -135,14 +137,17 @@ pub async fn after_query<S: Store>(
         return checked;
     }
     let proof = match plan {
-        _ if !context.is_checked => Ok(()),
+        _ if !context.is_checked => Ok(None),
         Some(plan) => Box::pin(absence::prove(store, plan, &checked.reading, context)).await,
         None => return checked,
     };
     match (proof, &mut checked.reading) {
         (Err(cause), _) => checked.causes.push(cause),
-        (Ok(()), Reading::Missing { source_proven } | Reading::NotANumber { source_proven }) => *source_proven = true,
-        (Ok(()), _) => {}
+        (Ok(caveat), Reading::Missing { source_proven } | Reading::NotANumber { source_proven }) => {
+            *source_proven = true;
+            checked.causes.extend(caveat);
+        }
+        (Ok(_), _) => {}
     }
     checked
 }
@@ -165,19 +170,30 @@ pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods
             return checked;
         }
     };
-    if let Some(stale) = stale(&selectors, context.max_sample_age) {
-        return stale;
+    let (stale, has_fresh) = by_age(&selectors, context.max_sample_age);
+    // A stale rate has faded. Beside a fresh selector it may hide load, but it cannot cause a scale-up.
+    if let Some(oldest) = stale
+        .first()
+        .filter(|_| !has_fresh || stale.iter().any(|it| it.leaf.lingers))
+    {
+        let (age, limit) = (oldest.age().unwrap_or_default(), context.max_sample_age);
+        return Checked {
+            causes: vec![oldest.stale_samples()],
+            ..Reading::Stale { age, limit }.into()
+        };
     }
     if plan.has_constant && selectors.iter().all(Selected::has_no_series) {
-        return absence::of_constant(store, plan, &selectors, checked, context).await;
+        return absence::check_constant(store, plan, &selectors, checked, context).await;
     }
-    let late = correction::for_delay(store, &selectors, &mut checked).await;
-    let at_newest = late.clone().unwrap_or_default();
+    // Series with a staleness marker have ended. Without one, they may be lost.
+    let at_newest = if let Some(silent) = stale.iter().find(|it| it.current.series > 0) {
+        checked.hold(silent.stale_samples(), context);
+        None
+    } else {
+        correction::for_delay(store, &selectors, &mut checked, context).await
+    };
     let loss = loss::find(store, plan, &selectors, context).await;
-    match loss
-        .unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)))
-        .or(late.err())
-    {
+    match loss.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure))) {
         Some(cause) if cause.missing_pods().is_some() && context.can_estimate => checked.causes.push(cause),
         Some(cause) => checked.hold(cause, context),
         None => {}
@@ -199,15 +215,13 @@ fn verified(reading: Reading) -> Reading {
     }
 }
 
-/// Returns a Stale reading if the newest sample of any selector is older than the limit.
-fn stale<Scope>(selectors: &[Selected<'_, Scope>], limit: SignedDuration) -> Option<Checked> {
-    let ages = selectors
-        .iter()
-        .filter_map(|selected| Some((selected.age()?, selected)));
-    let (age, oldest) = ages.max_by_key(|(age, _)| *age).filter(|(age, _)| *age > limit)?;
-    let selector = oldest.name();
-    Some(Checked {
-        causes: vec![Cause::StaleSamples { selector }],
-        ..Reading::Stale { age, limit }.into()
-    })
+/// Returns the selectors whose newest sample is older than the limit, the oldest first; and whether any other has a sample.
+fn by_age<'a, 'b, Scope>(
+    selectors: &'a [Selected<'b, Scope>],
+    limit: SignedDuration,
+) -> (Vec<&'a Selected<'b, Scope>>, bool) {
+    let with_samples = selectors.iter().filter(|selected| selected.age().is_some());
+    let (mut stale, fresh): (Vec<_>, Vec<_>) = with_samples.partition(|selected| selected.age() > Some(limit));
+    stale.sort_by_key(|selected| std::cmp::Reverse(selected.age()));
+    (stale, !fresh.is_empty())
 }

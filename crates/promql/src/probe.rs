@@ -1,7 +1,7 @@
 //! Writes the PromQL of the probes, and reads their results as [facts](crate::checks::facts). Sends nothing.
 //!
 //! A probe is a union of rows, which a label tells apart. The selector occurs in it several times, with what its series are
-//! joined with. VictoriaMetrics accepts 16 KiB (`-search.maxQueryLen`), so there the two may have about 700 bytes.
+//! joined with. `VictoriaMetrics` accepts 16 KiB (`-search.maxQueryLen`), so there the two may have about 600 bytes.
 
 use std::collections::BTreeSet;
 
@@ -50,8 +50,8 @@ impl Probe<'_> {
         Some(group)
     }
 
-    /// Returns the probe of the current series. `with_past_pods` saves a request where the selector is likely to be empty.
-    pub(crate) fn current_text(&self, with_past_pods: bool) -> String {
+    /// Returns the probe of the current series. For a Missing reading, it also asks who supplied them.
+    pub(crate) fn current_text(&self, is_missing: bool) -> String {
         let leaf = self.leaf;
         let suppliers = |ago| self.by("count", &[], &self.by("count", &SUPPLIER, &leaf.instant(ago)));
         let mut rows = vec![
@@ -68,7 +68,15 @@ impl Probe<'_> {
                 rows.push(row("joined_pods", &self.by("count", &labels, &own.instant(NOW))));
             }
         }
-        rows.extend(self.past_pods_text().filter(|_| with_past_pods));
+        if is_missing {
+            let jobs = self.by(
+                "count",
+                &["job"],
+                &leaf.alone().told_over_time("last_over_time", HISTORY, NOW),
+            );
+            rows.push(row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW))));
+            rows.extend(self.past_pods_text());
+        }
         rows.join(" or ")
     }
 
@@ -91,6 +99,7 @@ impl Probe<'_> {
             suppliers_before: rows.count("suppliers_before")?,
             pods,
             pods_left_out: if self.leaf.is_joined() { left_out } else { 0 },
+            lacks_up: rows.count("lacks_up")? > 0,
             down: rows.named("down").map(Row::target).collect(),
         })
     }
@@ -116,7 +125,10 @@ impl Probe<'_> {
         let samples = |range, ago| leaf.told_over_time("count_over_time", range, ago);
         let mut rows = Vec::new();
         if leaf.lingers || leaf.range.is_none() {
-            rows.push(row("most_recent", &self.by("max", &[], &samples(LOOKBACK_DELTA, NOW))));
+            rows.push(row(
+                "max_samples_5m",
+                &self.by("max", &[], &samples(LOOKBACK_DELTA, NOW)),
+            ));
         }
         if leaf.over_time {
             // An instant selector would not find rare samples.
@@ -155,10 +167,10 @@ impl Probe<'_> {
         let in_range = counts.values().fold(0, |sum: u64, series| sum.saturating_add(*series));
         Ok(Range {
             series: in_range.max(rows.count("in_look_back")?),
-            most: counts.keys().copied().max().unwrap_or_default(),
-            fewest: counts.keys().copied().min().unwrap_or_default(),
-            most_before: rows.count("just_before")?.max(rows.count("well_before")?),
-            most_recent: rows.count("most_recent")?,
+            max_samples: counts.keys().copied().max().unwrap_or_default(),
+            min_samples: counts.keys().copied().min().unwrap_or_default(),
+            max_samples_before: rows.count("just_before")?.max(rows.count("well_before")?),
+            max_samples_5m: rows.count("max_samples_5m")?,
             series_before: rows.count("series_before")?,
             resumed: rows.count("resumed")?,
         })
@@ -176,11 +188,22 @@ impl Probe<'_> {
         row("steady", &self.by("count", &[], &steady))
     }
 
+    /// Returns the probe of the age of the newest sample in the range.
+    pub(crate) fn newest_in_range_text(&self) -> Option<String> {
+        let (times, range) = (self.leaf.told_by("timestamp", NOW), self.leaf.range?.as_secs());
+        let newest = self.by("max", &[], &format!("max_over_time(({times})[{range}s:1m])"));
+        Some(row(
+            "newest",
+            &format!("time() - ({}) - {newest}", self.leaf.offset.as_secs_f64()),
+        ))
+    }
+
     /// Returns the probe of the `up` series of the target's pods. It is never shared.
     pub(crate) fn scrapes_text(&self) -> Option<String> {
         let (own, offset) = (self.own_pods?, offset_text(self.leaf.offset));
         let selectors = BTreeSet::from([own.matchers(), own.with_default_labels().matchers()]);
-        let labels = format!("job, instance, pod, {}", label(&own.labels.pod));
+        let labels = BTreeSet::from(["job", "instance", "pod", &own.labels.pod].map(label));
+        let labels = Vec::from_iter(labels).join(", ");
         let of_pods = |series: &dyn Fn(String) -> String| {
             let series = selectors
                 .iter()
@@ -269,14 +292,12 @@ impl Probe<'_> {
 
     /// Reads the rows about the target's pods. A shared probe has rows about other pods too.
     fn pods(&self, rows: &Rows<'_>, name: &str, has_age: bool) -> Result<Vec<PodSeries>, Failure> {
-        let Some(own) = self.own_pods.filter(|_| rows.named(name).next().is_some()) else {
+        let Some(own) = self.own_pods else {
             return Ok(Vec::new());
         };
-        let (is_own, labels) = (self.group.map(|_| own.recognizer()), &own.labels);
-        let is_own = |row: &&Row<'_>| {
-            let is_own = is_own.as_ref();
-            is_own.is_none_or(|is_own| is_own(row.label(&labels.namespace), row.label(&labels.pod)))
-        };
+        let labels = &own.labels;
+        let is_own =
+            |row: &&Row<'_>| self.group.is_none() || own.contains(row.label(&labels.namespace), row.label(&labels.pod));
         let pod = |row: &Row<'_>| {
             Ok(PodSeries {
                 pod: row.label(&labels.pod).to_owned(),
@@ -304,16 +325,16 @@ impl Probe<'_> {
         format!("({up} == 0 unless on (job, instance) {up} == 1)")
     }
 
-    /// Returns the number of series that a failed scrape had interrupted when the range began.
+    /// Returns the number of series that are back in the range after their supplier was down or silent when it began.
     fn resumed(&self, range: SignedDuration) -> Option<String> {
         let earlier = Some(had_series_before_the_range(range)).filter(|times| !times.is_empty())?;
-        let down = down_as_it_began(range).map(|ago| self.unreachable(ago));
-        let (now, down, had) = (self.leaf.instant(NOW), down.join(" and "), self.at_any_of(&earlier));
-        Some(self.by(
-            "count",
-            &[],
-            &format!("{now} and on (job, instance) ({down}) and ({had})"),
-        ))
+        let samples = |range, ago| self.leaf.told_over_time("count_over_time", range, ago);
+        let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
+        let (down, up) = (down_as_it_began(range).map(|ago| self.unreachable(ago)), self.up(range));
+        let silent = format!("{in_range} unless on (job, instance) {at_start} unless on (job, instance) {up} == 1");
+        let (down, had) = (down.join(" and "), self.at_any_of(&earlier));
+        let resumed = format!("{in_range} and on (job, instance) (({down}) or ({silent})) and ({had})");
+        Some(self.by("count", &[], &resumed))
     }
 
     /// Returns the series that existed at one of these times.

@@ -279,6 +279,68 @@ async fn r2_rare_samples_and_series_that_come_and_go_fill_their_range() {
 }
 
 #[tokio::test]
+async fn r1_a_rate_that_has_ended_beside_a_fresh_one_does_not_block_a_scale_up() {
+    let store = two_pods()
+        .counter("pushed", (LONG_AGO, 3))
+        .up("app-0", (LONG_AGO, NOW), true);
+    let source = store.counter(&of_pod("expired", "app-0"), (LONG_AGO, 8)).start().await;
+    let context = ProbeContext {
+        max_sample_age: jiff::SignedDuration::from_mins(2),
+        ..context("web", 2)
+    };
+    for (other, expected) in [
+        ("rate(pushed[2m])", "Partial StaleSamples"),
+        ("rate(expired[15m])", "Fresh"),
+        ("pushed", "Stale StaleSamples"),
+    ] {
+        let query = format!("sum(rate(requests[2m])) + (sum({other}) or vector(0))");
+        assert_eq!(outcome(&source.check(&query, &context).await), expected, "{other}");
+    }
+}
+
+#[tokio::test]
+async fn r2_samples_that_are_later_than_the_lookback_delta_count_in_a_longer_range() {
+    let source = Store::default().gauge("cloud", (120, 10), 5.0).start().await;
+    for (minutes, expected) in [(15, "Fresh"), (8, "Stale StaleSamples")] {
+        let context = ProbeContext {
+            max_sample_age: jiff::SignedDuration::from_mins(minutes),
+            ..context("web", 2)
+        };
+        assert_eq!(
+            outcome(&source.check("sum(last_over_time(cloud[15m]))", &context).await),
+            expected
+        );
+    }
+}
+
+#[tokio::test]
+async fn r2_a_pod_counts_as_unscraped_if_one_of_its_two_suppliers_is_down() {
+    let second = |metric| of_pod(metric, "web-1").replace(":80", ":81");
+    let store = two_pods().gauge(&second("load"), (LONG_AGO, 8), 100.0);
+    let source = store.gauge(&second("up"), (8, NOW), 0.0).start().await;
+    assert_eq!(
+        outcome(&source.check("sum(load)", &context("web", 2)).await),
+        "Fresh UnscrapedPods 1"
+    );
+}
+
+#[tokio::test]
+async fn r4_zero_comes_with_a_caveat_if_no_up_series_has_the_job() {
+    let store = two_pods().gauge(r#"honored{job="aws_sqs"}"#, (LONG_AGO, 8), 5.0);
+    let source = store
+        .gauge(&of_pod("scraped", "web-0"), (LONG_AGO, 8), 5.0)
+        .start()
+        .await;
+    for (query, expected) in [("sum(honored)", "Missing UnknownSender"), ("sum(scraped)", "Missing")] {
+        let absent = source.absent(query, &zero(context("web", 2))).await;
+        assert_eq!(
+            (outcome(&absent).as_str(), absent.reading),
+            (expected, Reading::Missing { source_proven: true })
+        );
+    }
+}
+
+#[tokio::test]
 async fn r2_pods_that_turn_unready_hold_only_a_query_that_leaves_them_out() {
     let ready = |pod| format!(r#"kube_pod_status_ready{{pod="{pod}",condition="true"}}"#);
     let store = two_pods()

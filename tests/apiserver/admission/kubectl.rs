@@ -71,7 +71,7 @@ async fn explain_teaches_units_ranges_defaults_and_an_example() {
         "the largest proposal wins",
         "can scale up but not down",
         "target: {averageValue: 100}",
-        "whenMissing <string> enum: Hold, Zero, Ignore What it means when there is no answer at all: no series, or no sample. \
+        "whenMissing <string> enum: Hold, Zero, Ignore What it means when there is no result at all: no series, or no sample. \
          Default Hold.",
         "whenNaN <string> enum: Hold, Zero",
     ] {

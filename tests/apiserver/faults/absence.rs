@@ -119,7 +119,7 @@ async fn r4_without_up_series_nan_counts_as_zero_and_an_absence_does_not() {
     let without_up = workload.trouble_where(has_up, Fault::Answer(nothing));
     workload.env.exporter.remove(&workload.series(""));
     workload
-        .wait_unread("MetricMissing", "Missing", "without up series")
+        .wait_unread("MetricMissing", "Missing", "has no up series")
         .await;
     workload.is_held(REPLICAS).await;
     without_up.lift();

@@ -219,7 +219,7 @@ async fn r2_a_query_that_only_prometheus_understands_works_and_is_locked_after_a
         .unwrap_or_default();
     assert_contains(
         &told,
-        "after a gap nothing scales down for 300 s, because its age and coverage cannot be checked: the query is not understood",
+        "after a gap nothing scales down for 300 s, because the query cannot be probed: the query is not understood",
     );
     workload.set_load(LITTLE).await;
     workload.wait_replicas(1).await;

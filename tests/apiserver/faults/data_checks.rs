@@ -2,6 +2,7 @@
 
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::Fault;
+use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
 use super::workload::{LITTLE, MUCH, SteadyWorkload};
@@ -38,7 +39,7 @@ async fn r1_with_data_checks_disabled_the_result_alone_decides() {
 
 #[tokio::test]
 async fn r2_an_unscraped_pod_counts_as_one_replica_and_a_new_leader_knows_since_when() {
-    let env = TestEnv::new("estimate").await;
+    let env = TestEnv::with_prometheus("estimate", PrometheusOptions::default()).await;
     let scrape = |pod: &str| {
         let exporter = Exporter::start();
         exporter.set("busy", 10.0);
@@ -74,8 +75,29 @@ async fn r2_an_unscraped_pod_counts_as_one_replica_and_a_new_leader_knows_since_
 }
 
 #[tokio::test]
+async fn r4_zero_does_not_apply_while_ready_pods_are_not_scraped() {
+    let env = TestEnv::with_prometheus("zero-unscraped", PrometheusOptions::default()).await;
+    let exporter = Exporter::start();
+    exporter.set("busy", 300.0);
+    env.prometheus
+        .add_target("web", exporter.address(), &[("pod", "web-0")])
+        .unwrap();
+    env.prometheus.wait_for("sum(busy)", |busy| busy > 0.0).await;
+    env.workload("StatefulSet", "web", 3).await;
+    let mut metric = metric("sum(busy)");
+    metric["whenMissing"] = json!("Zero");
+    env.create(&env.beta("StatefulSet", "web", json!({"metrics": [metric]})))
+        .await;
+    let _operator = env.operator().await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    exporter.clear();
+    let message = env.wait_condition("web", "Ready", "False", "MetricMissing").await;
+    assert_contains(&message, "2 of the target's pods");
+}
+
+#[tokio::test]
 async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
-    let env = TestEnv::new("never-seen").await;
+    let env = TestEnv::with_prometheus("never-seen", PrometheusOptions::default()).await;
     env.workload("Deployment", "web", 1).await;
     let fields = sleeping(&metric("sum(mistyped) or vector(0)"), 1);
     env.create(&env.beta("Deployment", "web", fields)).await;
@@ -90,8 +112,8 @@ async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
 }
 
 #[tokio::test]
-async fn r4_the_status_shows_no_countdown_while_the_proof_for_a_constant_fails() {
-    let env = TestEnv::new("no-countdown").await;
+async fn r4_the_status_shows_no_countdown_while_the_proof_for_a_constant_fails_and_the_fallback_applies() {
+    let env = TestEnv::with_prometheus("no-countdown", PrometheusOptions::default()).await;
     let exporter = Exporter::start();
     exporter.set("queue", 0.0);
     env.prometheus.add_target("queue", exporter.address(), &[]).unwrap();
@@ -115,8 +137,17 @@ async fn r4_the_status_shows_no_countdown_while_the_proof_for_a_constant_fails()
         assert_eq!(env.status("web").await.next_change_time, None);
     }
 
+    // Asleep or at the minimum, a fallback is the reason to go on probing.
+    let fallback = json!({"afterSeconds": 1, "minReplicas": 3});
+    env.edit("web", json!({"spec": {"minReplicas": 1, "fallback": fallback}}))
+        .await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    env.typed(r#"patch mas web --type=merge --patch={"spec":{"minReplicas":0}}"#, "")
+        .await
+        .unwrap();
+
     exporter.clear();
     exporter.fail(false);
-    env.wait_status("web", "the countdown runs", |status| status.next_change_time.clone())
+    env.wait_status("web", "the countdown runs", |status| status.idle_since.clone())
         .await;
 }

@@ -133,7 +133,7 @@ async fn r25_the_wake_check_uses_the_pods_that_match_only_the_selector(#[case] s
     if sleeps {
         env.wait_wanted("KafkaConnect", "web", 0).await;
     } else {
-        let says_why = |summary: &String| summary.contains("nothing could wake the target");
+        let says_why = |summary: &String| summary.contains("could not wake the target");
         env.wait_status("web", "it keeps one replica", |status| {
             status.summary.clone().filter(says_why)
         })

@@ -47,7 +47,7 @@ impl<'a> Probes<'a> {
         }
         let may_be_zero = !(is_warned || has_only_others && context.is_checked);
         let checked = checks::after_query(self, self.metric.planned.plan().ok(), result, may_be_zero, context);
-        checked.now_or_never().expect("no probe of a scenario waits")
+        at_once(checked)
     }
 
     /// Runs the checks before a change of the replica count.
@@ -62,7 +62,7 @@ impl<'a> Probes<'a> {
             return measured;
         };
         let checked = checks::before_change(self, plan, measured.into_result(), context);
-        checked.now_or_never().expect("no probe of a scenario waits")
+        at_once(checked)
     }
 
     fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> OfPods {
@@ -117,17 +117,24 @@ impl<'a> Probes<'a> {
             suppliers_before: suppliers(at - self.metric.look_back()),
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
             pods_left_out: 0,
+            // Only a message uses it.
+            lacks_up: false,
             down: &had & &self.down(at),
         }
     }
 
-    /// Counts the series that a failed scrape had interrupted when the range began.
+    /// Counts the series that are back in the range after their supplier was down or silent when it began.
     fn resumed(&self, scope: &[&Series], at: SignedDuration, range: SignedDuration) -> u64 {
         let [first, second] = down_as_it_began(range).map(|ago| self.down(at - ago));
         let (down, earlier) = (&first & &second, had_series_before_the_range(range));
+        let at_start = scope
+            .iter()
+            .filter(|series| series.has_sample(at - range + range / 4, range / 4));
+        let active = &at_start.map(|series| target(&series.labels)).collect() | &self.targets(true, at - range);
         count(scope.iter().filter(|series| {
-            let existed = |ago: &SignedDuration| series.instant(at - *ago).is_some();
-            existed(&NOW) && down.contains(&target(&series.labels)) && earlier.iter().any(existed)
+            let (supplier, existed) = (target(&series.labels), |ago: &_| series.instant(at - *ago).is_some());
+            let was_away = down.contains(&supplier) || !active.contains(&supplier);
+            series.has_sample(at, range) && was_away && earlier.iter().any(existed)
         }))
     }
 }
@@ -164,7 +171,7 @@ impl<'a> Store for Probes<'a> {
         let most = |range, ago| samples(range, ago).max().unwrap_or_default();
         let mut found = Range::default();
         if leaf.range.is_none() {
-            found.most_recent = most(LOOKBACK_DELTA, NOW);
+            found.max_samples_5m = most(LOOKBACK_DELTA, NOW);
         }
         if leaf.over_time {
             found.series_before = match leaf
@@ -180,9 +187,9 @@ impl<'a> Store for Probes<'a> {
         }
         if let Some(range) = leaf.range {
             found.series = found.series.max(count(samples(range, NOW)));
-            (found.most, found.fewest) = (most(range, NOW), samples(range, NOW).min().unwrap_or_default());
+            (found.max_samples, found.min_samples) = (most(range, NOW), samples(range, NOW).min().unwrap_or_default());
             if is_fill_looked_at(range) {
-                found.most_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
+                found.max_samples_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
             }
             found.resumed = self.resumed(scope, at, range);
         }
@@ -202,6 +209,19 @@ impl<'a> Store for Probes<'a> {
                 let expected = count(up.range(at - look_back - LOOKBACK_DELTA, look_back));
                 expected > 0 && scrapes * 10 >= expected * 9
             }))
+    }
+
+    async fn newest_in_range(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure> {
+        let minutes = (self.at - self.leaf().range.unwrap_or_default())
+            .as_secs()
+            .div_euclid(60)
+            + 1..=self.at.as_mins();
+        let samples = minutes.flat_map(|minute| {
+            scope
+                .iter()
+                .filter_map(move |it| it.instant(SignedDuration::from_mins(minute)))
+        });
+        Ok(samples.map(|sample| self.at - sample.at).min())
     }
 
     async fn past_pods(&self, scope: &Self::Scope) -> Result<Vec<PodSeries>, Failure> {
@@ -224,7 +244,7 @@ impl<'a> Store for Probes<'a> {
         None
     }
 
-    async fn corrected(&self, correction: &Correction<'_>) -> Option<OfPods> {
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure> {
         let (adjustment, ago) = (correction.selectors[0], correction.ago);
         let at = self.at - adjustment.delay - ago;
         let pods = self.series.iter().filter_map(|series| own_pod(&series.labels));
@@ -234,14 +254,14 @@ impl<'a> Store for Probes<'a> {
             .living_within
             .map(|within| if ago.is_zero() { within } else { ago })
         else {
-            return Some(self.evaluate(self.series, at, &pods));
+            return Ok(self.evaluate(self.series, at, &pods));
         };
         let living = self.metric.query.selector.all(self.series);
         let living: Vec<_> = living
             .filter(|series| series.has_sample(self.at, within))
             .cloned()
             .collect();
-        Some(self.evaluate(&living, at, &pods))
+        Ok(self.evaluate(&living, at, &pods))
     }
 
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {
@@ -253,6 +273,10 @@ impl<'a> Store for Probes<'a> {
         let has_up = |at| up.instant(self.series, at).next().is_some();
         Ok(has_up(self.at) && has_up(self.at - look_back))
     }
+}
+
+fn at_once(checked: impl Future<Output = Checked>) -> Checked {
+    checked.now_or_never().expect("no probe of a scenario waits")
 }
 
 /// Groups series by the target's pod and scrape target, each with its lowest age.

@@ -88,10 +88,10 @@ fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Opt
 
 /// Returns how much later than the unchecked autoscaler the target may reach its new replica count.
 fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
-    // A series that has just ended looks alive for two scrapes (R2a).
+    // A series that has just ended looks alive for two scrapes (R2a). Counting it twice gets the unchecked autoscaler there early.
     let series_end = setup.replaced_every.is_some() || setup.has_rare_series && setup.is_pushed;
     let wait = match (is_scale_up, series_end) {
-        (true, true) if setup.range.is_none() => setup.scrape * 3,
+        (true, true) if setup.range.is_none() => setup.delay + setup.scrape * 3,
         (true, _) => SignedDuration::ZERO,
         (false, true) => setup.delay + setup.scrape * 2 + WINDOW,
         (false, false) => setup.delay + setup.scrape * 2,

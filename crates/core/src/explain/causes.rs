@@ -18,7 +18,6 @@ pub(super) fn finding(finding: &Finding) -> String {
 }
 
 /// Returns the message of a cause.
-#[expect(clippy::too_many_lines, reason = "a table of messages")]
 pub fn cause(cause: &Cause) -> String {
     match cause {
         Cause::ProbeFailed(failure) => hold(
@@ -49,11 +48,15 @@ pub fn cause(cause: &Cause) -> String {
             let (target, selector, others) = (short(target), short(selector), others.unwrap_or_default());
             hold(
                 &format!("scrape target {target} had series of {selector} and is down{others}"),
-                &format!("when it is up or removed from the scrape configuration, at the latest {until}"),
+                &format!("when each is up or removed from the scrape configuration, at the latest {until}"),
             )
         }
         Cause::UnscrapedPods { selector, count } => hold(
-            &format!("Prometheus does not scrape {} for {}", pods(*count), short(selector)),
+            &format!(
+                "{} should supply {}, but cannot be scraped",
+                pods(*count),
+                short(selector)
+            ),
             "when up is 1 for every pod",
         ),
         Cause::SilentPods { selector, count } => hold(
@@ -80,25 +83,29 @@ pub fn cause(cause: &Cause) -> String {
             result,
             corrected,
         } => format!(
-            "the query returned {result}, corrected to {corrected} while series of {} that have just ended or begun count twice",
+            "the query returned {result}, corrected to {corrected}, because series of {} have just ended or begun",
             short(selector)
         ),
         Cause::DefaultResult => "the query returns its constant, because it has no series".to_owned(),
         Cause::SourceUnproven { look_back } => hold(
-            "that does not count as no load yet",
+            "the result does not count as 0 yet",
             &format!("when the source has responded to the operator for {}", span(*look_back)),
         ),
         Cause::NoScrapeTargets { look_back } => hold(
-            "without up series, no load cannot be told from lost data",
+            "the source has no up series, so an idle target looks the same as lost data",
             &format!("when the source has had up series for {}", span(*look_back)),
         ),
-        Cause::Infinite => "+Inf is work, so this ends when the query returns a finite number".to_owned(),
+        Cause::UnknownSender { selector } => format!(
+            "no up series has the job of {}, so its sender may have failed unnoticed: check the sender, or remove whenMissing: Zero",
+            short(selector)
+        ),
+        Cause::Infinite => "+Inf is work, and blocks scaling down until the query returns a finite number".to_owned(),
         Cause::NeverSeen { selector } => format!(
             "{} has had no series for 6 hours: if its name, its labels or the source are wrong, nothing wakes the target",
             short(selector)
         ),
         Cause::CannotWake { reason } => format!(
-            "it could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
+            "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
     }
 }

@@ -56,8 +56,8 @@ pub fn last_replica(decision: &Decision) -> Option<String> {
             }
         }
         LastReplica::MayBeAbsent(metric) => format!(
-            "the last replica stays, because metric {metric} may have lost its data: set whenMissing: Zero on it, so that both 0 \
-             and an empty result mean no work"
+            "the last replica stays, because metric {metric} may have lost its data: remove its whenMissing if 0 means no work, or \
+             set whenMissing: Zero if an empty result does too"
         ),
     })
 }

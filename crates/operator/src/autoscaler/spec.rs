@@ -50,8 +50,6 @@ pub(crate) struct CompiledSpec {
     pub flaws: Vec<String>,
     /// Where something else than the spec says is followed, in the words that end it.
     pub notes: Vec<String>,
-    /// Whether `spec.membership` is set.
-    pub has_membership: bool,
 }
 
 /// One metric of the spec, by the kind of its source.
@@ -88,7 +86,7 @@ impl CompiledSpec {
     pub(crate) fn of(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
         // Less than half an interval, so that no evaluation is given the answer of the one before.
         let shared_for = LONGEST_SHARED.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
-        let compile = |metric| CompiledMetric::new(metric, shared_for);
+        let compile = |metric| CompiledMetric::new(metric, spec.membership.is_some(), shared_for);
         let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(compile).collect();
         let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
         let look_back = |name: &str| {
@@ -109,7 +107,6 @@ impl CompiledSpec {
             metrics,
             interval,
             notes: clamped.into_iter().collect(),
-            has_membership: spec.membership.is_some(),
         })
     }
 
@@ -136,10 +133,14 @@ impl CompiledSpec {
         checks_waking && has_query || self.metrics.iter().any(CompiledMetric::is_of_pods)
     }
 
-    /// Returns whether a query with `dataChecks: Disabled` makes the wake check unnecessary (R25).
+    /// Returns whether an adapter's metric, or a query with `dataChecks: Disabled`, makes the wake check unnecessary (R25).
     pub(crate) fn is_trusted_to_wake(&self) -> bool {
-        self.queries()
-            .any(|metric| !metric.checks.is_checked && metric.checks.per_pod.is_none())
+        let mut totals = self.metrics.iter().filter(|metric| !metric.is_of_pods());
+        totals.any(|metric| match metric {
+            CompiledMetric::Query(metric) => !metric.checks.is_checked,
+            CompiledMetric::Api { .. } => true,
+            CompiledMetric::Unknown { .. } => false,
+        })
     }
 
     /// Whether a query could not be planned for a reason that passes, such as a limit on threads: it is to be compiled
@@ -160,10 +161,16 @@ fn only_grows(metric: &QueryMetric) -> Option<String> {
 }
 
 impl CompiledMetric {
-    fn new((name, metric): &(String, Metric), shared_for: Duration) -> Self {
+    fn new((name, metric): &(String, Metric), has_membership: bool, shared_for: Duration) -> Self {
         let name = name.clone();
         if let Some(prometheus) = &metric.prometheus {
-            return Self::Query(QueryMetric::new(name, metric, prometheus, shared_for));
+            let mut query = QueryMetric::new(name, metric, prometheus, shared_for);
+            let is_average = metric
+                .target
+                .as_ref()
+                .is_some_and(|target| target.average_value.is_some());
+            query.checks.can_estimate = is_average && !has_membership;
+            return Self::Query(query);
         }
         let Some(api) = metric.hpa_sources().next().map(ApiMetric::from) else {
             return Self::Unknown { name };

@@ -1,7 +1,7 @@
 //! Step 3: the core decides how many. Pure.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, decide_with};
+use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, Quantity, decide_with};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::memory::Memory;
@@ -51,17 +51,19 @@ impl Decided {
     pub(crate) fn needs_probe(&self) -> bool {
         self.decision.needs_probe
             || self.free.as_ref().is_some_and(|free| free.needs_probe)
-            || self.counts_down_on_a_constant()
+            || self.relies_on_a_constant()
     }
 
-    /// Returns whether the countdown to sleep runs on a result that may come from `or vector(0)`, whose proof can fail (R4).
-    fn counts_down_on_a_constant(&self) -> bool {
+    /// Returns whether a 0 may come from `or vector(0)`, and a failed proof would end a countdown or start the fallback (R4).
+    fn relies_on_a_constant(&self) -> bool {
         let mut metrics = self.seen.spec.metrics.iter().zip(&self.seen.observation.readings);
         let may_be_constant = |(metric, read): (&CompiledMetric, &MetricReading)| {
             let plan = metric.as_query().and_then(|metric| metric.query.plan().ok());
-            read.reading.is_unprobed() && plan.is_some_and(|plan| plan.has_constant)
+            let is_zero = read.reading.is_unprobed() && read.reading.value() == Some(Quantity::ZERO);
+            is_zero && plan.is_some_and(|plan| plan.has_constant)
         };
-        self.decision.history.sleep.idle_since.is_some() && metrics.any(may_be_constant)
+        let matters = self.decision.history.sleep.idle_since.is_some() || self.seen.spec.policy.fallback.is_some();
+        matters && metrics.any(may_be_constant)
     }
 
     /// What was seen, with what the probes have found.

@@ -57,6 +57,8 @@ pub(crate) struct Seen {
     pub details: Details,
     /// The pods whose metrics count, if a metric needs them. The target may not own them: never write to them (R10).
     pub pods: Result<Option<Vec<OwnPod>>, PodsError>,
+    /// The replicas that were Ready and are not.
+    pub readiness: Readiness,
     /// Where the queries went.
     pub sources: Chosen,
     /// The target as found.
@@ -216,6 +218,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         observation,
         details: Details::default(),
         pods,
+        readiness: memory.history.readiness.clone(),
         sources: memory.sources.clone(),
         target,
         reference,

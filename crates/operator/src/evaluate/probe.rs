@@ -1,7 +1,7 @@
 //! Step 4: the data checks before a change (R1), and the wake check (R25). Like reading, it borrows nothing of the autoscaler.
 
 use autoscaler_core::per_pod::PodSample;
-use autoscaler_core::{Cause, Decision, Finding, History, MetricReading, TargetKind};
+use autoscaler_core::{Cause, Decision, Finding, History, MetricReading};
 use autoscaler_promql::{Checked, OfPods, PodNames, ProbeContext, Workload};
 use futures::future::{join, join_all};
 use tokio::time::Instant;
@@ -20,9 +20,9 @@ pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probe
     let patience = Patience::begin(context, seen.spec.interval);
     let metrics = seen.spec.metrics.iter().zip(&seen.observation.readings);
     let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, patience));
-    let (probed, (would_wake, mut findings)) =
+    let (results, (would_wake, mut findings)) =
         join(join_all(probes), would_wake(seen, decision, patience.deadline)).await;
-    let (readings, found): (_, Vec<_>) = probed.into_iter().unzip();
+    let (readings, found): (_, Vec<_>) = results.into_iter().unzip();
     findings.extend(found.into_iter().flatten());
     Probed {
         readings,
@@ -56,11 +56,11 @@ async fn probe(
             *failure = patience.with_length(failure.clone());
         }
     }
-    for_the_core(seen, metric, checked)
+    to_reading(seen, metric, checked)
 }
 
 /// Converts the checked result of a query to the types that a decision takes.
-pub(super) fn for_the_core(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
+pub(super) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
     let since = seen.now.saturating_sub(metric.query.spans()).unwrap_or(seen.now);
     let samples = checked
         .amounts
@@ -80,16 +80,8 @@ pub(super) fn for_the_core(seen: &Seen, metric: &QueryMetric, checked: Checked) 
 
 /// Returns the settings of a metric's data checks, completed with the target.
 pub(super) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History) -> ProbeContext {
-    let policy = seen
-        .spec
-        .policy
-        .metrics
-        .iter()
-        .find(|policy| policy.name == metric.name);
-    let kind = policy.and_then(|policy| Some(policy.target?.kind()));
     let (observed, look_back) = (&seen.observation, metric.query.look_back());
     ProbeContext {
-        can_estimate: kind == Some(TargetKind::AverageValue) && !seen.spec.has_membership,
         namespace: seen.namespace.clone(),
         pod_names: name_pattern(seen).or_else(|| watched_names(seen)),
         workload: Workload::new(observed.replicas, observed.ready, history, look_back, seen.now),

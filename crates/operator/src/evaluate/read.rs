@@ -1,11 +1,13 @@
 //! Step 2: the answers of the metrics. Borrows nothing of the autoscaler, so its members can be looked after while this waits.
 
+use std::borrow::Cow;
+
 use autoscaler_core::{Details, Failure, FailureClass, Finding, History, MetricReading, Reading, Replicas, TargetKind};
 use futures::future::join_all;
 
 use super::observe::Seen;
 use super::patience::Patience;
-use super::probe::{for_the_core, probe_context};
+use super::probe::{probe_context, to_reading};
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
 use crate::metrics_api::{ApiMetric, Scope, When};
@@ -97,10 +99,16 @@ async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: Wh
         Err(failure) => return MetricReading::one(metric.name.as_str(), Reading::Failed(failure)).into(),
     };
     let pods = pods.iter().map(|own| own.pod.name.as_str()).collect();
-    // The proof of an absence needs no past replica counts.
-    let context = probe_context(seen, metric, &History::default());
+    // Most queries need the target only when they are probed.
+    let context = if metric.checks.needs_target_at_rest() {
+        let mut history = History::default();
+        history.readiness.clone_from(&seen.readiness);
+        Cow::Owned(probe_context(seen, metric, &history))
+    } else {
+        Cow::Borrowed(&metric.checks)
+    };
     let measured = prometheus.measure(&metric.query, &pods, &context, when.deadline).await;
-    let (reading, findings) = for_the_core(seen, metric, measured.checked);
+    let (reading, findings) = to_reading(seen, metric, measured.checked);
     Read {
         metric: reading,
         findings,

@@ -8,7 +8,7 @@ use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
 use autoscaler_core::history::Readiness;
-use autoscaler_core::{Reading, Replicas, TargetKind, explain};
+use autoscaler_core::{Cause, Reading, Replicas, TargetKind, explain};
 use autoscaler_promql::Pick;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -177,7 +177,8 @@ pub(crate) fn summary(decided: &Decided) -> String {
 fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
     let (words, since) = match step.part {
         Part::Counts => {
-            let findings = decision.findings(&step.metric).next();
+            let mut findings = decision.findings(&step.metric);
+            let findings = findings.find(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
             let estimated_since = decision.history.estimated_since.get(&step.metric);
             (
                 findings.map(|_| explain::metric_of(decision, step)),
@@ -246,7 +247,7 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
         // A text that is not sent has said why.
         Reading::Failed(_) => None,
         Reading::Fresh { .. } => Some(format!(
-            "after a gap nothing scales down for {}, because its age and coverage cannot be checked: {why}",
+            "after a gap nothing scales down for {}, because the query cannot be probed: {why}",
             explain::span(query.look_back())
         )),
         Reading::Stale { .. }
@@ -257,7 +258,7 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
             let wants_zero = metric.checks.counts_as_zero(&step.reading);
             let remedy = wants_zero.then_some("; so Zero applies only with dataChecks: Disabled");
             Some(format!(
-                "its age and coverage cannot be checked: {why}{}",
+                "the query cannot be probed: {why}{}",
                 remedy.unwrap_or_default()
             ))
         }

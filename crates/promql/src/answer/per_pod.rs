@@ -38,6 +38,15 @@ pub struct OwnSeries<'a> {
     pub pods: &'a BTreeSet<&'a str>,
 }
 
+impl OwnSeries<'_> {
+    /// Returns the name of the pod that a series belongs to, if it is one of these.
+    fn pod_of<'s>(&self, series: &'s Series) -> Option<&'s str> {
+        let is_in_namespace = series.labels.get(&self.labels.namespace) == Some(self.namespace);
+        let pod = series.labels.get(&self.labels.pod)?;
+        (is_in_namespace && self.pods.contains(pod)).then_some(pod)
+    }
+}
+
 /// What an answer tells of the pods looked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OfPods {
@@ -64,29 +73,24 @@ impl Answer {
 
     /// The reading of these pods. `evidence` is what numbers are given along.
     pub fn of_pods(&self, own: OwnSeries<'_>, evidence: Evidence) -> OfPods {
-        let OwnSeries {
-            labels,
-            namespace,
-            pods,
-        } = own;
+        let labels = own.labels;
         let series = match &self.value {
             Value::Vector(series) if series.is_empty() => return Reading::Missing { source_proven: false }.into(),
             Value::Vector(series) => series,
             Value::Scalar(_) => return not_per_pod(labels, "the query answers with one number").into(),
             Value::Other => return Reading::Failed(Failure::of(FailureClass::WrongResultType)).into(),
         };
-        let named: Vec<(&str, &str, &Series)> = series
-            .iter()
-            .filter_map(|one| Some((one.labels.get(&labels.namespace)?, one.labels.get(&labels.pod)?, one)))
-            .collect();
-        if named.is_empty() {
+        let is_labelled = |one: &Series| {
+            one.labels
+                .get(&labels.namespace)
+                .and(one.labels.get(&labels.pod))
+                .is_some()
+        };
+        if !series.iter().any(is_labelled) {
             let (namespace, pod) = (&labels.namespace, &labels.pod);
             return not_per_pod(labels, &format!("no series has the labels {namespace} and {pod}")).into();
         }
-        let ours = named
-            .into_iter()
-            .filter(|(theirs, pod, _)| *theirs == namespace && pods.contains(pod));
-        match amounts(ours.map(|(_, pod, series)| (pod, series.sample))) {
+        match amounts(series.iter().filter_map(|one| Some((own.pod_of(one)?, one.sample)))) {
             Ok(amounts) => self.sum(amounts, evidence),
             Err(reading) => reading.into(),
         }
@@ -95,18 +99,7 @@ impl Answer {
     /// Returns whether the result of one of these pods, or else the only result, is +Inf.
     pub(crate) fn is_infinite(&self, own: Option<OwnSeries<'_>>) -> bool {
         let is_infinite = |sample: f64| sample.is_infinite() && sample.is_sign_positive();
-        let counts = |series: &&Series| {
-            own.is_none_or(
-                |OwnSeries {
-                     labels,
-                     namespace,
-                     pods,
-                 }| {
-                    let pod = series.labels.get(&labels.pod);
-                    series.labels.get(&labels.namespace) == Some(namespace) && pod.is_some_and(|pod| pods.contains(pod))
-                },
-            )
-        };
+        let counts = |series: &&Series| own.is_none_or(|own| own.pod_of(series).is_some());
         match &self.value {
             Value::Scalar(sample) => is_infinite(*sample),
             Value::Vector(series) if own.is_some() || series.len() == 1 => series

@@ -8,13 +8,13 @@ use super::selected::Selected;
 use super::{Checked, ProbeContext, Store, loss};
 use crate::plan::QueryPlan;
 
-/// Proves that a Missing or NaN reading may count as 0, or returns why not.
+/// Proves that a Missing or NaN reading may count as 0, or returns why not. A proof may come with a caveat.
 pub(super) async fn prove<S: Store>(
     store: &S,
     plan: &QueryPlan,
     reading: &Reading,
     context: &ProbeContext,
-) -> Result<(), Cause> {
+) -> Result<Option<Cause>, Cause> {
     has_responded(store, plan)?;
     let probes = plan
         .leaves
@@ -28,13 +28,16 @@ pub(super) async fn prove<S: Store>(
     for selected in &selectors {
         is_within_range(store, selected).await?;
     }
-    Ok(())
+    let without_up = selectors.iter().find(|selected| selected.current.lacks_up);
+    Ok(without_up.map(|selected| Cause::UnknownSender {
+        selector: selected.leaf.name(),
+    }))
 }
 
 /// Checks a number that no series is behind, such as that of `... or vector(0)`.
 ///
 /// It needs the same proof as `whenMissing: Zero`. An explicit `whenMissing` wins.
-pub(super) async fn of_constant<S: Store>(
+pub(super) async fn check_constant<S: Store>(
     store: &S,
     plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
@@ -53,6 +56,8 @@ pub(super) async fn of_constant<S: Store>(
         checked.reading.value() == Some(Quantity::ZERO) || context.when_missing == Some(WhenMissing::Ignore);
     match proof {
         Ok(()) => checked.causes.push(Cause::DefaultResult),
+        // A new leader has no reason to start the fallback.
+        Err(cause @ Cause::SourceUnproven { .. }) => checked.hold(cause, context),
         Err(cause) if is_missing => {
             checked.reading = Reading::Missing { source_proven: false };
             checked.causes.push(cause);
@@ -79,7 +84,7 @@ async fn has_lost_nothing<S: Store>(
     if needs_up && !store.has_scrape_targets(look_back).await.map_err(Cause::ProbeFailed)? {
         return Err(Cause::NoScrapeTargets { look_back });
     }
-    let loss = loss::of_suppliers(store, selectors, true, context).await;
+    let loss = loss::find_lost_suppliers(store, selectors, true, context).await;
     loss.map_err(Cause::ProbeFailed)?.map_or(Ok(()), Err)
 }
 
@@ -93,11 +98,11 @@ async fn is_within_range<S: Store>(store: &S, selected: &Selected<'_, S::Scope>)
         return Ok(());
     }
     let found = store.range(&selected.scope, SignedDuration::ZERO).await;
-    if found.map_err(Cause::ProbeFailed)?.most >= 2 {
+    if found.map_err(Cause::ProbeFailed)?.max_samples >= 2 {
         return Ok(());
     }
     Err(Cause::LateSamples {
-        selector: selected.name(),
+        selector: selected.leaf.name(),
         age,
         result: None,
     })

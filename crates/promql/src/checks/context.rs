@@ -9,6 +9,9 @@ use crate::probe::PodNames;
 /// For this long after a scale-down, the total of five minutes ago may be load that has gone since (R2a).
 const AFTER_SCALE_DOWN: SignedDuration = SignedDuration::from_mins(6);
 
+/// A removed pod stays in `up` for its grace period and two scrapes.
+const STOPPING: SignedDuration = SignedDuration::from_mins(2);
+
 /// The settings of a metric, and its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProbeContext {
@@ -48,6 +51,11 @@ impl ProbeContext {
         }
     }
 
+    /// Returns whether every evaluation needs the target: to find its pods' series, or to prove an absence.
+    pub fn needs_target_at_rest(&self) -> bool {
+        self.per_pod.is_some() || self.when_missing == Some(WhenMissing::Zero) || self.when_nan == WhenNan::Zero
+    }
+
     /// Returns whether the user wants this reading to count as no load.
     pub fn counts_as_zero(&self, reading: &Reading) -> bool {
         matches!(reading, Reading::Missing { .. }) && self.when_missing == Some(WhenMissing::Zero)
@@ -66,6 +74,8 @@ pub struct Workload {
     pub turned_unready: Option<(Replicas, Timestamp)>,
     /// The largest replica count whose series the look-back may still find.
     pub replicas_before: Replicas,
+    /// How many pods were just removed while others lacked data. They may still be scraped, and must not hide that loss.
+    pub stopping: Replicas,
     /// Whether replicas were added within the look-back.
     pub has_scaled_up: bool,
     /// Whether replicas were removed within the last six minutes.
@@ -84,14 +94,31 @@ impl Workload {
         let changes = &history.changes;
         let turned_unready = history.readiness.turned_unready(look_back, now);
         let mut scale_downs = changes.as_slice().iter().filter(|change| change.to < change.from);
+        let before = |within| changes.replicas_before(within, now, replicas);
+        let stopping = Replicas::new(
+            before(look_back.min(STOPPING))
+                .with_targets
+                .get()
+                .saturating_sub(replicas.get()),
+        );
         Self {
             replicas,
+            stopping: if history.estimated_since.is_empty() {
+                Replicas::ZERO
+            } else {
+                stopping
+            },
             ready: ready.unwrap_or_default().min(replicas),
             turned_unready: turned_unready.map(|(count, at)| (count, at.saturating_add(look_back).unwrap_or(at))),
-            replicas_before: changes.replicas_before(look_back, now, replicas).with_series,
+            replicas_before: before(look_back).with_series,
             has_scaled_up: changes.have_replicas_come(look_back, now),
             has_scaled_down: scale_downs.any(|change| now.duration_since(change.at) < AFTER_SCALE_DOWN),
         }
+    }
+
+    /// Returns how many of the pods with data are sure to be replicas.
+    pub(super) fn staying(self, pods: usize) -> usize {
+        pods.saturating_sub(self.stopping.get() as usize)
     }
 
     /// Returns how many pods should have data. Overload can make a pod unready, and take it out of the scrape configuration.

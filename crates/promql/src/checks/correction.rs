@@ -10,37 +10,41 @@ use super::{Checked, ProbeContext, Store};
 use crate::answer::OfPods;
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA};
 
-/// Raises the result to what it is at the newest samples, if they are late. Returns that result, or a hold.
+/// Raises the result to what it is at the newest samples, if they are late, and returns that. Holds if it is unknown.
 pub(super) async fn for_delay<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
     checked: &mut Checked,
-) -> Result<Option<Quantity>, Cause> {
+    context: &ProbeContext,
+) -> Option<Quantity> {
     let latest = selectors.iter().max_by_key(|selected| selected.delay);
-    let Some(latest) = latest.filter(|selected| !selected.delay.is_zero()) else {
-        return Ok(None);
-    };
-    let (selector, age) = (latest.name(), latest.age().unwrap_or_default());
+    let latest = latest.filter(|selected| !selected.delay.is_zero())?;
+    let (selector, age) = (latest.leaf.name(), latest.age().unwrap_or_default());
     let correction = Correction {
         selectors: selectors.iter().map(|selected| adjustment(selected, None)).collect(),
         ago: SignedDuration::ZERO,
         fades_rates: false,
     };
-    let corrected = store.corrected(&correction).await;
-    let (Some(at_newest), Reading::Fresh { value, .. } | Reading::Partial { value, .. }) =
-        (corrected.as_ref().and_then(number), &mut checked.reading)
-    else {
-        let range = latest.leaf.look_back;
-        return Err(Cause::RangeNotFull { selector, range });
+    let corrected = match store.corrected(&correction).await {
+        Ok(corrected) => corrected,
+        Err(failure) => {
+            checked.hold(Cause::ProbeFailed(failure), context);
+            return None;
+        }
     };
-    for (pod, amount) in corrected.into_iter().flat_map(|corrected| corrected.amounts) {
+    // A ratio can be NaN at that time, which is no load.
+    let at_newest = number(&corrected)?;
+    let (Reading::Fresh { value, .. } | Reading::Partial { value, .. }) = &mut checked.reading else {
+        return None;
+    };
+    for (pod, amount) in corrected.amounts {
         checked.amounts.entry(pod).and_modify(|own| *own = amount.max(*own));
     }
     if at_newest > *value && differ(at_newest, *value) {
         let result = Some(std::mem::replace(value, at_newest));
         checked.causes.push(Cause::LateSamples { selector, age, result });
     }
-    Ok(Some(at_newest))
+    Some(at_newest)
 }
 
 /// Adds to the reading what its number is when no load is counted twice.
@@ -72,7 +76,7 @@ pub(super) async fn for_double_count<S: Store>(
             ago,
             fades_rates: changing.is_some(),
         };
-        number(&store.corrected(&correction).await?)
+        number(&store.corrected(&correction).await.ok()?)
     };
     let Some(mut corrected) = evaluate(SignedDuration::ZERO).await else {
         return;
@@ -100,7 +104,7 @@ pub(super) async fn for_double_count<S: Store>(
     if differ(corrected, result) {
         checked.reading = without_ended(checked.reading.clone(), corrected, None);
         checked.causes.push(Cause::CountedTwice {
-            selector: cause.name(),
+            selector: cause.leaf.name(),
             result,
             corrected,
         });
@@ -145,12 +149,12 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
     living_window(selected).is_some() && (is_silent || is_only_in_range || has_surplus)
 }
 
-/// Returns whether some series of a `rate` cover only a part of its range. VictoriaMetrics counts such a series in full.
+/// Returns whether some series of a `rate` cover only a part of its range. `VictoriaMetrics` counts such a series in full.
 fn has_partial_rates<Scope>(selected: &Selected<'_, Scope>) -> bool {
     let Ok(range) = &selected.range else { return false };
-    let is_uneven = range.fewest.saturating_add(1) < range.most.max(range.most_before);
-    let has_ended = range.series > selected.current.series;
-    selected.leaf.is_in_rate && range.series > 1 && (is_uneven || has_ended)
+    // A series may have left the range between the query and the probe.
+    let has_ended = range.series.max(range.series_before) > selected.current.series;
+    selected.leaf.is_in_rate && range.series.max(range.series_before) > 1 && (range.is_uneven() || has_ended)
 }
 
 /// Returns the number of a corrected result. Without series it is 0.

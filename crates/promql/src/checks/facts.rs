@@ -23,6 +23,8 @@ pub struct Current {
     pub pods_left_out: usize,
     /// The scrape targets that had series within [`HISTORY`](super::HISTORY), and are down.
     pub down: BTreeSet<ScrapeTarget>,
+    /// Only for a Missing reading: whether past series had a `job` that `up` does not have, as with `honor_labels`.
+    pub lacks_up: bool,
 }
 
 impl Current {
@@ -58,17 +60,24 @@ pub struct Range {
     /// The number of series with a sample in the range, or in the look-back of a subquery.
     pub series: u64,
     /// The most samples that one series has in the range.
-    pub most: u64,
+    pub max_samples: u64,
     /// The fewest samples that one series has in the range.
-    pub fewest: u64,
+    pub min_samples: u64,
     /// The most samples that one series had in an earlier range.
-    pub most_before: u64,
+    pub max_samples_before: u64,
     /// The most samples that one series has in the last five minutes.
-    pub most_recent: u64,
+    pub max_samples_5m: u64,
     /// The number of series one look-back ago.
     pub series_before: u64,
-    /// The number of series whose scrape target was down when the range began.
+    /// The number of series whose scrape target was down, or whose sender was silent, when the range began.
     pub resumed: u64,
+}
+
+impl Range {
+    /// Returns whether some series lacks more than one sample of a full range.
+    pub(super) fn is_uneven(&self) -> bool {
+        self.min_samples.saturating_add(1) < self.max_samples.max(self.max_samples_before)
+    }
 }
 
 /// What `up` says about the target's pods.

@@ -5,7 +5,7 @@ use futures::future::try_join_all;
 use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Store, loss, stale};
+use super::{Store, by_age, loss};
 use crate::plan::QueryPlan;
 
 /// Returns stale samples; or else late samples, and a range that is not full.
@@ -16,18 +16,18 @@ pub(crate) async fn inspect<S: Store>(
     max_sample_age: SignedDuration,
 ) -> Result<Vec<Cause>, Failure> {
     let selectors = try_join_all(plan.leaves.iter().map(|leaf| Selected::probe(store, leaf, reading))).await?;
-    if let Some(stale) = stale(&selectors, max_sample_age) {
-        return Ok(stale.causes);
+    if let Some(oldest) = by_age(&selectors, max_sample_age).0.first() {
+        return Ok(vec![oldest.stale_samples()]);
     }
     let late = selectors.iter().filter_map(|selected| {
-        let age = selected.current.newest.filter(|age| Some(*age) > selected.silence())?;
-        selected.silence().map(|_| Cause::LateSamples {
-            selector: selected.name(),
+        let (age, silence) = selected.current.newest.zip(selected.silence())?;
+        (age > silence).then(|| Cause::LateSamples {
+            selector: selected.leaf.name(),
             age,
             result: None,
         })
     });
-    let short = loss::of_ranges(store, &selectors).await?;
+    let short = loss::find_short_range(store, &selectors).await?;
     let short = short.filter(|cause| matches!(cause, Cause::RangeNotFull { .. }));
     Ok(late.chain(short).collect())
 }

@@ -18,20 +18,20 @@ pub(super) async fn find<S: Store>(
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
     let is_total = context.per_pod.is_none();
-    let suppliers = of_suppliers(store, selectors, is_total, context).await?;
+    let suppliers = find_lost_suppliers(store, selectors, is_total, context).await?;
     if suppliers.as_ref().is_some_and(|cause| cause.missing_pods().is_none()) {
         return Ok(suppliers);
     }
     let unready = selectors.iter().find_map(|selected| unready(plan, selected, context));
     let hold = match unready.filter(|_| is_total) {
         Some(unready) => Some(unready),
-        None => of_ranges(store, selectors).await?,
+        None => find_short_range(store, selectors).await?,
     };
     Ok(hold.or(suppliers))
 }
 
 /// Returns a scrape target that is down, or else the largest number of missing pods if `counts_pods` is set.
-pub(super) async fn of_suppliers<S: Store>(
+pub(super) async fn find_lost_suppliers<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
     counts_pods: bool,
@@ -39,12 +39,12 @@ pub(super) async fn of_suppliers<S: Store>(
 ) -> Result<Option<Cause>, Failure> {
     let found = selectors
         .iter()
-        .map(|selected| of_selector(store, selected, counts_pods, context));
+        .map(|selected| find_selector_loss(store, selected, counts_pods, context));
     let causes = try_join_all(found).await?.into_iter().flatten();
     Ok(causes.max_by_key(|cause| cause.missing_pods().unwrap_or(Replicas::MAX)))
 }
 
-async fn of_selector<S: Store>(
+async fn find_selector_loss<S: Store>(
     store: &S,
     selected: &Selected<'_, S::Scope>,
     counts_pods: bool,
@@ -52,8 +52,9 @@ async fn of_selector<S: Store>(
 ) -> Result<Option<Cause>, Failure> {
     let Selected { scope, current, .. } = selected;
     let knows_pods = context.pod_names.is_some();
-    let replicas = context.workload.replicas.get() as usize;
-    let may_lack_pods = counts_pods && knows_pods && selected.pods_with_data().len() < replicas;
+    let workload = context.workload;
+    let has_every_pod = workload.staying(selected.pods_with_data().len()) >= workload.replicas.get() as usize;
+    let may_lack_pods = counts_pods && knows_pods && !(has_every_pod && current.down.is_empty());
     let suppliers = match current.pods.as_slice() {
         _ if !may_lack_pods => Vec::new(),
         [] => store.past_pods(scope).await?,
@@ -69,9 +70,12 @@ async fn of_selector<S: Store>(
     let foreign: Vec<_> = current.down.iter().filter(|target| !own.contains(target)).collect();
     if let Some(target) = foreign.first() {
         let ScrapeTarget { job, instance } = target;
-        let last_sample = store.last_sample(scope, target).await;
+        let last_sample = match foreign.as_slice() {
+            [only] => store.last_sample(scope, only).await,
+            _ => None,
+        };
         return Ok(Some(Cause::TargetDown {
-            selector: selected.name(),
+            selector: selected.leaf.name(),
             target: format!("{{job={job:?}, instance={instance:?}}}"),
             count: foreign.len(),
             until: last_sample.and_then(|at| at.checked_add(HISTORY).ok()),
@@ -83,7 +87,7 @@ async fn of_selector<S: Store>(
     match unscraped(selected, &suppliers, &scrapes, context) {
         Some(0) => Ok(None),
         Some(count) => Ok(Some(Cause::UnscrapedPods {
-            selector: selected.name(),
+            selector: selected.leaf.name(),
             count: as_replicas(count),
         })),
         None => silent(store, selected, &suppliers, &scrapes, context).await,
@@ -100,22 +104,18 @@ fn unscraped<Scope>(
     let down = &selected.current.down;
     let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
     let jobs: BTreeSet<_> = targets.map(|target| &target.job).collect();
-    let supplies = |pod: &&PodSeries| jobs.contains(&pod.target.job);
-    scrapes.known.iter().find(supplies)?;
+    let is_in_jobs = |pod: &&PodSeries| jobs.contains(&pod.target.job);
+    scrapes.known.iter().find(is_in_jobs)?;
 
     let down = names(scrapes.known.iter().filter(|pod| down.contains(&pod.target)));
-    let up = names(scrapes.up.iter().filter(supplies));
-    let (scraped, workload) = (&(&up - &down) | &selected.pods_with_data(), context.workload);
+    let up = names(scrapes.up.iter().filter(is_in_jobs));
+    let workload = context.workload;
+    let reached = workload.staying((&up | &selected.pods_with_data()).difference(&down).count());
     // A failed pod that was replaced stays in `up`, but then as many pods are scraped as there are replicas.
     let crash_looping = down
         .len()
-        .min((workload.replicas.get() as usize).saturating_sub(scraped.len()));
-    Some(
-        workload
-            .expected_pods()
-            .saturating_sub(scraped.len())
-            .max(crash_looping),
-    )
+        .min((workload.replicas.get() as usize).saturating_sub(reached));
+    Some(workload.expected_pods().saturating_sub(reached).max(crash_looping))
 }
 
 /// Counts the pods that have stopped pushing their series.
@@ -129,15 +129,17 @@ async fn silent<S: Store>(
     let is_pushed = |PodSeries { target, .. }: &PodSeries| {
         !scrapes.jobs.contains(&target.job) && !selected.leaf.selector.is_recorded(&target.instance)
     };
-    let with_data = selected.pods_with_data();
-    let lacking = context.workload.expected_pods().saturating_sub(with_data.len());
+    let (with_data, workload) = (selected.pods_with_data(), context.workload);
+    let lacking = workload
+        .expected_pods()
+        .saturating_sub(workload.staying(with_data.len()));
     if lacking == 0 || !suppliers.iter().any(is_pushed) {
         return Ok(None);
     }
     let past = store.past_pods(&selected.scope).await?;
     let count = names(past.iter()).difference(&with_data).count().min(lacking);
     Ok((count > 0).then(|| Cause::SilentPods {
-        selector: selected.name(),
+        selector: selected.leaf.name(),
         count: as_replicas(count),
     }))
 }
@@ -148,14 +150,14 @@ fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &Pr
     let current = &selected.current;
     let is_left_out = current.pods_left_out > 0 || plan.joins_readiness && !current.pods.is_empty();
     is_left_out.then(|| Cause::UnreadyPods {
-        selector: selected.name(),
+        selector: selected.leaf.name(),
         count,
         until,
     })
 }
 
 /// Finds a range that is not full, or a result that comes only from samples that have stopped.
-pub(super) async fn of_ranges<S: Store>(
+pub(super) async fn find_short_range<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
 ) -> Result<Option<Cause>, Failure> {
@@ -168,11 +170,11 @@ pub(super) async fn of_ranges<S: Store>(
             continue;
         }
         // Series may come and go while their scrape target stays up. A young counter still makes a rate read low.
-        let may_be_healthy = leaf.over_time && !leaf.is_declared && (have_all_stopped || leaf.lingers);
+        let may_be_healthy = leaf.over_time && !leaf.is_declared && (selected.current.series == 0 || leaf.lingers);
         if may_be_healthy && store.is_steady(scope, *delay).await? {
             continue;
         }
-        let (selector, range) = (selected.name(), leaf.look_back);
+        let (selector, range) = (selected.leaf.name(), leaf.look_back);
         return Ok(Some(if is_short {
             Cause::RangeNotFull { selector, range }
         } else {
@@ -192,9 +194,10 @@ pub(super) async fn of_ranges<S: Store>(
 /// | accepted from | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
 /// | reads at least | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
 fn is_short(range: &Range) -> bool {
-    let (now, before) = (range.most, range.most_before);
+    let (now, before) = (range.max_samples, range.max_samples_before);
     let lacks_samples = now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9);
-    range.series_before == 0 || lacks_samples || range.resumed.saturating_mul(10) > range.series
+    let has_resumed = range.resumed.saturating_mul(10) > range.series && range.is_uneven();
+    range.series_before == 0 || lacks_samples || has_resumed
 }
 
 fn names<'a>(pods: impl Iterator<Item = &'a PodSeries>) -> BTreeSet<&'a str> {

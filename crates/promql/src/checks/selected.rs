@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::coverage::is_fill_looked_at;
-use autoscaler_core::{Failure, Reading};
+use autoscaler_core::{Cause, Failure, Reading};
 use jiff::SignedDuration;
 
 use super::Store;
@@ -22,7 +22,7 @@ pub(super) struct Selected<'a, Scope> {
     pub current: Current,
     /// The range that ends `delay` ago.
     pub range: Result<Range, Failure>,
-    /// How far the range must be shifted to end at the newest sample. Zero unless the samples are late.
+    /// How far the range must be shifted to end at the newest sample. Zero unless the samples of some series are late.
     pub delay: SignedDuration,
     interval: Option<SignedDuration>,
 }
@@ -36,6 +36,11 @@ impl<'a, Scope> Selected<'a, Scope> {
     ) -> Result<Self, Failure> {
         let mut selected = Self::probe_current(store, leaf, reading).await?;
         selected.range = store.range(&selected.scope, SignedDuration::ZERO).await;
+        if selected.is_sparse() {
+            let age = store.newest_in_range(&selected.scope).await?;
+            // A rate whose series have ended is meant to fade, so it gets no delay.
+            (selected.current.newest, selected.current.oldest) = (age, age.filter(|_| leaf.lingers));
+        }
         selected.interval = selected.scrape_interval();
         selected.delay = selected.measured_delay().unwrap_or_default();
         if !selected.delay.is_zero() {
@@ -69,10 +74,13 @@ impl<'a, Scope> Selected<'a, Scope> {
             Some(length / samples).filter(SignedDuration::is_positive)
         };
         let range = self.leaf.range.unwrap_or_default();
-        let estimates = [(LOOKBACK_DELTA, found.most_recent), (range, found.most)]
+        let estimates = [(LOOKBACK_DELTA, found.max_samples_5m), (range, found.max_samples)]
             .into_iter()
             .flat_map(|(length, samples)| [spread(length, samples), spread(length - age, samples.saturating_sub(1))]);
-        estimates.chain([spread(range, found.most_before)]).flatten().min()
+        estimates
+            .chain([spread(range, found.max_samples_before)])
+            .flatten()
+            .min()
     }
 
     /// A range function stops extrapolating once a series' last sample is 1.1 scrape intervals old, and then reads low.
@@ -126,9 +134,14 @@ impl<'a, Scope> Selected<'a, Scope> {
         self.current.series == 0 && self.leaf.range.is_some_and(is_long) && self.series_in_range() > Some(0)
     }
 
-    /// Returns the age of the newest sample, or an upper bound of it.
-    pub(super) fn age(&self) -> Option<SignedDuration> {
-        self.current.newest.or(self.leaf.range.filter(|_| self.is_sparse()))
+    /// Returns the age of the newest sample.
+    pub(super) const fn age(&self) -> Option<SignedDuration> {
+        self.current.newest
+    }
+
+    pub(super) fn stale_samples(&self) -> Cause {
+        let selector = self.leaf.name();
+        Cause::StaleSamples { selector }
     }
 
     pub(super) fn has_no_series(&self) -> bool {
@@ -137,10 +150,5 @@ impl<'a, Scope> Selected<'a, Scope> {
 
     fn series_in_range(&self) -> Option<u64> {
         self.range.as_ref().ok().map(|range| range.series)
-    }
-
-    /// Returns the selector as a message shows it.
-    pub(super) fn name(&self) -> String {
-        self.leaf.selector.instant(SignedDuration::ZERO)
     }
 }

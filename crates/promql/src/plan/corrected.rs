@@ -34,9 +34,19 @@ pub struct Adjustment<'a> {
 impl Correction<'_> {
     /// Returns the corrected query, unless the parser cannot print it faithfully.
     pub(super) fn apply(&self, query: &str) -> Option<String> {
-        let text = rewrite(query, |part, query| self.without_ended(part, query))?;
-        let text = rewrite(&text, |part, query| self.delayed(part, query))?;
-        let text = rewrite(&text, |part, _| as_increase(part).filter(|_| self.fades_rates))?;
+        let mut text = query.to_owned();
+        if self.selectors.iter().any(|it| it.living_within.is_some()) {
+            text = rewrite(&text, |part, query| self.without_ended(part, query))?;
+        }
+        if self.selectors.iter().any(|it| !it.delay.is_zero()) {
+            text = rewrite(&text, |part, query| self.delayed(part, query))?;
+        }
+        if self.fades_rates {
+            text = rewrite(&text, |part, _| as_increase(part))?;
+        }
+        if self.ago.is_zero() {
+            return Some(text);
+        }
         let query = Lifted::of(&text);
         Some(Timed::of(&promql_parser::parser::parse(&query.text).ok()?, &query)?.at(self.ago))
     }

@@ -32,6 +32,11 @@ pub struct Leaf {
 }
 
 impl Leaf {
+    /// Returns the selector as a message shows it.
+    pub fn name(&self) -> String {
+        self.selector.instant(SignedDuration::ZERO)
+    }
+
     /// The series that the query finds through it, as they were so long before.
     pub fn instant(&self, ago: SignedDuration) -> String {
         self.matched(self.selector.instant(self.offset + ago), ago)

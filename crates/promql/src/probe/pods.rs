@@ -1,5 +1,7 @@
 //! Which series belong to the target's own pods, told by their names.
 
+use std::sync::OnceLock;
+
 use regex_lite::Regex;
 
 use crate::answer::{Pick, PodLabels};
@@ -11,6 +13,7 @@ pub(crate) struct OwnPods<'a> {
     pub(crate) labels: PodLabels,
     namespace: &'a str,
     names: &'a PodNames,
+    pattern: OnceLock<Option<Regex>>,
 }
 
 impl<'a> OwnPods<'a> {
@@ -20,6 +23,7 @@ impl<'a> OwnPods<'a> {
             labels: context.per_pod.clone().unwrap_or_default(),
             namespace: &context.namespace,
             names: context.pod_names.as_ref()?,
+            pattern: OnceLock::new(),
         })
     }
 
@@ -27,6 +31,7 @@ impl<'a> OwnPods<'a> {
     pub(crate) fn with_default_labels(&self) -> Self {
         Self {
             labels: PodLabels::default(),
+            pattern: OnceLock::new(),
             ..*self
         }
     }
@@ -40,12 +45,16 @@ impl<'a> OwnPods<'a> {
         ]
     }
 
-    /// Returns a function that tells, for a namespace and a pod name, whether [`Self::matchers`] selects them.
-    pub(crate) fn recognizer(&self) -> impl Fn(&str, &str) -> bool {
-        let names = Regex::new(&format!("^(?:{})$", self.names.0)).ok();
-        move |namespace, pod| {
-            ["", self.namespace].contains(&namespace) && names.as_ref().is_some_and(|names| names.is_match(pod))
-        }
+    /// Returns whether [`Self::matchers`] selects a pod.
+    pub(crate) fn contains(&self, namespace: &str, pod: &str) -> bool {
+        let compile = || Regex::new(&format!("^(?:{})$", self.names.0)).ok();
+        let is_named = || {
+            self.pattern
+                .get_or_init(compile)
+                .as_ref()
+                .is_some_and(|names| names.is_match(pod))
+        };
+        ["", self.namespace].contains(&namespace) && is_named()
     }
 }
 

@@ -46,7 +46,7 @@ impl<'a> Rows<'a> {
         self.0.iter().filter(move |row| row.name == name)
     }
 
-    pub(super) fn age(&self, name: &str) -> Result<Option<SignedDuration>, Failure> {
+    pub(crate) fn age(&self, name: &str) -> Result<Option<SignedDuration>, Failure> {
         self.named(name).next().map(Row::age).transpose()
     }
 

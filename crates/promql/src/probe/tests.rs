@@ -24,7 +24,7 @@ fn with_probe<T>(query: &str, read: impl FnOnce(Probe<'_>) -> T) -> T {
 
 fn answer(rows: &[(&str, &str)]) -> Answer {
     let row = |(name, value): &(&str, &str)| format!(r#"{{"metric":{{"probe":"{name}"}},"value":[1,"{value}"]}}"#);
-    let rows = Vec::from_iter(rows.iter().map(row)).join(",");
+    let rows = rows.iter().map(row).collect::<Vec<_>>().join(",");
     let body = format!(r#"{{"status":"success","data":{{"resultType":"vector","result":[{rows}]}}}}"#);
     parse(200, body.as_bytes()).unwrap()
 }
@@ -39,16 +39,19 @@ fn r2_a_probe_selects_the_targets_pods_by_name_and_namespace() {
 }
 
 #[test]
-fn r2_a_range_beyond_an_hour_is_read_only_once() {
-    let reads = |query| with_probe(query, |probe| probe.range_text().matches("count_over_time").count());
-    assert_eq!((reads("rate(m[5m])"), reads("rate(m[2h])")), (3, 1));
+fn r2_the_earlier_ranges_are_read_only_up_to_an_hour() {
+    let reads_earlier = |query| with_probe(query, |probe| probe.range_text().contains("just_before"));
+    assert_eq!(
+        (reads_earlier("rate(m[1h])"), reads_earlier("rate(m[2h])")),
+        (true, false)
+    );
 }
 
 #[test]
-fn a_selector_and_its_join_of_700_bytes_fit_into_the_16_kib_of_victoria_metrics() {
+fn a_selector_and_its_join_of_600_bytes_fit_into_the_16_kib_of_victoria_metrics() {
     let query = format!(
         r#"sum(rate(m{{a="{0}"}}[5m]) and on (pod) n{{a="{0}"}})"#,
-        "x".repeat(340)
+        "x".repeat(290)
     );
     with_probe(&query, |probe| {
         for text in [probe.current_text(true), probe.range_text(), probe.steady_text()] {

@@ -68,13 +68,12 @@ impl<'a> Probes<'a> {
 
     /// Returns the scopes to try, the narrowest first. Series may get their labels only from a join.
     fn scopes(&self, leaf: &Leaf) -> Vec<(Leaf, Option<Pick>)> {
-        let mut scopes = match Probe::group(self.query) {
-            Some(group) => vec![(leaf.clone(), Some(group)), (leaf.clone(), Some(Pick::default()))],
-            None => {
-                let narrowed = per_pod_matchers(self.context).into_iter();
-                let narrowed = narrowed.map(|matchers| leaf.within(&matchers));
-                narrowed.chain([leaf.clone()]).map(|leaf| (leaf, None)).collect()
-            }
+        let mut scopes = if let Some(group) = Probe::group(self.query) {
+            vec![(leaf.clone(), Some(group)), (leaf.clone(), Some(Pick::default()))]
+        } else {
+            let narrowed = per_pod_matchers(self.context).into_iter();
+            let narrowed = narrowed.map(|matchers| leaf.within(&matchers));
+            narrowed.chain([leaf.clone()]).map(|leaf| (leaf, None)).collect()
         };
         scopes.push((leaf.alone(), self.query.pick().map(|_| Pick::default())));
         scopes.dedup();
@@ -127,8 +126,8 @@ impl Store for Probes<'_> {
 
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Scope, Current), Failure> {
         let mut scopes = self.scopes(leaf).into_iter().peekable();
-        // A missing result is proven at every evaluation, so it gets the pods' past in the same request.
-        let with_past_pods = matches!(reading, Reading::Missing { .. }) && self.context.workload.replicas.get() > 0;
+        // A missing result is proven at every evaluation, so it gets the past in the same request.
+        let is_missing = matches!(reading, Reading::Missing { .. });
         loop {
             let (leaf, group) = scopes.next().expect("a selector has a scope");
             let mut scope = Scope {
@@ -136,15 +135,13 @@ impl Store for Probes<'_> {
                 group,
                 past_pods: None,
             };
-            let answer = self
-                .ask(&scope, |probe| Some(probe.current_text(with_past_pods)))
-                .await?;
+            let answer = self.ask(&scope, |probe| Some(probe.current_text(is_missing))).await?;
             let probe = self.probe(&scope.leaf, scope.group.as_ref());
             let current = probe.current(&answer)?;
             // The series of other groups say nothing about an absence.
             let is_final = reading.value().is_none() && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
-                scope.past_pods = with_past_pods.then(|| probe.past_pods(&answer)).transpose()?;
+                scope.past_pods = is_missing.then(|| probe.past_pods(&answer)).transpose()?;
                 return Ok((scope, current));
             }
         }
@@ -162,6 +159,10 @@ impl Store for Probes<'_> {
             .ask(&scope.delayed(delay), |probe| Some(probe.steady_text()))
             .await?;
         Ok(Rows::new(&answer)?.count("steady")? > 0)
+    }
+
+    async fn newest_in_range(&self, scope: &Scope) -> Result<Option<SignedDuration>, Failure> {
+        Rows::new(&*self.ask(scope, |probe| probe.newest_in_range_text()).await?)?.age("newest")
     }
 
     async fn past_pods(&self, scope: &Scope) -> Result<Vec<PodSeries>, Failure> {
@@ -185,12 +186,17 @@ impl Store for Probes<'_> {
         self.probe(&scope.leaf, None).last_sample(&*answer.ok()?)
     }
 
-    async fn corrected(&self, correction: &Correction<'_>) -> Option<OfPods> {
-        let (text, own) = (self.query.corrected(correction)?.into(), self.own_series);
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure> {
+        let unwritten =
+            || Failure::of(FailureClass::Internal).because("the operator cannot rewrite the query for late samples");
+        let (text, own) = (
+            self.query.corrected(correction).ok_or_else(unwritten)?.into(),
+            self.own_series,
+        );
         let asked = self
             .prometheus
             .ask_as(RequestKind::Probe, self.query, &text, own, self.deadline);
-        Some(self.noting_warnings(asked.await.ok()?).result(own, Evidence::Probed))
+        Ok(self.noting_warnings(asked.await?).result(own, Evidence::Probed))
     }
 
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {

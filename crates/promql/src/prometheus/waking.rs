@@ -1,13 +1,14 @@
 //! The wake check: whether a query would show work while the target has no pods (R25).
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use autoscaler_core::{Cause, Failure, explain};
 use futures::future::try_join_all;
-use jiff::SignedDuration;
 use tokio::time::Instant;
 
 use super::Prometheus;
+use crate::answer::Answer;
 use crate::checks::HISTORY;
 use crate::checks::facts::ScrapeTarget;
 use crate::observer::RequestKind;
@@ -71,7 +72,6 @@ impl Prometheus {
         let origins =
             origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
 
-        let name = |leaf: &Leaf| leaf.selector.instant(SignedDuration::ZERO);
         let unable = leaves.iter().zip(&origins);
         let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
         let unable: Vec<_> = unable.collect();
@@ -79,10 +79,10 @@ impl Prometheus {
         match unable.first() {
             Some((leaf, obstacle)) if !query.does_without(&selectors) => Err(cannot(format!(
                 "the series of {} come only from {obstacle}",
-                name(leaf)
+                leaf.name()
             ))),
             _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
-                Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: name(leaf) }))
+                Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() }))
             }
             _ => Ok(None),
         }
@@ -107,31 +107,36 @@ impl Check<'_> {
         let others: Vec<_> = self.names.iter().map(|names| names.matcher("pod", "!~")).collect();
         let (all, others) = (&leaf.selector, leaf.selector.within(&others));
         let history = |range| format!("count_over_time({range})");
-        let mut candidates = vec![
+        let mut origin = Origin::NoSeries;
+        for series in [
             format!("timestamp({})", others.instant(leaf.offset)),
             history(others.range(HISTORY, leaf.offset)),
-            history(all.range(HISTORY, leaf.offset)),
-        ];
-        candidates.dedup();
-        let mut origin = Origin::NoSeries;
-        for (index, series) in candidates.into_iter().enumerate() {
-            let is_of_own_pods = index == 2;
-            if origin == Origin::Independent || is_of_own_pods && origin != Origin::NoSeries {
+        ] {
+            let answer = self.some_of(&series).await?;
+            let rows = Rows::new(&answer)?;
+            let is_own = |row: &&Row<'_>| row.labels.values().any(|label| self.is_own(label));
+            let (own, foreign): (Vec<_>, Vec<_>) = rows.named("series").partition(is_own);
+            if !own.is_empty() {
+                origin = origin.max(Origin::OwnPods);
+            }
+            origin = origin.max(self.origin_of_others(&leaf, &foreign).await?);
+            if origin == Origin::Independent {
                 break;
             }
-            let text = row("series", &format!("topk({MOST_SERIES}, {series})")).into();
-            let answer = self.prometheus.ask(RequestKind::Probe, &text, self.deadline).await?;
-            let rows = Rows::new(&answer)?;
-            let is_own = |row: &&Row<'_>| is_of_own_pods || row.labels.values().any(|label| self.is_own(label));
-            let (own, foreign): (Vec<_>, Vec<_>) = rows.named("series").partition(is_own);
-            origin = origin.max(if own.is_empty() {
-                Origin::NoSeries
-            } else {
-                Origin::OwnPods
-            });
-            origin = origin.max(self.origin_of_others(&leaf, &foreign).await?);
+        }
+        // The matcher has left out the series of the target's pods.
+        if origin == Origin::NoSeries && self.names.is_some() {
+            let answer = self.some_of(&history(all.range(HISTORY, leaf.offset))).await?;
+            if Rows::new(&answer)?.named("series").next().is_some() {
+                origin = Origin::OwnPods;
+            }
         }
         Ok(origin)
+    }
+
+    async fn some_of(&self, series: &str) -> Result<Arc<Answer>, Failure> {
+        let text = row("series", &format!("topk({MOST_SERIES}, {series})")).into();
+        self.prometheus.ask(RequestKind::Probe, &text, self.deadline).await
     }
 
     /// Examines series that name none of the target's current pods.
@@ -166,7 +171,7 @@ impl Check<'_> {
 
     /// Returns the probe of the jobs of these series: which were scraped, which have a target up, and their relevant targets.
     fn jobs_text(&self, series: &[&Row<'_>]) -> String {
-        let any_of = |values: BTreeSet<&str>| Vec::from_iter(values.into_iter().map(escaped)).join("|");
+        let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
         let own = any_of(self.addresses.iter().map(String::as_str).collect());
         let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));

@@ -267,7 +267,7 @@ async fn r4_the_proof_is_asked_for_only_where_it_is_wanted_and_kept_for_a_while(
         .iter()
         .map(|text| if text.contains("\"probe\"") { "probe" } else { text });
     assert_eq!(
-        Vec::from_iter(kinds),
+        kinds.collect::<Vec<_>>(),
         ["a", "b", "probe", "count(up) and count(up)", "c", "probe"]
     );
 }

@@ -107,7 +107,7 @@ fn r2_the_summary_names_the_selector_the_start_the_end_and_the_way_out() {
     let decision = decide_with(&policy(), &observe(6, fresh("200")), &unscraped(1), &settled(6), at(0));
     let expected = format!(
         "scaling down from 6 to 3, wants 2: metric load: 33.333 per replica, target 100, asks for 2; a scale-down stops at 3, because \
-         a pod without data counts as fully loaded: since {}, Prometheus does not scrape 1 of the target's pods for load; this ends \
+         a pod without data counts as fully loaded: since {}, 1 of the target's pods should supply load, but cannot be scraped; this ends \
          when up is 1 for every pod (dataChecks: Disabled skips this check)",
         explain::time(at(0))
     );

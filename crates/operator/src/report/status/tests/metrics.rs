@@ -22,13 +22,13 @@ fn r2_a_metric_that_cannot_be_probed_says_so_and_what_protects_it() {
     assert_eq!(
         unprobed("vector(300)").as_deref(),
         Some(
-            "after a gap nothing scales down for 300 s, because its age and coverage cannot be checked: the query names no series"
+            "after a gap nothing scales down for 300 s, because the query cannot be probed: the query names no series"
         )
     );
     let missing = metric_of("sum({a=\"b\"})", Reading::Missing { source_proven: false });
     assert_eq!(
         missing.reason.as_deref(),
-        Some("no series; its age and coverage cannot be checked: the selector {a=\"b\"} names no single metric")
+        Some("no series; the query cannot be probed: the selector {a=\"b\"} names no single metric")
     );
     assert_eq!(metric_of("sum(load)", fresh("300")).reason, None);
 }
