@@ -70,7 +70,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 40 minutes o
 
 .PHONY: test-all
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
-	@$(EACH); each test test-oldest test-cluster model-check release test-release
+	@$(EACH); each test test-backends test-oldest test-cluster model-check release test-release
 
 ##@ Parts of them
 
@@ -103,14 +103,19 @@ FILTER ?=
 .PHONY: test-apiserver
 test-apiserver: binaries ## The operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
 	@# The tests mostly wait: more of them at once than there are cores.
-	@# What is skipped here is test-membership, test-crash-walk and test-rabbitmq: whole clusters, and loads of their own.
+	@# What is skipped here is test-membership, test-crash-walk, test-rabbitmq and test-backends.
 	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus -- --test-threads 12 \
-		--skip membership:: $(FILTER)
+		--skip membership:: --skip backends:: $(FILTER)
+
+.PHONY: test-backends
+test-backends: programs ## Late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
+	@$(PROGRAMS)/testkit binaries --backends
+	BACKENDS_FILTER='$(FILTER)' $(CARGO) test --locked --workspace --test apiserver -- --nocapture backends::
 
 .PHONY: test-membership
 test-membership: binaries ## The same with clusters: members that leave and come under the real controllers (FILTER=name)
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
-		--skip membership::previous $(or $(FILTER),membership::)
+		--skip membership::previous --skip backends:: $(or $(FILTER),membership::)
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## The operator killed, and paused, at every effect of what is done with members, on a real API server (CRASH_WALK=short for a part)

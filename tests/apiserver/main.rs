@@ -4,11 +4,13 @@
 
 mod access;
 mod admission;
+mod backends;
 mod brokers;
 mod contention;
 mod describe;
 mod examples;
 mod faults;
+mod field;
 mod gated;
 mod granted;
 mod hpa;

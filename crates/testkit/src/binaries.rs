@@ -53,6 +53,10 @@ pub enum Program {
     KedaOperator,
     /// Serves its numbers as `external.metrics.k8s.io`.
     KedaAdapter,
+    /// Serves series of a Prometheus as custom and external metrics.
+    PrometheusAdapter,
+    /// Thanos Query and its sidecar.
+    Thanos,
 }
 
 /// Which versions of a program will do.
@@ -90,6 +94,9 @@ impl Program {
         Self::KubeStateMetrics,
     ];
 
+    /// The Go programs that only `make test-backends` needs.
+    pub const BACKENDS: [Self; 2] = [Self::PrometheusAdapter, Self::Thanos];
+
     /// The name of its binary.
     pub const fn name(self) -> &'static str {
         match self {
@@ -112,6 +119,8 @@ impl Program {
             Self::KubeStateMetrics => "kube-state-metrics",
             Self::KedaOperator => "testkit-keda-operator",
             Self::KedaAdapter => "testkit-keda-adapter",
+            Self::PrometheusAdapter => "testkit-prometheus-adapter",
+            Self::Thanos => "thanos",
         }
     }
 
@@ -151,6 +160,8 @@ impl Program {
             (Self::TestAdapter, _) => Wanted::from(1, 36),
             (Self::KubeStateMetrics, _) => Wanted::from(2, 13),
             (Self::KedaOperator | Self::KedaAdapter, _) => Wanted::from(2, 20),
+            (Self::PrometheusAdapter, _) => Wanted::from(0, 12),
+            (Self::Thanos, _) => Wanted::from(0, 42),
         }
     }
 }

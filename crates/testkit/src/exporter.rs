@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
 use hyper::StatusCode;
@@ -56,11 +56,25 @@ impl Load {
     }
 }
 
+/// The value of one series at one time.
+#[derive(Debug, Clone)]
+pub struct Sample {
+    /// The metric name.
+    pub name: String,
+    /// The labels, without the name.
+    pub labels: BTreeMap<String, String>,
+    /// The value.
+    pub value: f64,
+    /// Whether the series is a counter rather than a gauge.
+    pub is_counter: bool,
+}
+
 #[derive(Debug, Default)]
 struct State {
     /// By metric name, then by labels: series of one name must stand together.
     families: BTreeMap<String, BTreeMap<String, Load>>,
     failing: bool,
+    has_timestamps: bool,
     scrapes: u64,
 }
 
@@ -172,6 +186,40 @@ impl Exporter {
             .map(|load| load.value(Instant::now()))
     }
 
+    /// Returns the samples that a scrape at `time` gets: none while the exporter fails. Label values must not contain
+    /// commas or quotes.
+    pub fn samples(&self, time: Instant) -> Vec<Sample> {
+        let state = lock(&self.state);
+        let mut samples = Vec::new();
+        for (name, family) in state.families.iter().filter(|_| !state.failing) {
+            for (labels, load) in family {
+                let pairs = labels.split(['{', ',', '}']).filter_map(|pair| pair.split_once('='));
+                let pairs = pairs.map(|(name, value)| (name.to_owned(), value.trim_matches('"').to_owned()));
+                samples.push(Sample {
+                    name: name.clone(),
+                    labels: pairs.collect(),
+                    value: load.value(time),
+                    is_counter: matches!(load, Load::Counter { .. }),
+                });
+            }
+        }
+        samples
+    }
+
+    /// Moves the start of every series `age` into the past, so that counters have already counted for that long.
+    pub fn backdate(&self, age: Duration) {
+        for load in lock(&self.state).families.values_mut().flat_map(BTreeMap::values_mut) {
+            let (Load::Gauge { since, .. } | Load::Counter { since, .. }) = load;
+            *since -= age;
+        }
+    }
+
+    /// Adds a timestamp to every sample from now on, as cAdvisor does. Prometheus writes no staleness marker for such
+    /// series.
+    pub fn add_timestamps(&self) {
+        lock(&self.state).has_timestamps = true;
+    }
+
     /// While true, scrapes are answered with status 500: the target is down (`up` is 0) and its series go stale.
     pub fn fail(&self, failing: bool) {
         lock(&self.state).failing = failing;
@@ -219,12 +267,21 @@ fn scrape(state: &mut State) -> Reply {
 
 fn render(state: &State, now: Instant) -> String {
     let mut text = String::new();
+    let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let timestamp = state.has_timestamps.then(|| format!(" {}", time.as_millis()));
+    let timestamp = timestamp.unwrap_or_default();
     for (name, family) in &state.families {
+        // A name with dots is quoted, and stands among the labels.
+        let quoted = name.contains('.').then(|| format!("\"{name}\""));
         if let Some(first) = family.values().next() {
-            let _ = writeln!(text, "# TYPE {name} {}", first.kind());
+            let _ = writeln!(text, "# TYPE {} {}", quoted.as_ref().unwrap_or(name), first.kind());
         }
         for (labels, load) in family {
-            let _ = writeln!(text, "{name}{labels} {}", load.value(now));
+            let series = match &quoted {
+                Some(name) => format!("{{{name},{}}}", labels.trim_matches(['{', '}'])),
+                None => format!("{name}{labels}"),
+            };
+            let _ = writeln!(text, "{series} {}{timestamp}", load.value(now));
         }
     }
     text

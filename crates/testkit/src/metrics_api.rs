@@ -10,6 +10,7 @@
 mod answer;
 pub mod contract;
 mod keda;
+mod prometheus_adapter;
 mod real;
 mod registration;
 mod request;
@@ -26,6 +27,7 @@ use crate::plane::{ControlPlane, PlaneError};
 
 pub use answer::{Answer, Measured, PodUsage};
 pub use keda::Keda;
+pub use prometheus_adapter::start_prometheus_adapter;
 pub use real::RealMetrics;
 pub use request::{Asked, Subject};
 

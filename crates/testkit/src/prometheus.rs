@@ -8,16 +8,16 @@ mod history;
 use std::fs;
 use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::binaries::{BinaryError, Program, Versions};
 use crate::component::{Component, Probe};
 use crate::http::client;
 use crate::ports::free_address;
 use crate::process::{ProcessError, ProcessSpec};
+use crate::scrape_targets::ScrapeTargets;
 use crate::scratch::Scratch;
 use crate::wait::eventually;
 use history::History;
@@ -52,17 +52,19 @@ pub struct PrometheusOptions {
     versions: Versions,
     scrape_interval: Duration,
     configuration: Option<String>,
+    sections: Map<String, Value>,
     arguments: Vec<String>,
     history: Vec<History>,
 }
 
 impl Default for PrometheusOptions {
     fn default() -> Self {
-        let (versions, configuration, arguments, history) = Default::default();
+        let (versions, configuration, sections, arguments, history) = Default::default();
         Self {
             versions,
             scrape_interval: Duration::from_secs(1),
             configuration,
+            sections,
             arguments,
             history,
         }
@@ -88,6 +90,13 @@ impl PrometheusOptions {
     #[must_use]
     pub fn with_configuration(mut self, text: impl Into<String>) -> Self {
         self.configuration = Some(text.into());
+        self
+    }
+
+    /// Adds a top-level section, such as `remote_write`, to the generated configuration file.
+    #[must_use]
+    pub fn with_section(mut self, name: &str, content: Value) -> Self {
+        self.sections.insert(name.to_owned(), content);
         self
     }
 
@@ -130,8 +139,9 @@ impl PrometheusOptions {
 pub struct Prometheus {
     /// To stop, pause, kill and restart it, on the same port and with the same data.
     pub server: Component,
+    /// The targets that it scrapes.
+    pub targets: ScrapeTargets,
     address: SocketAddr,
-    targets: PathBuf,
     _scratch: Scratch,
 }
 
@@ -151,8 +161,8 @@ impl Prometheus {
         let [prometheus] = options.versions.locate_all([Program::Prometheus]).await?;
         let scratch = Scratch::new("testkit-prometheus-")?;
         let directory = scratch.path();
-        let (data, targets) = (directory.join("data"), directory.join("targets"));
-        fs::create_dir(&targets)?;
+        let data = directory.join("data");
+        let targets = ScrapeTargets::create(directory.join("targets"))?;
         history::write(options.versions, directory, &data, &options.history).await?;
         let configuration = options
             .configuration
@@ -178,8 +188,8 @@ impl Prometheus {
         server.wait_ready().await?;
         Ok(Self {
             server,
-            address,
             targets,
+            address,
             _scratch: scratch,
         })
     }
@@ -194,26 +204,14 @@ impl Prometheus {
         format!("http://{}", self.address)
     }
 
-    /// Scrapes `target` from now on (a file watch, so within the next interval), with `job` and further labels on every series.
-    /// Labels of the exporter's own win over these (`honor_labels`), so one exporter can speak for many pods.
+    /// Adds a scrape target: see [`ScrapeTargets::add`].
     pub fn add_target(&self, job: &str, target: SocketAddr, labels: &[(&str, &str)]) -> io::Result<()> {
-        let mut all = serde_json::Map::new();
-        for (name, value) in [("job", job)].iter().chain(labels) {
-            all.insert((*name).to_owned(), json!(value));
-        }
-        let path = self.target_file(job, target);
-        // Written aside first: Prometheus must not read half a file.
-        let aside = path.with_extension("new");
-        fs::write(
-            &aside,
-            json!([{"targets": [target.to_string()], "labels": all}]).to_string(),
-        )?;
-        fs::rename(aside, path)
+        self.targets.add(job, target, labels)
     }
 
-    /// No longer scrapes it: its series go stale.
+    /// Removes a scrape target. Its series become stale.
     pub fn remove_target(&self, job: &str, target: SocketAddr) -> io::Result<()> {
-        fs::remove_file(self.target_file(job, target))
+        self.targets.remove(job, target)
     }
 
     /// The whole answer to an instant query, an error answer too. `Err` when there is none.
@@ -255,28 +253,20 @@ impl Prometheus {
         };
         eventually(promql, DEADLINE, attempt).await
     }
-
-    fn target_file(&self, job: &str, target: SocketAddr) -> PathBuf {
-        self.targets.join(format!("{job}-{}.json", target.port()))
-    }
 }
 
-fn configuration(options: &PrometheusOptions, targets: &Path) -> String {
+fn configuration(options: &PrometheusOptions, targets: &ScrapeTargets) -> String {
     let interval = format!("{}ms", options.scrape_interval.as_millis());
+    let mut configuration = Value::Object(options.sections.clone());
+    configuration["global"]["scrape_interval"] = json!(interval);
+    configuration["global"]["evaluation_interval"] = json!(interval);
+    configuration["scrape_configs"] = targets.scrape_configs();
     // JSON is YAML.
-    json!({
-        "global": {"scrape_interval": interval, "evaluation_interval": interval},
-        "scrape_configs": [{
-            "job_name": "testkit",
-            "honor_labels": true,
-            "file_sd_configs": [{"files": [targets.join("*.json")], "refresh_interval": "1s"}],
-        }],
-    })
-    .to_string()
+    configuration.to_string()
 }
 
-/// Of a scalar, or of a vector with one element.
-fn number(answer: &Value) -> Option<f64> {
+/// Returns the value of a query response that is a scalar, or a vector with one element.
+pub fn number(answer: &Value) -> Option<f64> {
     let data = &answer["data"];
     let sample = match data["resultType"].as_str()? {
         "scalar" => &data["result"],

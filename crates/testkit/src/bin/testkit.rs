@@ -17,6 +17,7 @@ use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use autoscaler_testkit::victoria_metrics::VictoriaMetrics;
 use clap::Parser;
 use tokio::sync::oneshot;
 
@@ -29,6 +30,9 @@ enum Command {
         /// Those of a real node too.
         #[arg(long)]
         node: bool,
+        /// Also the monitoring backends.
+        #[arg(long)]
+        backends: bool,
     },
     /// Run a command so that nothing it starts or sets up outlasts it: processes, mounts, the network, cgroups. Needs root.
     Isolated {
@@ -52,7 +56,7 @@ enum Command {
 
 fn main() -> anyhow::Result<ExitCode> {
     match Command::parse() {
-        Command::Binaries { node } => binaries(node)?,
+        Command::Binaries { node, backends } => binaries(node, backends)?,
         Command::Isolated { command } => return Ok(isolation::run(&command)?),
         Command::Nodes { image, command } => {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
@@ -65,9 +69,16 @@ fn main() -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn binaries(node: bool) -> anyhow::Result<()> {
-    let more: &[Program] = if node { &Program::NODE } else { &[] };
-    for program in Program::PLANE.iter().chain(more) {
+fn binaries(node: bool, backends: bool) -> anyhow::Result<()> {
+    let mut programs = Program::PLANE.to_vec();
+    if node {
+        programs.extend(Program::NODE);
+    }
+    if backends {
+        programs.extend(Program::BACKENDS);
+        println!("victoria-metrics {}", VictoriaMetrics::locate()?.display());
+    }
+    for program in &programs {
         if let Some(why) = Versions::Tested.why_passed_over(*program) {
             eprintln!("{why}");
         }

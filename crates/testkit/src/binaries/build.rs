@@ -93,6 +93,24 @@ static KEDA: Module = Module {
     ldflags: "-s -w -X github.com/kedacore/keda/v2/version.Version=2.20.2",
 };
 
+static PROMETHEUS_ADAPTER: Module = Module {
+    folder: "prometheus-adapter",
+    version: "v0.12.0",
+    go_mod: include_str!("../../tools/prometheus-adapter/go.mod"),
+    go_sum: include_str!("../../tools/prometheus-adapter/go.sum"),
+    tags: "",
+    ldflags: "-s -w",
+};
+
+static THANOS: Module = Module {
+    folder: "thanos",
+    version: "v0.42.4",
+    go_mod: include_str!("../../tools/thanos/go.mod"),
+    go_sum: include_str!("../../tools/thanos/go.sum"),
+    tags: "slicelabels",
+    ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.42.4",
+};
+
 pub(crate) const KEDA_VERSION: &str = "v2.20.2";
 
 /// Of the Kubernetes release above: the version that the API server's own client is tested with.
@@ -151,6 +169,12 @@ impl GoBuild {
             Program::KubeStateMetrics => (&KUBE_STATE_METRICS, "k8s.io/kube-state-metrics/v2", "a minute"),
             Program::KedaOperator => (&KEDA, "github.com/kedacore/keda/v2/cmd/operator", "7 minutes"),
             Program::KedaAdapter => (&KEDA, "github.com/kedacore/keda/v2/cmd/adapter", "a minute"),
+            Program::PrometheusAdapter => (
+                &PROMETHEUS_ADAPTER,
+                "sigs.k8s.io/prometheus-adapter/cmd/adapter",
+                "2 minutes",
+            ),
+            Program::Thanos => (&THANOS, "github.com/thanos-io/thanos/cmd/thanos", "3 minutes"),
             Program::Registry => (
                 &REGISTRY,
                 "github.com/google/go-containerregistry/cmd/registry",
@@ -175,6 +199,8 @@ impl GoBuild {
             | Program::KubeStateMetrics
             | Program::KedaOperator
             | Program::KedaAdapter
+            | Program::PrometheusAdapter
+            | Program::Thanos
             | Program::Registry => module.version,
         };
         Self {
@@ -342,6 +368,11 @@ mod tests {
                 format!("k8s.io/kube-state-metrics/v2 {}", KUBE_STATE_METRICS.version),
             ),
             (&KEDA, format!("github.com/kedacore/keda/v2 {KEDA_VERSION}")),
+            (
+                &PROMETHEUS_ADAPTER,
+                format!("sigs.k8s.io/prometheus-adapter {}", PROMETHEUS_ADAPTER.version),
+            ),
+            (&THANOS, format!("github.com/thanos-io/thanos {}", THANOS.version)),
             (&COREDNS, format!("github.com/coredns/coredns {}", COREDNS.version)),
             (
                 &REGISTRY,
@@ -352,8 +383,8 @@ mod tests {
             assert!(module.go_mod.lines().any(pinned), "{pin} is not in go.mod");
             let number = module.version.trim_start_matches('v');
             let told = module.ldflags.contains(number);
-            // CoreDNS has its version in its sources, and nobody asks the registry for one.
-            let is_elsewhere = ["coredns", "registry"].contains(&module.folder);
+            // CoreDNS has its version in its sources, and the other two report none.
+            let is_elsewhere = ["coredns", "registry", "prometheus-adapter"].contains(&module.folder);
             assert!(told || is_elsewhere, "{number} is not in the ldflags");
         }
     }

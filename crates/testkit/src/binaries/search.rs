@@ -102,7 +102,9 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::MetricsServer
         | Program::TestAdapter
         | Program::KedaOperator
-        | Program::KedaAdapter => &["--version"],
+        | Program::KedaAdapter
+        | Program::PrometheusAdapter
+        | Program::Thanos => &["--version"],
         Program::Coredns => &["-version"],
         Program::KubeStateMetrics => &["version"],
     };

@@ -65,7 +65,7 @@ impl RealMetrics {
     }
 }
 
-async fn serve(
+pub(super) async fn serve(
     plane: &ControlPlane,
     program: Program,
     own_kubeconfig: &str,

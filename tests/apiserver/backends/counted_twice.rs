@@ -1,0 +1,65 @@
+//! Series that have ended, or only look so: the first cause no scale-up, and the second do not block one (R2a).
+
+use std::time::Duration;
+
+use autoscaler_testkit::exporter::Exporter;
+
+use super::feed::Feed;
+use super::pods::Share;
+use super::store::Backend;
+use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, Setup, Workload, metric};
+
+/// On VictoriaMetrics, the rate of an ended series counts in full while the range has its samples. Neither a rollout
+/// nor a scale-down may cause a scale-up.
+pub(super) async fn rates_of_ended_pods(backend: Backend) {
+    let web = Workload::start(backend, Setup::serving(290.0)).await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    web.wait_reading("Fresh").await;
+    web.roll_out().await;
+    web.holds().await;
+    web.set_load(90.0);
+    web.scales_to(2).await;
+    web.holds().await;
+}
+
+/// Series with their own timestamps get no staleness marker, so the sum doubles after a rollout.
+pub(super) async fn ended_series_linger(backend: Backend) {
+    let export = |pod: &Exporter, share: Share| {
+        pod.add_timestamps();
+        pod.set(
+            "container_memory_working_set_bytes",
+            share.load / f64::from(share.pods.max(6)),
+        );
+    };
+    let web = Workload::start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(290.0)
+        },
+    )
+    .await;
+    let query = r#"sum(container_memory_working_set_bytes{namespace="shop"})"#;
+    web.autoscale(1, metric(query)).await;
+    web.wait_reading("Fresh").await;
+    web.roll_out().await;
+    web.wait_result(query, |sum| sum > Some(570.0)).await;
+    web.holds().await;
+    web.set_load(900.0);
+    web.scales_to(10).await;
+}
+
+/// Most of the load is in a series that arrives later than the other one, and has had that load for minutes.
+pub(super) async fn some_series_are_later(backend: Backend) {
+    let web = Workload::start(backend, Setup::workers(2)).await;
+    let late_feed = Feed::start(&web.store, Duration::from_secs(12)).await;
+    let late = web.instance("exporter", "broker-b");
+    late.set(QUEUE, 250.0);
+    late.write_history(&web.store).await;
+    late_feed.add(&late);
+    let _prompt = web.exporter("broker-a", &[(QUEUE, 50.0)]).await;
+    let lag = format!("max(timestamp({QUEUE})) - min(timestamp({QUEUE}))");
+    web.wait_result(&lag, |lag| lag > Some(6.0)).await;
+    web.autoscale(1, metric(QUEUE_LENGTH)).await;
+    web.scales_to(6).await;
+}

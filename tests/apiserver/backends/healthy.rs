@@ -1,0 +1,244 @@
+//! Data that is late, sparse or changing, but complete: the replicas follow the load down and up (R2).
+
+use std::time::Duration;
+
+use autoscaler_testkit::exporter::Exporter;
+use serde_json::{Value, json};
+use tokio::time::{Instant, interval_at};
+
+use super::pods::Share;
+use super::store::{Backend, RECORDED};
+use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
+
+/// Needs 2 replicas.
+const LOW: f64 = 90.0;
+/// Needs 3 replicas, even if a late rate reads a fifth too low.
+const HIGHER: f64 = 148.0;
+
+/// Asserts that 6 replicas with the load [`LOW`] become 2 and stay so, and become 3 when `set_load` raises the load.
+async fn follows(web: &Workload, set_load: impl Fn(f64)) {
+    web.scales_to(2).await;
+    web.holds().await;
+    set_load(HIGHER);
+    web.scales_to(3).await;
+}
+
+/// Runs `test`, and meanwhile calls `action` with a counter: after `first` seconds, and then every `period` seconds.
+async fn with_repeated(first: u64, period: u64, action: impl AsyncFn(u32), test: impl Future<Output = ()>) {
+    let repeat = async {
+        let mut ticks = interval_at(Instant::now() + Duration::from_secs(first), Duration::from_secs(period));
+        for count in 0.. {
+            ticks.tick().await;
+            action(count).await;
+        }
+    };
+    tokio::select! { () = repeat => {}, () = test => {} }
+}
+
+fn per_pod(query: &str, labels: Value) -> Value {
+    let mut metric = metric(query);
+    metric["prometheus"]["perPod"] = labels;
+    metric
+}
+
+/// Clients keep their connections to the four oldest pods. The others have served only health checks.
+pub(crate) async fn idle_pods_have_no_series(backend: Backend) {
+    let export = |pod: &Exporter, share: Share| {
+        pod.set_rate(r#"http_server_requests_seconds_count{uri="/actuator/health"}"#, 0.1);
+        if share.rank < 4 {
+            pod.set_rate(REQUESTS, share.load / f64::from(share.pods.min(4)));
+        }
+    };
+    let web = Workload::start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(LOW)
+        },
+    )
+    .await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    follows(&web, |load| web.set_load(load)).await;
+}
+
+/// One Redis list holds 80 jobs. Another holds 3 jobs for a quarter of the time, and has no series in between.
+pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
+    let (default, mail) = (
+        r#"redis_key_size{key="lists:default"}"#,
+        r#"redis_key_size{key="lists:mail"}"#,
+    );
+    let web = Workload::start(backend, Setup::workers(6)).await;
+    let redis = web.exporter("redis", &[(default, 80.0), (mail, 3.0)]).await;
+    let mut metric = metric(r#"sum(redis_key_size{namespace="shop",key=~"lists:.*"})"#);
+    metric["whenMissing"] = json!("Zero");
+    web.autoscale(1, metric).await;
+    let fill = async |count| match count % 4 {
+        3 => redis.set(mail, 3.0),
+        _ => redis.remove(mail),
+    };
+    with_repeated(4, 4, fill, follows(&web, |load| redis.set(default, load - 3.0))).await;
+}
+
+/// The oldest pod is replaced again and again. It has the most series for rare status codes, which carry no load.
+pub(crate) async fn replaced_pods_take_rare_series_along(backend: Backend) {
+    let export = |pod: &Exporter, share: Share| {
+        for uri in ["/orders", "/cart", "/search"] {
+            pod.set_rate(&REQUESTS.replace("/orders", uri), share.even() / 3.0);
+        }
+        for (status, _) in ["404", "400", "401", "409", "500", "503"]
+            .iter()
+            .zip(share.rank..share.pods)
+        {
+            pod.set_rate(&REQUESTS.replace("200", status), 0.0);
+        }
+    };
+    let web = Workload::start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(LOW)
+        },
+    )
+    .await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    let replace = async |_| web.delete_pod(&web.pods()[0].name).await;
+    with_repeated(8, 32, replace, web.scales_to(2)).await;
+    web.set_load(HIGHER);
+    web.scales_to(3).await;
+}
+
+/// Two pods of an ingress controller count the requests, and one of them is replaced.
+pub(super) async fn foreign_pod_is_replaced(backend: Backend) {
+    let web = Workload::start(backend, Setup::workers(6)).await;
+    let [stays, old, new] = ["ingress-a", "ingress-b", "ingress-c"].map(|pod| web.instance("ingress", pod));
+    for pod in [&stays, &old] {
+        pod.set_rate(REQUESTS, LOW / 2.0);
+        web.monitor(pod).await;
+    }
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    web.wait_reading("Fresh").await;
+    new.set_rate(REQUESTS, LOW / 2.0);
+    web.feed.add(&new);
+    web.feed.remove(&old);
+    follows(&web, |load| stays.set_rate(REQUESTS, load - LOW / 2.0)).await;
+}
+
+/// A pod fails and is replaced, and remains a scrape target that is down.
+pub(crate) async fn failed_pod_stays_a_target(backend: Backend) {
+    with_a_failed_pod(backend, metric(REQUEST_RATE)).await;
+}
+
+pub(super) async fn failed_pod_stays_a_target_per_pod(backend: Backend) {
+    let query = REQUEST_RATE.replace("sum", "sum by (namespace, pod) ");
+    with_a_failed_pod(backend, per_pod(&query, json!({}))).await;
+}
+
+async fn with_a_failed_pod(backend: Backend, metric: Value) {
+    let web = Workload::start(backend, Setup::serving(LOW)).await;
+    web.autoscale(1, metric).await;
+    web.wait_reading("Fresh").await;
+    web.set_pod_status(&web.pods()[0].name, "Failed", false).await;
+    follows(&web, |load| web.set_load(load)).await;
+}
+
+/// Every sample of a queue arrives at least three scrape intervals late.
+pub(crate) async fn gauge_is_late(backend: Backend) {
+    let delay = Duration::from_secs(3);
+    let web = Workload::start(
+        backend,
+        Setup {
+            delay,
+            ..Setup::workers(2)
+        },
+    )
+    .await;
+    let queue = web.exporter("broker", &[(QUEUE, 100.0)]).await;
+    web.autoscale(1, metric(QUEUE_LENGTH)).await;
+    web.wait_reading("Fresh").await;
+    queue.set(QUEUE, 300.0);
+    web.scales_to(6).await;
+    queue.set(QUEUE, 100.0);
+    web.scales_to(2).await;
+}
+
+/// All samples are late by at least a quarter of the range, so the query reads at most 5 replicas' worth of 6.
+pub(super) async fn rate_is_late(backend: Backend) {
+    let delay = Duration::from_secs(5);
+    let web = Workload::start(
+        backend,
+        Setup {
+            delay,
+            ..Setup::serving(290.0)
+        },
+    )
+    .await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    web.wait_reading("Fresh").await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// The mean duration of no requests is NaN. With pushed data, fresh series are the only proof that it means no load.
+pub(super) async fn nan_counts_as_zero(backend: Backend) {
+    let export = |pod: &Exporter, share: Share| {
+        serve(pod, share);
+        pod.set_rate("http_server_requests_seconds_sum", share.even() * 2.0);
+    };
+    let web = Workload::start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(0.0)
+        },
+    )
+    .await;
+    let mut metric = metric(&format!(
+        r#"sum(rate(http_server_requests_seconds_sum{{namespace="shop"}}[20s])) / {REQUEST_RATE}"#
+    ));
+    metric["whenNaN"] = json!("Zero");
+    metric["target"] = json!({"value": 1});
+    web.autoscale(1, metric).await;
+    web.scales_to(1).await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+pub(super) async fn recording_rule(backend: Backend) {
+    let rule = Some("sum(queue_messages_ready)");
+    let web = Workload::start(
+        backend,
+        Setup {
+            rule,
+            ..Setup::workers(6)
+        },
+    )
+    .await;
+    let queue = web.exporter("broker", &[(QUEUE, LOW)]).await;
+    web.autoscale(1, metric(RECORDED)).await;
+    follows(&web, |load| queue.set(QUEUE, load)).await;
+}
+
+pub(super) async fn subquery(backend: Backend) {
+    let web = Workload::start(backend, Setup::workers(6)).await;
+    let queue = web.exporter("broker", &[(QUEUE, LOW)]).await;
+    web.autoscale(1, metric(&format!("max_over_time({QUEUE_LENGTH}[20s:1s])")))
+        .await;
+    follows(&web, |load| queue.set(QUEUE, load)).await;
+}
+
+/// The metric and the labels keep their OpenTelemetry names.
+pub(crate) async fn utf8_names_per_pod(backend: Backend) {
+    let setup = Setup {
+        export: |pod, share| pod.set_rate("http.server.request.duration_count", share.even()),
+        labels: ["k8s.namespace.name", "k8s.pod.name"],
+        ..Setup::serving(LOW)
+    };
+    let web = Workload::start(backend, setup).await;
+    let query = r#"sum by ("k8s.namespace.name", "k8s.pod.name") (rate({"http.server.request.duration_count"}[20s]))"#;
+    let labels = json!({"podLabel": "k8s.pod.name", "namespaceLabel": "k8s.namespace.name"});
+    web.autoscale(1, per_pod(query, labels)).await;
+    web.scales_to(2).await;
+    web.set_load(HIGHER);
+    web.scales_to(3).await;
+}

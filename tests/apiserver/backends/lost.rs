@@ -1,0 +1,257 @@
+//! Data that is lost: the loss alone causes no scale-down, and the hold ends with its cause (R1, R2, R3).
+
+use std::time::{Duration, Instant};
+
+use autoscaler_testkit::exporter::Exporter;
+use serde_json::json;
+
+use super::pods::Share;
+use super::store::Backend;
+use super::workload::{QUEUE, QUEUE_LENGTH, RANGE, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
+
+/// Needs 6 replicas, even if a rate reads 15 % too low.
+const HIGH: f64 = 310.0;
+/// Needs 2 replicas.
+const LOW: f64 = 90.0;
+const BLOCKED: &str = "ScaleDownBlockedByMetric";
+/// A delay that makes every backend use a sender, whose connection can be cut.
+const PUSHED: Duration = Duration::from_secs(1);
+
+/// Starts with a stabilization window that is much shorter than the range, so that the window cannot hide a wrong
+/// scale-down.
+async fn start(backend: Backend, setup: Setup) -> Workload {
+    Workload::start(backend, Setup { window: 6, ..setup }).await
+}
+
+/// Creates the autoscaler, and waits until it reads the whole load.
+async fn autoscale(web: &Workload, query: &str) {
+    web.wait_result(query, |load| load > Some(0.85 * HIGH)).await;
+    web.autoscale(1, metric(query)).await;
+    web.wait_reading("Fresh").await;
+}
+
+fn is_below(limit: f64) -> impl Fn(Option<f64>) -> bool {
+    move |result| result.is_some_and(|result| result < limit)
+}
+
+/// Each pod that is not scraped, or has stopped pushing, counts as one fully loaded replica.
+pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
+    let web = start(backend, Setup::serving(290.0)).await;
+    autoscale(&web, REQUEST_RATE).await;
+    let lost = &web.pods()[..2];
+    for pod in lost {
+        web.keep_pod(&pod.name).await;
+        pod.instance.fail(true);
+    }
+    web.wait_result(REQUEST_RATE, is_below(200.0)).await;
+    web.holds().await;
+
+    // The result needs 1 replica, and the two pods add 2.
+    web.set_load(60.0);
+    web.scales_to(3).await;
+    web.holds().await;
+    for pod in lost {
+        pod.instance.fail(false);
+    }
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// With a `value` target, the share of a pod is unknown, so one lost pod holds the replicas.
+pub(super) async fn own_pod_is_not_scraped_with_a_value_target(backend: Backend) {
+    let web = start(backend, Setup::serving(HIGH)).await;
+    let mut metric = metric(REQUEST_RATE);
+    metric["target"] = json!({"value": 300});
+    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.autoscale(1, metric).await;
+    web.wait_reading("Fresh").await;
+    let lost = &web.pods()[0].instance;
+    lost.fail(true);
+    web.set_load(30.0);
+    web.wait_reason(BLOCKED, "").await;
+    web.wait_result(REQUEST_RATE, is_below(30.0)).await;
+    web.holds().await;
+    lost.fail(false);
+    web.scales_to(1).await;
+}
+
+/// Two pods are neither Ready nor scraped, and their requests are lost.
+pub(super) async fn own_pod_is_in_a_crash_loop(backend: Backend) {
+    let web = start(backend, Setup::serving(290.0)).await;
+    autoscale(&web, REQUEST_RATE).await;
+    let crashing = &web.pods()[..2];
+    for pod in crashing {
+        pod.instance.fail(true);
+        web.set_pod_status(&pod.name, "Running", false).await;
+    }
+    web.wait_result(REQUEST_RATE, is_below(200.0)).await;
+    web.holds().await;
+    web.set_load(LOW);
+    for pod in crashing {
+        web.delete_pod(&pod.name).await;
+    }
+    web.scales_to(2).await;
+}
+
+/// An exporter fails seconds after its start. The hold names it, and ends when it is no longer a scrape target.
+pub(super) async fn foreign_target_is_down(backend: Backend) {
+    let web = start(backend, Setup::workers(6)).await;
+    let _old = web.exporter("broker-a", &[(QUEUE, 150.0)]).await;
+    let new = web.instance("exporter", "broker-b");
+    new.set(QUEUE, 150.0);
+    web.feed.add(&new);
+    autoscale(&web, QUEUE_LENGTH).await;
+    new.fail(true);
+    web.wait_reason(BLOCKED, &new.address().to_string()).await;
+    web.wait_reading("Partial").await;
+    // Longer than the look-back.
+    web.holds().await;
+    web.holds().await;
+    web.feed.remove(&new);
+    web.scales_to(3).await;
+}
+
+/// One of two exporters was down for a whole range. After that, the rate reads low until the range is full again.
+pub(super) async fn scrapes_resume(backend: Backend) {
+    let web = start(backend, Setup::workers(6)).await;
+    let pods = ["ingress-a", "ingress-b"].map(|pod| web.instance("ingress", pod));
+    for pod in &pods {
+        pod.set_rate(REQUESTS, HIGH / 2.0);
+        web.monitor(pod).await;
+    }
+    autoscale(&web, REQUEST_RATE).await;
+    pods[1].fail(true);
+    web.wait_result(&format!("count({})", REQUEST_RATE.replace("sum", "")), is_below(2.0))
+        .await;
+    web.holds().await;
+    pods[1].fail(false);
+    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.holds().await;
+    for pod in &pods {
+        pod.set_rate(REQUESTS, LOW / 2.0);
+    }
+    web.scales_to(2).await;
+}
+
+/// Half of the pods turn unready under load, and the query leaves them out. The hold lasts one look-back.
+pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
+    let export = |pod: &Exporter, share: Share| {
+        serve(pod, share);
+        pod.set("ready", 1.0);
+    };
+    let web = start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(290.0)
+        },
+    )
+    .await;
+    let query = r#"sum(rate(http_server_requests_seconds_count{namespace="shop"}[20s]) and on (pod) (ready{namespace="shop"} == 1))"#;
+    autoscale(&web, query).await;
+    let began = Instant::now();
+    for pod in &web.pods()[..3] {
+        web.set_pod_status(&pod.name, "Running", false).await;
+    }
+    for pod in &web.pods()[..3] {
+        pod.instance.set("ready", 0.0);
+    }
+    web.scales_to(3).await;
+    let held = began.elapsed();
+    assert!(held >= Duration::from_secs(RANGE.into()), "held for only {held:?}");
+}
+
+/// Queries fail while the store is down, and it comes back with a gap.
+pub(super) async fn store_restarts(backend: Backend) {
+    let web = start(backend, Setup::serving(HIGH)).await;
+    autoscale(&web, REQUEST_RATE).await;
+    web.store.server().stop().await;
+    web.wait_reading("Failed").await;
+    web.holds().await;
+    web.store.server().start().await.unwrap();
+    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// The store has lost its past, so the rate starts near 0.
+pub(super) async fn range_is_not_full(backend: Backend) {
+    let web = start(
+        backend,
+        Setup {
+            has_history: false,
+            ..Setup::serving(HIGH)
+        },
+    )
+    .await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// The sender loses its connection. The rate fades until the query has no result.
+pub(super) async fn all_samples_stop(backend: Backend) {
+    let web = start(
+        backend,
+        Setup {
+            delay: PUSHED,
+            ..Setup::serving(HIGH)
+        },
+    )
+    .await;
+    autoscale(&web, REQUEST_RATE).await;
+    web.feed.disconnect();
+    web.wait_reading("Missing").await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.feed.reconnect();
+    web.scales_to(2).await;
+}
+
+/// The query still finds a low value, which is older than the look-back.
+pub(super) async fn samples_are_stale(backend: Backend) {
+    let web = start(
+        backend,
+        Setup {
+            delay: PUSHED,
+            ..Setup::workers(6)
+        },
+    )
+    .await;
+    web.feed.disconnect();
+    let _queue = web.exporter("broker", &[(QUEUE, LOW)]).await;
+    let age = format!("time() - max(timestamp({QUEUE}))");
+    web.wait_result(&age, |age| age > Some(RANGE.into())).await;
+    web.autoscale(1, metric(QUEUE_LENGTH)).await;
+    web.wait_reading("Stale").await;
+    web.holds().await;
+    web.feed.reconnect();
+    web.scales_to(2).await;
+}
+
+pub(super) async fn query_returns_nothing(backend: Backend) {
+    let web = start(backend, Setup::workers(6)).await;
+    let queue = web.exporter("broker", &[(QUEUE, 300.0)]).await;
+    autoscale(&web, QUEUE_LENGTH).await;
+    queue.remove(QUEUE);
+    web.wait_reason("MetricMissing", "").await;
+    web.holds().await;
+    queue.set(QUEUE, LOW);
+    web.scales_to(2).await;
+}
+
+/// A quantile of a series without the label `le` adds no result, but makes Prometheus warn.
+pub(super) async fn response_has_a_warning(backend: Backend) {
+    let web = start(backend, Setup::workers(6)).await;
+    let _queue = web.exporter("broker", &[(QUEUE, LOW)]).await;
+    web.wait_result(QUEUE_LENGTH, |length| length.is_some()).await;
+    let query = format!("{QUEUE_LENGTH} or histogram_quantile(0.9, {QUEUE})");
+    web.autoscale(1, metric(&query)).await;
+    web.wait_reading("Partial").await;
+    web.holds().await;
+    web.set_metric(metric(QUEUE_LENGTH)).await;
+    web.scales_to(2).await;
+}

@@ -1,0 +1,34 @@
+//! Follows objects by a watch, so that many concurrent runs do not poll the API server.
+
+use std::fmt::Debug;
+
+use futures::TryStreamExt;
+use kube::api::{Api, WatchEvent, WatchParams};
+use kube::{Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+
+/// Calls `handle` with each selected object, then with each change, until the runtime ends. Its second argument is false for a
+/// deleted object.
+pub(super) fn watch<K>(api: Api<K>, selector: &str, mut handle: impl FnMut(K, bool) + Send + 'static)
+where
+    K: Resource + Clone + Debug + DeserializeOwned + Send + 'static,
+{
+    let parameters = WatchParams::default().labels(selector);
+    tokio::spawn(async move {
+        let mut version = String::new();
+        loop {
+            let mut events = Box::pin(api.watch(&parameters, &version).await.unwrap());
+            while let Some(event) = events.try_next().await.unwrap() {
+                let exists = !matches!(event, WatchEvent::Deleted(_));
+                match event {
+                    WatchEvent::Added(object) | WatchEvent::Modified(object) | WatchEvent::Deleted(object) => {
+                        version = object.resource_version().unwrap();
+                        handle(object, exists);
+                    }
+                    WatchEvent::Bookmark(bookmark) => version = bookmark.metadata.resource_version,
+                    WatchEvent::Error(error) => panic!("the watch failed: {error:?}"),
+                }
+            }
+        }
+    });
+}
