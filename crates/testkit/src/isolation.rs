@@ -22,6 +22,8 @@ use crate::scratch::Janitor;
 /// Names the cgroup that a command may fill, and so tells the command that it runs alone.
 const CGROUP: &str = "TESTKIT_CGROUP";
 
+const ROOT: &str = "/sys/fs/cgroup";
+
 /// What runs first in the namespaces, as the process whose end ends all others.
 ///
 /// * `/run` is the command's own; what it writes below the other three is kept aside, so that daemons with fixed paths leave
@@ -133,7 +135,7 @@ pub fn cgroup() -> Result<String, IsolationError> {
 
 /// Where cgroups of this name are: one directory, or one for each controller of cgroup v1.
 pub fn cgroup_directories(name: &str) -> io::Result<Vec<PathBuf>> {
-    let root = Path::new("/sys/fs/cgroup");
+    let root = Path::new(ROOT);
     if root.join("cgroup.controllers").exists() {
         return Ok(vec![root.join(name)]);
     }
@@ -148,7 +150,8 @@ pub fn cgroup_directories(name: &str) -> io::Result<Vec<PathBuf>> {
     Ok(directories)
 }
 
-fn create_cgroups(name: &str) -> io::Result<()> {
+/// Creates a cgroup below the root of every hierarchy.
+pub(crate) fn create_cgroups(name: &str) -> io::Result<()> {
     for directory in cgroup_directories(name)? {
         fs::create_dir(&directory)?;
         inherit_cpuset(&directory)?;
@@ -156,8 +159,27 @@ fn create_cgroups(name: &str) -> io::Result<()> {
     Ok(())
 }
 
+/// Makes all controllers available to the children of the cgroup `name`, as a kubelet requires of its `cgroupRoot`.
+///
+/// With cgroup v2, a cgroup has only the controllers that its parent enables. That applies to the root too, where
+/// systemd does not enable hugetlb. With cgroup v1, there is nothing to do.
+pub(crate) fn enable_controllers(name: &str) -> io::Result<()> {
+    let root = Path::new(ROOT);
+    if !root.join("cgroup.controllers").exists() {
+        return Ok(());
+    }
+    for directory in [root, &root.join(name)] {
+        let available = fs::read_to_string(directory.join("cgroup.controllers"))?;
+        let enable = Vec::from_iter(available.split_whitespace().map(|controller| format!("+{controller}")));
+        let file = directory.join("cgroup.subtree_control");
+        fs::write(&file, enable.join(" "))
+            .map_err(|error| io::Error::new(error.kind(), format!("failed to write {}: {error}", file.display())))?;
+    }
+    Ok(())
+}
+
 /// A new cgroup of v1's cpuset has no processors and no memory, and none below it may have any (cgroup-v1/cpusets).
-pub(crate) fn inherit_cpuset(directory: &Path) -> io::Result<()> {
+fn inherit_cpuset(directory: &Path) -> io::Result<()> {
     let parent = directory.parent().expect("a cgroup has a parent");
     for file in ["cpuset.cpus", "cpuset.mems"] {
         let own = directory.join(file);

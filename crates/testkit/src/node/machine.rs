@@ -15,7 +15,7 @@ use super::network::{NodeConfig, PLUGINS};
 use super::{NodeError, run};
 use crate::component::{Component, Probe};
 use crate::http::client;
-use crate::isolation::{cgroup_directories, inherit_cpuset};
+use crate::isolation::{cgroup_directories, create_cgroups, enable_controllers};
 use crate::plane::ControlPlane;
 use crate::process::{Process, ProcessError, ProcessSpec};
 
@@ -58,11 +58,9 @@ impl Machine {
         for archive in archives {
             import(&socket, archive).await?;
         }
+        enable_controllers(cgroup)?;
         let cgroup = format!("{cgroup}/{}", node.name);
-        for directory in cgroup_directories(&cgroup)? {
-            fs::create_dir(&directory)?;
-            inherit_cpuset(&directory)?;
-        }
+        create_cgroups(&cgroup)?;
         let kubelet = spawn_kubelet(&node, kubelet, plane, &cgroup)?;
         kubelet.wait_ready().await?;
         Ok(Self {
