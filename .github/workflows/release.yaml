@@ -57,11 +57,14 @@ jobs:
       run: |
         make publish sign
         echo "digest=$(cat target/release-work/image.digest)" >>"$GITHUB_OUTPUT"
+    # A private repository can attest only with GitHub Enterprise Cloud.
     - uses: actions/attest-build-provenance@v3
+      if: github.event.repository.visibility == 'public'
       with:
         subject-name: ${{ env.REGISTRY }}/metric-autoscaler
         subject-digest: ${{ steps.published.outputs.digest }}
     - uses: actions/attest-build-provenance@v3
+      if: github.event.repository.visibility == 'public'
       with: {subject-checksums: dist/checksums.txt}
     - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file dist/notes.md dist/*
       env:
