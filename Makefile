@@ -308,8 +308,8 @@ image: buildah image-context ## Build the image, and dist/image.tar for nodes th
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
 
-# The version that an upgrade starts from: what counts as released.
-PREVIOUS := dddc8042db16d3a9cf02324f82daa18c5ccbc7aa
+# The release that an upgrade starts from: 0.1.0.
+PREVIOUS := d08642588432fcf9c4dc42639e1acded5ba7626b
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 
 .PHONY: previous

@@ -21,11 +21,10 @@ async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
         reader.follow(&section(PAGE, "From kubectl to Helm")).await;
         led_by(ns, false).await;
         assert_eq!(memory(ns).await, remembered, "taken over by the chart");
-        let fields = "mode: Paused, minReplicas: 0, metrics: [{name: cpu, resource: {name: cpu, target: {averageValue: 1}}}, \
-                      {name: load, prometheus: {source: team-a, query: up}, target: {value: 1}, activationValue: 2}]";
+        let fields = "mode: Paused, metrics: [{prometheus: {query: up}, target: {value: 1}, dataChecks: Disabled}]";
         ns.beta("Deployment", "new", fields).await;
         let spec = ns.get("metricautoscaler", "new").await["spec"].take();
-        assert_eq!(spec["metrics"][1]["prometheus"]["source"], "team-a");
+        assert_eq!(spec["metrics"][0]["dataChecks"], "Disabled");
 
         reader.follow(&section(PAGE, "Upgrade")).await;
         roll_back_under_newer_definitions(ns).await;
@@ -37,6 +36,36 @@ async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
         assert_eq!(ns.get("metricautoscaler", "new").await["spec"], spec);
         assert_eq!(ns.sizes("web"), [3]);
         ns.nothing_was_forbidden();
+        ns.installation.uninstall_chart().await;
+        reader.run("kubectl delete -f dist/crds.yaml").await;
+    })
+    .await;
+}
+
+/// Installs the chart of the previous release, whose default image tag is its `appVersion`.
+const PREVIOUS_CHART: &str = r#"
+helm package dist/previous/source/config/chart --app-version previous --destination previous
+helm install metric-autoscaler previous/*.tgz -n metric-autoscaler --create-namespace --wait \
+    --set prometheus.url=http://prometheus-operated.monitoring:9090
+"#;
+
+#[tokio::test]
+async fn an_upgrade_of_the_previous_chart_and_its_rollback_keep_the_history() {
+    with_unchecked_namespace("charts", async |ns| {
+        let reader = &ns.installation.reader;
+        ns.installation.uninstall().await;
+        reader.run(PREVIOUS_CHART).await;
+        led_by(ns, true).await;
+        let remembered = hold_by_a_window(ns).await;
+
+        reader.follow(&section(PAGE, "Upgrade")).await;
+        led_by(ns, false).await;
+        assert_eq!(memory(ns).await, remembered, "upgraded");
+
+        reader.follow(&section(PAGE, "Go back")[..1]).await;
+        led_by(ns, true).await;
+        assert_eq!(memory(ns).await, remembered, "rolled back");
+        assert_eq!(ns.sizes("web"), [3]);
         ns.installation.uninstall_chart().await;
         reader.run("kubectl delete -f dist/crds.yaml").await;
     })
@@ -93,11 +122,9 @@ async fn memory(ns: &TestNamespace) -> Value {
 
 /// The status after an edit.
 async fn edit(ns: &TestNamespace, spec: Value) -> Value {
-    // kubectl may remember a version that the older definitions do not have.
-    let kind = "metricautoscalers.v1alpha1.metricautoscaler.dev";
     let patch = json!({"spec": spec}).to_string();
     ns.installation
-        .kubectl(&["patch", kind, "web", "--type=merge", "-n", &ns.namespace, "-p", &patch])
+        .kubectl(&["patch", "mas", "web", "--type=merge", "-n", &ns.namespace, "-p", &patch])
         .await;
     eventually("the edit is evaluated", DEADLINE, || async {
         let object = ns.get("metricautoscaler", "web").await;

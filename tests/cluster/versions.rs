@@ -3,7 +3,7 @@
 //!
 //! The version before is the commit that the Makefile names, built and installed from its own files.
 
-use autoscaler_testkit::wait::{eventually, patiently};
+use autoscaler_testkit::wait::eventually;
 
 use crate::installation::{DEADLINE, PREVIOUS, repository};
 use crate::operator::{NAMESPACE, OPERATORS, Pod};
@@ -59,56 +59,30 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
     .await;
 }
 
-/// The table of `docs/guide/upgrade.md`: the newer definition, and the older operator.
+/// The table of `docs/guide/upgrade.md`: the newer CRD with the older operator.
 async fn the_version_before_holds_what_is_new(ns: &TestNamespace) {
-    let query = format!("prometheus: {{query: '{}'}}, target: {{averageValue: 1k}}", ns.query());
-    let cpu = "resource: {name: cpu, target: {averageValue: 1}}";
-    for (name, replicas, fields, told) in [
-        ("nameless", 1, format!("metrics: [{{{query}}}]"), "missing field `name`"),
-        (
-            "named",
-            1,
-            format!("metrics: [{{name: cpu, {cpu}}}]"),
-            "UnknownMetricKind",
-        ),
-        (
-            "sleeper",
-            0,
-            format!("minReplicas: 0, metrics: [{{name: load, {query}}}]"),
-            "spec.minReplicas",
-        ),
+    let query = format!("query: '{}'", ns.query());
+    let dotted = format!("prometheus: {{{query}, perPod: {{podLabel: k8s.pod.name}}}}");
+    let unchecked = format!("prometheus: {{{query}}}, dataChecks: Disabled");
+    for (name, fields, reason) in [
+        ("dotted", dotted, "InvalidSpec"),
+        ("unchecked", unchecked, "ValidMetricFound"),
     ] {
-        ns.workload("Deployment", name, replicas).await;
-        ns.beta("Deployment", name, &fields).await;
-        // Of the first it can write no status, only events.
-        patiently(&format!("{name} says {told}"), DEADLINE, || async {
-            let text = ns
-                .installation
-                .kubectl(&["describe", "mas", name, "--namespace", &ns.namespace])
-                .await;
-            text.contains(told).then_some(()).ok_or(text)
-        })
-        .await;
+        ns.workload("Deployment", name, 1).await;
+        let metrics = format!("metrics: [{{{fields}, target: {{averageValue: 1k}}}}]");
+        ns.beta("Deployment", name, &metrics).await;
+        ns.wait_told(name, reason).await;
         assert_eq!(ns.sizes(name), Vec::<u32>::new());
     }
 }
 
 async fn this_version_takes_it_up(ns: &TestNamespace) {
-    ns.wait_told("nameless", "ValidMetricFound").await;
-    ns.wait_told("named", "install metrics-server").await;
-    ns.wait_ready("Deployment", "sleeper", 1).await;
-    // As the guide says before the way back.
-    ns.installation
-        .kubectl(&[
-            "delete",
-            "mas",
-            "nameless",
-            "named",
-            "sleeper",
-            "--namespace",
-            &ns.namespace,
-        ])
-        .await;
+    // The spec is valid now, and no series has that label.
+    ns.wait_told("dotted", "MetricMissing").await;
+    let unchecked = ns.get("metricautoscaler", "unchecked").await;
+    assert_eq!(unchecked["spec"]["metrics"][0]["dataChecks"], "Disabled");
+    let delete = ["delete", "mas", "dotted", "unchecked", "--namespace", &ns.namespace];
+    ns.installation.kubectl(&delete).await;
 }
 
 /// All pods of the version before end, and others replace them. Those have not watched the Lease for as long as the pod of this

@@ -3,6 +3,7 @@
 
 mod brokers;
 mod cluster;
+mod format_1;
 mod guards;
 mod left_behind;
 mod races;
