@@ -47,6 +47,8 @@ impl OtlpSender {
 
 impl Drop for OtlpSender {
     fn drop(&mut self) {
+        // An exporter waits for the background runtime when it is dropped, so the task must not drop it.
+        lock(&self.resources).clear();
         self.task.abort();
     }
 }

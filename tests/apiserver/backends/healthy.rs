@@ -67,7 +67,7 @@ pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
         r#"redis_key_size{key="lists:default"}"#,
         r#"redis_key_size{key="lists:mail"}"#,
     );
-    let web = Workload::start(backend, Setup::workers(6)).await;
+    let web = Workload::start(backend, Setup { interval: 1, ..Setup::workers(6) }).await;
     let redis = web.exporter("redis", &[(default, 80.0), (mail, 3.0)]).await;
     let mut metric = metric(r#"sum(redis_key_size{namespace="shop",key=~"lists:.*"})"#);
     metric["whenMissing"] = json!("Zero");
@@ -79,30 +79,31 @@ pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
     with_repeated(4, 4, fill, follows(&web, |load| redis.set(default, load - 3.0))).await;
 }
 
-/// The oldest pod is replaced again and again. It has the most series for rare status codes, which carry no load.
+/// Gives a pod the series of so many more rare status codes, which carry no load.
+fn add_rare_series(pod: &Exporter, count: usize) {
+    let all = ["404", "400", "401", "409", "500", "503"].map(|status| REQUESTS.replace("200", status));
+    for series in all.iter().filter(|series| pod.value(series).is_none()).take(count) {
+        pod.set_rate(series, 0.0);
+    }
+}
+
+/// The oldest pod, which has the most series, is replaced again and again. In between, each pod gains a series.
 pub(crate) async fn replaced_pods_take_rare_series_along(backend: Backend) {
     let export = |pod: &Exporter, share: Share| {
+        if pod.value(REQUESTS).is_none() {
+            add_rare_series(pod, (share.rank..6).len());
+        }
         for uri in ["/orders", "/cart", "/search"] {
             pod.set_rate(&REQUESTS.replace("/orders", uri), share.even() / 3.0);
         }
-        for (status, _) in ["404", "400", "401", "409", "500", "503"]
-            .iter()
-            .zip(share.rank..share.pods)
-        {
-            pod.set_rate(&REQUESTS.replace("200", status), 0.0);
-        }
     };
-    let web = Workload::start(
-        backend,
-        Setup {
-            export,
-            ..Setup::serving(LOW)
-        },
-    )
-    .await;
+    let web = Workload::start(backend, Setup { export, ..Setup::serving(LOW) }).await;
     web.autoscale(1, metric(REQUEST_RATE)).await;
-    let replace = async |_| web.delete_pod(&web.pods()[0].name).await;
-    with_repeated(8, 32, replace, web.scales_to(2)).await;
+    let age = async |count| match count % 2 {
+        0 => web.delete_pod(&web.pods()[0].name).await,
+        _ => web.pods().iter().for_each(|pod| add_rare_series(&pod.instance, 1)),
+    };
+    with_repeated(8, 16, age, web.scales_to(2)).await;
     web.set_load(HIGHER);
     web.scales_to(3).await;
 }

@@ -25,7 +25,6 @@ use crate::test_env::{Operator, TestEnv};
 
 /// The seconds that stand for 5 minutes: ranges, look-backs, the idle time and the default stabilization window.
 pub(super) const RANGE: u32 = 20;
-const INTERVAL: u32 = 2;
 /// The longest wait for one step, which can include several ranges and windows.
 const DEADLINE: Duration = Duration::from_mins(3);
 
@@ -52,6 +51,8 @@ pub(super) struct Setup {
     pub(super) rule: Option<&'static str>,
     /// The stabilization window for scaling down, in seconds.
     pub(super) window: u32,
+    /// The seconds between evaluations. The default of 2 leaves queries more time than a fifteenth of 15 s would.
+    pub(super) interval: u32,
     /// A control plane instead of the shared one.
     pub(super) plane: Option<&'static ControlPlane>,
 }
@@ -68,6 +69,7 @@ impl Setup {
             delay: Duration::ZERO,
             rule: None,
             window: RANGE,
+            interval: 2,
             plane: None,
         }
     }
@@ -111,6 +113,7 @@ pub(super) struct Workload {
     pub(super) feed: Arc<Feed>,
     operator: Operator,
     window: u32,
+    interval: u32,
     pods: Arc<Mutex<Pods>>,
     observed: Arc<Mutex<Observed>>,
 }
@@ -140,6 +143,7 @@ impl Workload {
             operator: env.operator_with("operator", flag.as_deref().as_slice()).await,
             feed: Arc::new(Feed::start(&store, setup.delay.max(backend.delay())).await),
             window: setup.window,
+            interval: setup.interval,
             pods: Arc::new(Mutex::new(pods)),
             observed: Arc::default(),
             env,
@@ -265,7 +269,7 @@ impl Workload {
     /// Creates the autoscaler, for `min` to 10 replicas.
     pub(super) async fn autoscale(&self, min: u32, metric: Value) {
         let mut spec = json!({
-            "minReplicas": min, "intervalSeconds": INTERVAL, "metrics": [metric],
+            "minReplicas": min, "intervalSeconds": self.interval, "metrics": [metric],
             "behavior": {"scaleDown": {"stabilizationWindowSeconds": self.window}},
         });
         if min == 0 {
@@ -335,7 +339,7 @@ impl Workload {
     /// stabilization window and four more.
     pub(super) async fn holds(&self) {
         let evaluations = || self.operator.metric("metric_autoscaler_evaluations_total", "");
-        let enough = evaluations().await + f64::from(self.window / INTERVAL + 4);
+        let enough = evaluations().await + f64::from(self.window / self.interval + 4);
         patiently("further evaluations", DEADLINE, || async {
             self.assert_unchanged("a hold").await;
             evaluations().await >= enough
