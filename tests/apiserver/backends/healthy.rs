@@ -67,7 +67,14 @@ pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
         r#"redis_key_size{key="lists:default"}"#,
         r#"redis_key_size{key="lists:mail"}"#,
     );
-    let web = Workload::start(backend, Setup { interval: 1, ..Setup::workers(6) }).await;
+    let web = Workload::start(
+        backend,
+        Setup {
+            interval: 1,
+            ..Setup::workers(6)
+        },
+    )
+    .await;
     let redis = web.exporter("redis", &[(default, 80.0), (mail, 3.0)]).await;
     let mut metric = metric(r#"sum(redis_key_size{namespace="shop",key=~"lists:.*"})"#);
     metric["whenMissing"] = json!("Zero");
@@ -97,7 +104,14 @@ pub(crate) async fn replaced_pods_take_rare_series_along(backend: Backend) {
             pod.set_rate(&REQUESTS.replace("/orders", uri), share.even() / 3.0);
         }
     };
-    let web = Workload::start(backend, Setup { export, ..Setup::serving(LOW) }).await;
+    let web = Workload::start(
+        backend,
+        Setup {
+            export,
+            ..Setup::serving(LOW)
+        },
+    )
+    .await;
     web.autoscale(1, metric(REQUEST_RATE)).await;
     let age = async |count| match count % 2 {
         0 => web.delete_pod(&web.pods()[0].name).await,
