@@ -43,11 +43,11 @@ async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
 }
 
 /// Installs the chart of the previous release, whose default image tag is its `appVersion`.
-const PREVIOUS_CHART: &str = r#"
+const PREVIOUS_CHART: &str = r"
 helm package dist/previous/source/config/chart --app-version previous --destination previous
 helm install metric-autoscaler previous/*.tgz -n metric-autoscaler --create-namespace --wait \
     --set prometheus.url=http://prometheus-operated.monitoring:9090
-"#;
+";
 
 #[tokio::test]
 async fn an_upgrade_of_the_previous_chart_and_its_rollback_keep_the_history() {

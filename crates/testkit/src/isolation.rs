@@ -170,7 +170,10 @@ pub(crate) fn enable_controllers(name: &str) -> io::Result<()> {
     }
     for directory in [root, &root.join(name)] {
         let available = fs::read_to_string(directory.join("cgroup.controllers"))?;
-        let enable = Vec::from_iter(available.split_whitespace().map(|controller| format!("+{controller}")));
+        let enable = available
+            .split_whitespace()
+            .map(|controller| format!("+{controller}"))
+            .collect::<Vec<_>>();
         let file = directory.join("cgroup.subtree_control");
         fs::write(&file, enable.join(" "))
             .map_err(|error| io::Error::new(error.kind(), format!("failed to write {}: {error}", file.display())))?;

@@ -122,7 +122,11 @@ impl Feed {
     pub(super) fn add(&self, instance: &Instance) {
         match &self.collector {
             Collector::Scraper { targets, .. } => {
-                let labels = Vec::from_iter(instance.labels.iter().map(|(name, value)| (&**name, &**value)));
+                let labels = instance
+                    .labels
+                    .iter()
+                    .map(|(name, value)| (&**name, &**value))
+                    .collect::<Vec<_>>();
                 targets.add(instance.job, instance.address(), &labels).unwrap();
             }
             Collector::Otlp(sender) => {

@@ -78,7 +78,7 @@ impl Pods {
     }
 
     pub(super) fn share_load(&self) {
-        let running = Vec::from_iter(self.all.iter().filter(|pod| !pod.has_failed));
+        let running = self.all.iter().filter(|pod| !pod.has_failed).collect::<Vec<_>>();
         let (load, pods) = (self.load, u32::try_from(running.len()).unwrap());
         for (rank, pod) in (0..).zip(running) {
             (self.export)(&pod.instance, Share { load, pods, rank });

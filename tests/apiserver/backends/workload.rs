@@ -123,11 +123,11 @@ impl Workload {
     pub(super) async fn start(backend: Backend, setup: Setup) -> Self {
         let plane = match setup.plane {
             Some(own) => own,
-            None => plane().await,
+            None => Box::pin(plane()).await,
         };
-        let mut env = TestEnv::on(plane, "backend").await;
+        let mut env = Box::pin(TestEnv::on(plane, "backend")).await;
         env.create_workload("Deployment", "web", setup.replicas).await;
-        let store = Store::start(backend, setup.rule, &env.directory).await;
+        let store = Box::pin(Store::start(backend, setup.rule, &env.directory)).await;
         env.proxy = Arc::new(FaultProxy::start(store.query_address()));
         env.source = Some(env.proxy.url());
         let flag = backend.parameter();
@@ -157,7 +157,7 @@ impl Workload {
     fn start_watches(&self) {
         let pods = Arc::clone(&self.pods);
         watch(self.api::<Pod>(), "app=web", move |pod, exists| {
-            pods.lock().unwrap().observe(&pod, exists)
+            pods.lock().unwrap().observe(&pod, exists);
         });
         let observed = Arc::clone(&self.observed);
         watch(self.api::<Deployment>(), "", move |deployment, _| {
@@ -230,7 +230,7 @@ impl Workload {
 
     /// Replaces all pods, without extra pods in between, and returns when the old ones are gone.
     pub(super) async fn roll_out(&self) {
-        let old = BTreeSet::from_iter(self.pods().into_iter().map(|pod| pod.name));
+        let old = self.pods().into_iter().map(|pod| pod.name).collect::<BTreeSet<_>>();
         let patch = Patch::Merge(json!({"spec": {
             "strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": "50%"}},
             "template": {"metadata": {"annotations": {"version": "next"}}},
@@ -369,7 +369,15 @@ impl Workload {
             (observed.replicas.clone(), observed.status.clone())
         };
         let mut text = String::new();
-        for query in BTreeSet::from_iter(self.env.proxy.queries().into_iter().rev().take(40)) {
+        for query in self
+            .env
+            .proxy
+            .queries()
+            .into_iter()
+            .rev()
+            .take(40)
+            .collect::<BTreeSet<_>>()
+        {
             let response = self.store.query(&query).await.map(|response| response.to_string());
             writeln!(text, "{query}\n{}\n", response.unwrap_or_else(|error| error)).unwrap();
         }

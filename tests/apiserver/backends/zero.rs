@@ -56,8 +56,14 @@ pub(crate) async fn or_vector_zero(backend: Backend) {
 /// The lag for each consumer is +Inf until the first pod has joined its group, which takes longer than the idle time.
 pub(crate) async fn infinity_is_work(backend: Backend) {
     const MEMBERS: &str = "kafka_consumergroup_members";
-    let partitions = Vec::from_iter((0..6).map(|number| format!(r#"kafka_consumergroup_lag{{partition="{number}"}}"#)));
-    let idle = Vec::from_iter(partitions.iter().map(|lag| (lag.as_str(), 0.0)).chain([(MEMBERS, 0.0)]));
+    let partitions = (0..6)
+        .map(|number| format!(r#"kafka_consumergroup_lag{{partition="{number}"}}"#))
+        .collect::<Vec<_>>();
+    let idle = partitions
+        .iter()
+        .map(|lag| (lag.as_str(), 0.0))
+        .chain([(MEMBERS, 0.0)])
+        .collect::<Vec<_>>();
     let web = Workload::start(backend, Setup::workers(1)).await;
     let kafka = web.exporter("kafka", &idle).await;
     let mut metric = zero_when_missing(
