@@ -49,6 +49,7 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     // The result needs 1 replica, and the two pods add 2.
     web.set_load(60.0);
     web.scales_to(3).await;
+    web.wait_reason("ScaleDownLimitedByMetric", "").await;
     web.holds().await;
     for pod in lost {
         pod.instance.fail(false);

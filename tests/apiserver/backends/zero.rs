@@ -1,10 +1,12 @@
 //! Scaling to zero: when the last replica goes, when it stays, and what wakes the target (R4, R25).
 
+use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::feed::Instance;
 use super::store::{Backend, RECORDED};
 use super::workload::{QUEUE, REQUEST_RATE, Setup, Workload, metric};
+use crate::test_env::DEADLINE;
 
 /// A Redis list, which has no series while it is empty.
 const JOBS: &str = r#"redis_key_size{key="lists:jobs"}"#;
@@ -87,6 +89,8 @@ pub(super) async fn query_never_had_series(backend: Backend) {
     let redis = web.exporter("redis-a", &[]).await;
     web.autoscale(0, zero_when_missing(JOB_COUNT)).await;
     sleeps_and_wakes(&web, &redis).await;
+    let is_warned = || async { web.env.events("web", "MetricNeverSeen").await.len() == 1 };
+    eventually("one warning", DEADLINE, is_warned).await;
 }
 
 /// The proof for `Zero` fails while the exporter is down.
