@@ -15,7 +15,8 @@ where
 {
     let parameters = WatchParams::default().labels(selector);
     tokio::spawn(async move {
-        let mut version = String::new();
+        // "0" starts from the API server's cache as it is. Without a version, a busy server can time out.
+        let mut version = "0".to_owned();
         loop {
             let mut events = Box::pin(api.watch(&parameters, &version).await.unwrap());
             while let Some(event) = events.try_next().await.unwrap() {

@@ -15,6 +15,7 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use super::feed::{Feed, Instance};
 use super::pods::{Export, MonitoredPod, Pods, Share};
@@ -121,6 +122,9 @@ pub(super) struct Workload {
 impl Workload {
     /// Starts the backend, the Deployment and the operator, but creates no autoscaler yet.
     pub(super) async fn start(backend: Backend, setup: Setup) -> Self {
+        // Starting is the expensive part of a run, and must not starve the runs that are measuring.
+        static STARTS: Semaphore = Semaphore::const_new(4);
+        let _permit = STARTS.acquire().await.unwrap();
         let plane = match setup.plane {
             Some(own) => own,
             None => Box::pin(plane()).await,
