@@ -25,7 +25,7 @@ use futures::{StreamExt, stream};
 use store::Backend::{self, Otlp, RemoteWrite, Scrape, Thanos, VictoriaMetrics};
 
 /// The number of concurrent runs. They mostly wait, and two cores can carry this many.
-const CONCURRENT: usize = 24;
+const CONCURRENT: usize = 20;
 
 /// Backends that cannot show a situation, and why.
 type Exception = (&'static [Backend], &'static str);

@@ -12,9 +12,11 @@ use autoscaler_testkit::otlp::OtlpSender;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::remote_write::{self, TimeSeries};
 use autoscaler_testkit::scrape_targets::ScrapeTargets;
+use autoscaler_testkit::wait::eventually;
 use serde_json::json;
 
 use super::store::{Backend, Store};
+use crate::test_env::DEADLINE;
 
 /// The seconds of history that established series have. The operator's checks look back 5 minutes and a range.
 const HISTORY: u64 = 480;
@@ -133,6 +135,13 @@ impl Feed {
                 let attributes = instance.labels_with("service.name", "service.instance.id");
                 sender.add(Arc::clone(&instance.exporter), attributes);
             }
+        }
+    }
+
+    /// Waits for a complete scrape. A scraper writes staleness markers only for series that it has seen itself.
+    pub(super) async fn wait_scraped(&self, instance: &Instance) {
+        if let Collector::Scraper { .. } = self.collector {
+            eventually("a second scrape", DEADLINE, || async { instance.scrapes() >= 2 }).await;
         }
     }
 

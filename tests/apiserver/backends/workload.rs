@@ -124,7 +124,7 @@ impl Workload {
     pub(super) async fn start(backend: Backend, setup: Setup) -> Self {
         // Starting is the expensive part of a run, and must not starve the runs that are measuring.
         static STARTS: Semaphore = Semaphore::const_new(4);
-        let _permit = STARTS.acquire().await.unwrap();
+        let permit = STARTS.acquire().await.unwrap();
         let plane = match setup.plane {
             Some(own) => own,
             None => Box::pin(plane()).await,
@@ -153,6 +153,7 @@ impl Workload {
             env,
             store,
         };
+        drop(permit);
         workload.start_watches();
         workload.monitor_pods(&setup).await;
         workload
@@ -189,6 +190,9 @@ impl Workload {
             self.feed.add(&pod.instance);
         }
         self.pods.lock().unwrap().feed = Some(Arc::clone(&self.feed));
+        for pod in self.pods() {
+            self.feed.wait_scraped(&pod.instance).await;
+        }
     }
 
     fn api<K>(&self) -> Api<K>
@@ -254,6 +258,7 @@ impl Workload {
     pub(super) async fn monitor(&self, instance: &Instance) {
         instance.write_history(&self.store).await;
         self.feed.add(instance);
+        self.feed.wait_scraped(instance).await;
     }
 
     /// Returns a monitored exporter outside the Deployment, which has long had these gauges.
