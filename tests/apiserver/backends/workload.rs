@@ -91,11 +91,9 @@ pub(super) fn serve(pod: &Exporter, share: Share) {
 
 /// Returns a metric with a target of 50 per replica.
 pub(super) fn metric(query: &str) -> Value {
-    let mut metric = json!({"name": "load", "prometheus": {"query": query}, "target": {"averageValue": 50}});
-    if !query.contains('[') {
-        metric["prometheus"]["lookBackSeconds"] = json!(RANGE);
-    }
-    metric
+    // Without `lookBackSeconds`, a selector without a range would look back the full 5 minutes.
+    let prometheus = json!({"query": query, "lookBackSeconds": RANGE});
+    json!({"name": "load", "prometheus": prometheus, "target": {"averageValue": 50}})
 }
 
 /// The results of the watches.
