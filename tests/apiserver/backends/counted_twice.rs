@@ -9,10 +9,20 @@ use super::pods::Share;
 use super::store::Backend;
 use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, Setup, Workload, metric};
 
+/// The operator scales up if a corrected query times out, so these situations give the queries more time.
+const INTERVAL: u32 = 4;
+
 /// On VictoriaMetrics, the rate of an ended series counts in full while the range has its samples. Neither a rollout
 /// nor a scale-down may cause a scale-up.
 pub(super) async fn rates_of_ended_pods(backend: Backend) {
-    let web = Workload::start(backend, Setup::serving(290.0)).await;
+    let web = Workload::start(
+        backend,
+        Setup {
+            interval: INTERVAL,
+            ..Setup::serving(290.0)
+        },
+    )
+    .await;
     web.autoscale(1, metric(REQUEST_RATE)).await;
     web.wait_reading("Fresh").await;
     web.roll_out().await;
@@ -35,6 +45,7 @@ pub(super) async fn ended_series_linger(backend: Backend) {
         backend,
         Setup {
             export,
+            interval: INTERVAL,
             ..Setup::serving(290.0)
         },
     )
