@@ -11,6 +11,8 @@ use super::workload::{QUEUE, QUEUE_LENGTH, RANGE, REQUEST_RATE, REQUESTS, Setup,
 
 /// Needs 6 replicas, even if a rate reads 15 % too low.
 const HIGH: f64 = 310.0;
+/// Most of the load. A late rate reaches this, and half of the series do not.
+const MOST: f64 = 220.0;
 /// Needs 2 replicas.
 const LOW: f64 = 90.0;
 const BLOCKED: &str = "ScaleDownBlockedByMetric";
@@ -23,9 +25,9 @@ async fn start(backend: Backend, setup: Setup) -> Workload {
     Workload::start(backend, Setup { window: 6, ..setup }).await
 }
 
-/// Creates the autoscaler, and waits until it reads the whole load.
+/// Creates the autoscaler, and waits until it has a reading of all series.
 async fn autoscale(web: &Workload, query: &str) {
-    web.wait_result(query, |load| load > Some(0.85 * HIGH)).await;
+    web.wait_result(query, |load| load > Some(MOST)).await;
     web.autoscale(1, metric(query)).await;
     web.wait_reading("Fresh").await;
 }
@@ -63,7 +65,7 @@ pub(super) async fn own_pod_is_not_scraped_with_a_value_target(backend: Backend)
     let web = start(backend, Setup::serving(HIGH)).await;
     let mut metric = metric(REQUEST_RATE);
     metric["target"] = json!({"value": 300});
-    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
     web.autoscale(1, metric).await;
     web.wait_reading("Fresh").await;
     let lost = &web.pods()[0].instance;
@@ -126,7 +128,7 @@ pub(super) async fn scrapes_resume(backend: Backend) {
         .await;
     web.holds().await;
     pods[1].fail(false);
-    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
     web.holds().await;
     for pod in &pods {
         pod.set_rate(REQUESTS, LOW / 2.0);
@@ -170,7 +172,7 @@ pub(super) async fn store_restarts(backend: Backend) {
     web.wait_reading("Failed").await;
     web.holds().await;
     web.store.server().start().await.unwrap();
-    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
@@ -187,7 +189,7 @@ pub(super) async fn range_is_not_full(backend: Backend) {
     )
     .await;
     web.autoscale(1, metric(REQUEST_RATE)).await;
-    web.wait_result(REQUEST_RATE, |load| load > Some(0.85 * HIGH)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
