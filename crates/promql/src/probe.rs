@@ -271,7 +271,13 @@ impl Probe<'_> {
 
     /// Returns the age of a sample, by an aggregation over the timestamps of the series.
     fn age(&self, aggregation: &str, labels: &[&str], leaf: &Leaf) -> String {
-        let times = self.by(aggregation, labels, &leaf.told_by("timestamp", NOW));
+        // The `timestamp` of VictoriaMetrics ignores staleness markers.
+        let times = format!(
+            "{} and {}",
+            leaf.told_by("timestamp", NOW),
+            leaf.selector.instant(leaf.offset)
+        );
+        let times = self.by(aggregation, labels, &times);
         format!("time() - ({}) - {times}", leaf.offset.as_secs_f64())
     }
 
