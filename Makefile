@@ -70,7 +70,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 40 minutes o
 
 .PHONY: test-all
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
-	@$(EACH); each test test-backends test-oldest test-cluster model-check release test-release
+	@$(EACH); each doc test test-backends test-oldest test-cluster model-check release test-release
 
 ##@ Parts of them
 
@@ -148,9 +148,8 @@ $(OLDEST):
 test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is supported (needs micromamba, mamba or conda)
 	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(PROGRAMS)/demo
 
-# What runs while the nodes wait, and what follows the nodes meanwhile.
+# What runs while the nodes wait.
 BESIDE ?= test-membership test-takeover test-rabbitmq
-AFTER_NODES ?=
 
 .PHONY: test-cluster
 test-cluster: node-packages previous ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
@@ -162,7 +161,7 @@ else
 	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
 	$(EACH); \
-	each test-nodes $(AFTER_NODES) >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
+	each test-nodes >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
 	each $(BESIDE) || failed=1; \
 	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \
 	each test-crash-walk || failed=1; test -z "$$failed"

@@ -57,10 +57,7 @@ async fn r30_a_pick_that_cannot_work_says_why() {
             "service",
             "no series of the answer has the label service, and series picks by labels: aggregate with sum by (service)",
         ),
-        (
-            "app.kubernetes.io/name",
-            "\"app.kubernetes.io/name\" is not the name of a Prometheus label",
-        ),
+        ("service name", "\"service name\" is not the name of a Prometheus label"),
     ] {
         let fields = picking(&env.load(), &json!({label: "web"}));
         env.typed("apply -f -", &env.beta("StatefulSet", "web", fields))

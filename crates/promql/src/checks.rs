@@ -171,11 +171,9 @@ pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods
         }
     };
     let (stale, has_fresh) = by_age(&selectors, context.max_sample_age);
-    // A stale rate has faded. Beside a fresh selector it may hide load, but it cannot cause a scale-up.
-    if let Some(oldest) = stale
-        .first()
-        .filter(|_| !has_fresh || stale.iter().any(|it| it.leaf.lingers))
-    {
+    // A stale rate has faded. Added to a fresh selector it may hide load, but it cannot cause a scale-up.
+    let has_only_faded = has_fresh && !plan.has_inverse && !stale.iter().any(|it| it.leaf.lingers);
+    if let Some(oldest) = stale.first().filter(|_| !has_only_faded) {
         let (age, limit) = (oldest.age().unwrap_or_default(), context.max_sample_age);
         return Checked {
             causes: vec![oldest.stale_samples()],

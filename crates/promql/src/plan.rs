@@ -133,6 +133,7 @@ impl PlanError {
 
 /// What a query reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties of a query")]
 pub struct QueryPlan {
     /// Its selectors; at least one, at most [`MAX_LEAVES`].
     pub leaves: Vec<Leaf>,
@@ -146,6 +147,8 @@ pub struct QueryPlan {
     pub relabelled: BTreeSet<String>,
     /// Whether it can return a number without any series, as `... or vector(0)` does.
     pub has_constant: bool,
+    /// Whether it divides by series or subtracts them.
+    pub has_inverse: bool,
     /// Whether it joins its series with the readiness of their pods.
     pub joins_readiness: bool,
 }
@@ -299,6 +302,7 @@ fn parse(query: &Lifted<'_>) -> Result<QueryPlan, PlanError> {
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
         has_constant: shape::has_constant(&expression),
+        has_inverse: shape::has_inverse(&expression),
         joins_readiness: shape::joins_readiness(&expression, query),
     })
 }

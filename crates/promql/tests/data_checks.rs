@@ -296,6 +296,8 @@ async fn r1_a_rate_that_has_ended_beside_a_fresh_one_does_not_block_a_scale_up()
         let query = format!("sum(rate(requests[2m])) + (sum({other}) or vector(0))");
         assert_eq!(outcome(&source.check(&query, &context).await), expected, "{other}");
     }
+    let ratio = source.check("sum(load) / sum(rate(pushed[5m]))", &context).await;
+    assert_eq!(outcome(&ratio), "Stale StaleSamples");
 }
 
 #[tokio::test]

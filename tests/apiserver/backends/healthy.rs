@@ -192,6 +192,8 @@ pub(super) async fn rate_is_late(backend: Backend) {
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
+    web.set_load(290.0);
+    web.scales_to(6).await;
 }
 
 /// The mean duration of no requests is NaN. With pushed data, fresh series are the only proof that it means no load.

@@ -117,7 +117,7 @@ async fn r4_what_is_not_a_number_holds_the_size_and_is_named(#[case] name: &'sta
     let said = Said {
         reason: "MetricNotANumber",
         class: "NotANumber",
-        text: "not a number",
+        text: if value > 0.0 { "+Inf is work" } else { "not a number" },
     };
     let begins = async || workload.set_load(value).await;
     held_until_over(&workload, &said, begins, async || workload.set_load(LITTLE).await).await;

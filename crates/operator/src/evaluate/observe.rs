@@ -7,7 +7,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Readiness, Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Details, Observation, Replicas, Rollout, Standing, Target, TargetKind};
+use autoscaler_core::{Details, History, Observation, Replicas, Rollout, Standing, Target, TargetKind};
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
@@ -57,8 +57,8 @@ pub(crate) struct Seen {
     pub details: Details,
     /// The pods whose metrics count, if a metric needs them. The target may not own them: never write to them (R10).
     pub pods: Result<Option<Vec<OwnPod>>, PodsError>,
-    /// The replicas that were Ready and are not.
-    pub readiness: Readiness,
+    /// The history before this evaluation, if a query needs it at every evaluation.
+    pub history: Option<Box<History>>,
     /// Where the queries went.
     pub sources: Chosen,
     /// The target as found.
@@ -214,11 +214,12 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             EffectiveMode::DryRun | EffectiveMode::Paused => Standing::Reports,
         },
     };
+    let needs_history = spec.queries().any(|metric| metric.checks.needs_target_at_rest());
     Ok(Seen {
         observation,
         details: Details::default(),
         pods,
-        readiness: memory.history.readiness.clone(),
+        history: needs_history.then(|| Box::new(memory.history.clone())),
         sources: memory.sources.clone(),
         target,
         reference,

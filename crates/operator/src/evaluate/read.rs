@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use autoscaler_core::{Details, Failure, FailureClass, Finding, History, MetricReading, Reading, Replicas, TargetKind};
+use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind};
 use futures::future::join_all;
 
 use super::observe::Seen;
@@ -100,12 +100,9 @@ async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: Wh
     };
     let pods = pods.iter().map(|own| own.pod.name.as_str()).collect();
     // Most queries need the target only when they are probed.
-    let context = if metric.checks.needs_target_at_rest() {
-        let mut history = History::default();
-        history.readiness.clone_from(&seen.readiness);
-        Cow::Owned(probe_context(seen, metric, &history))
-    } else {
-        Cow::Borrowed(&metric.checks)
+    let context = match seen.history.as_deref().filter(|_| metric.checks.needs_target_at_rest()) {
+        Some(history) => Cow::Owned(probe_context(seen, metric, history)),
+        None => Cow::Borrowed(&metric.checks),
     };
     let measured = prometheus.measure(&metric.query, &pods, &context, when.deadline).await;
     let (reading, findings) = to_reading(seen, metric, measured.checked);

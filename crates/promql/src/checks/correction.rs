@@ -32,8 +32,11 @@ pub(super) async fn for_delay<S: Store>(
             return None;
         }
     };
-    // A ratio can be NaN at that time, which is no load.
-    let at_newest = number(&corrected)?;
+    let Some(at_newest) = number(&corrected) else {
+        let range = latest.leaf.look_back;
+        checked.hold(Cause::RangeNotFull { selector, range }, context);
+        return None;
+    };
     let (Reading::Fresh { value, .. } | Reading::Partial { value, .. }) = &mut checked.reading else {
         return None;
     };

@@ -28,6 +28,16 @@ pub(super) fn joins_readiness(expression: &Expr, query: &Lifted<'_>) -> bool {
     })
 }
 
+/// Returns whether the query divides by series or subtracts them, so that lost samples can raise its result.
+pub(super) fn has_inverse(expression: &Expr) -> bool {
+    any_part(expression, |part| match part {
+        Expr::Binary(binary) => {
+            ["/", "-"].contains(&binary.op.to_string().as_str()) && !matches!(*binary.rhs, Expr::NumberLiteral(_))
+        }
+        other => matches!(other, Expr::Unary(_)),
+    })
+}
+
 fn any_part(expression: &Expr, is_sought: impl Fn(&Expr) -> bool) -> bool {
     let mut expression = expression.clone();
     let mut left = vec![&mut expression];

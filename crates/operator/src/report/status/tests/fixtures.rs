@@ -76,7 +76,7 @@ pub(super) fn decided_on<const N: usize>(
     let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
     let namespace = "default".to_owned();
     let seen = Seen {
-        readiness: autoscaler_core::history::Readiness::default(),
+        history: None,
         details: autoscaler_core::Details::default(),
         pods: Ok(None),
         sources: autoscaler.memory.sources.clone(),
