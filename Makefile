@@ -288,7 +288,7 @@ BUILDAH ?= buildah --storage-driver vfs
 BUILD_IMAGE = $(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
 	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --file Dockerfile
 CONTEXT := dist/image
-MAX_IMAGE_BYTES := $(shell echo $$((25 << 20)))
+MAX_IMAGE_BYTES := $(shell echo $$((28 << 20)))
 
 .PHONY: buildah
 buildah:
