@@ -1,7 +1,7 @@
 //! Step 3: the core decides how many. Pure.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, Quantity, decide_with};
+use autoscaler_core::{Cause, Decision, Finding, History, MetricReading, Policy, Quantity, decide_with};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::memory::Memory;
@@ -80,6 +80,8 @@ impl Plan {
     /// Remembers a decision.
     pub(crate) fn decided(decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
         memory.history = decided.decision.history.clone();
+        let mut findings = decided.decision.trail.findings.iter();
+        memory.has_late_samples = findings.any(|it| matches!(it.cause, Cause::LateSamples { result: Some(_), .. }));
         let seen = &decided.seen;
         // Somebody has just taken our change back once too often: this evaluation must not be the next round.
         if seen.mode == EffectiveMode::Active
