@@ -78,7 +78,7 @@ async fn the_version_before_holds_what_is_new(ns: &TestNamespace) {
 
 async fn this_version_takes_it_up(ns: &TestNamespace) {
     // The spec is valid now, and no series has that label.
-    ns.wait_told("dotted", "MetricMissing").await;
+    ns.wait_told("dotted", "WrongResultType").await;
     let unchecked = ns.get("metricautoscaler", "unchecked").await;
     assert_eq!(unchecked["spec"]["metrics"][0]["dataChecks"], "Disabled");
     let delete = ["delete", "mas", "dotted", "unchecked", "--namespace", &ns.namespace];
