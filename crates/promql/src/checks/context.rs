@@ -10,7 +10,7 @@ use crate::probe::PodNames;
 const AFTER_SCALE_DOWN: SignedDuration = SignedDuration::from_mins(6);
 
 /// A removed pod stays in `up` for its grace period and two scrapes.
-const STOPPING: SignedDuration = SignedDuration::from_mins(2);
+const STAYS_IN_UP: SignedDuration = SignedDuration::from_mins(2);
 
 /// The settings of a metric, and its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,7 +96,7 @@ impl Workload {
         let mut scale_downs = changes.as_slice().iter().filter(|change| change.to < change.from);
         let before = |within| changes.replicas_before(within, now, replicas);
         let stopping = Replicas::new(
-            before(look_back.min(STOPPING))
+            before(look_back.min(STAYS_IN_UP))
                 .with_targets
                 .get()
                 .saturating_sub(replicas.get()),

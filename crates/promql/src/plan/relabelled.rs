@@ -5,17 +5,15 @@ use std::collections::BTreeSet;
 use promql_parser::parser::{BinaryExpr, Call, Expr, VectorMatchCardinality};
 
 use super::literals::Lifted;
-use super::rewritten::parts;
+use super::rewritten::visit;
 
 /// Those of `label_replace` and `label_join`, and those that a join takes from its other side.
 pub(super) fn labels(expression: &Expr, query: &Lifted<'_>) -> BTreeSet<String> {
-    let (mut expression, mut labels) = (expression.clone(), BTreeSet::new());
-    let mut left = vec![&mut expression];
-    while let Some(part) = left.pop() {
+    let mut labels = BTreeSet::new();
+    visit(&mut expression.clone(), |part| {
         let written = set_by(part).iter().map(|label| query.literal(label).unwrap_or(label));
         labels.extend(written.map(|label| label.trim_matches(['"', '\'', '`']).to_owned()));
-        left.extend(parts(part));
-    }
+    });
     labels
 }
 

@@ -43,13 +43,11 @@ pub(super) fn rewritten(
 
 /// Sorts the matchers of every selector, as the parser does when it prints them.
 fn sorted(mut expression: Expr) -> Expr {
-    let mut left = vec![&mut expression];
-    while let Some(part) = left.pop() {
+    visit(&mut expression, |part| {
         if let Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) = part {
             vs.matchers.matchers.sort_by_cached_key(ToString::to_string);
         }
-        left.extend(parts(part));
-    }
+    });
     expression
 }
 
@@ -62,6 +60,15 @@ fn take_out(part: &mut Expr, texts: &mut Vec<String>, replace: &mut dyn FnMut(&E
     }
     for part in parts(part) {
         take_out(part, texts, replace);
+    }
+}
+
+/// Calls `each` for an expression and for everything in it.
+pub(super) fn visit(expression: &mut Expr, mut each: impl FnMut(&mut Expr)) {
+    let mut left = vec![expression];
+    while let Some(part) = left.pop() {
+        each(part);
+        left.extend(parts(part));
     }
 }
 

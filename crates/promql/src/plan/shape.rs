@@ -4,7 +4,7 @@ use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{Expr, LabelModifier};
 
 use super::literals::Lifted;
-use super::rewritten::parts;
+use super::rewritten::visit;
 
 /// Returns whether the query can return a number without any series, as `... or vector(0)` does.
 pub(super) fn has_constant(expression: &Expr) -> bool {
@@ -39,13 +39,7 @@ pub(super) fn has_inverse(expression: &Expr) -> bool {
 }
 
 fn any_part(expression: &Expr, is_sought: impl Fn(&Expr) -> bool) -> bool {
-    let mut expression = expression.clone();
-    let mut left = vec![&mut expression];
-    while let Some(part) = left.pop() {
-        if is_sought(part) {
-            return true;
-        }
-        left.extend(parts(part));
-    }
-    false
+    let mut is_found = false;
+    visit(&mut expression.clone(), |part| is_found = is_found || is_sought(part));
+    is_found
 }
