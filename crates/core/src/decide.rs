@@ -32,7 +32,7 @@ use jiff::Timestamp;
 
 use crate::decision::{Asked, Trail};
 use crate::history::{LastReplica, Sleep};
-use crate::{Decision, Details, Direction, History, Limit, Observation, Policy, Replicas, Standing};
+use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing};
 
 /// Decides how many replicas there should be now.
 ///
@@ -152,6 +152,9 @@ impl<'a> Pipeline<'a> {
     fn finish(mut self, desired: Replicas) -> Decision {
         self.history.last_replicas = Some(self.current);
         self.history.acting = self.observation.standing == Standing::Acts && self.trail.asked != Asked::Disabled;
+        self.needs_probe |= self.doubts_a_steady_reading();
+        let is_corrected = |finding: &Finding| matches!(finding.cause, Cause::LateSamples { result: Some(_), .. });
+        self.history.has_late_samples = self.trail.findings.iter().any(is_corrected);
         let next_change = if self.needs_probe || desired != self.current {
             None
         } else {

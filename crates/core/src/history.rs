@@ -53,6 +53,8 @@ pub struct History {
     pub readiness: Readiness,
     /// Per metric whose result lacks the load of some pods: since when (R2). Stored by itself.
     pub estimated_since: BTreeMap<String, Timestamp>,
+    /// Whether the last decision corrected a result for late samples. The next result then reads low too. Not stored.
+    pub has_late_samples: bool,
     /// Whether the target sleeps, or is about to. Stored by itself.
     pub sleep: Sleep,
     /// When memory was found to be incomplete, until the windows have filled again (R16).

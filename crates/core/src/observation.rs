@@ -36,6 +36,8 @@ pub struct Details {
     pub would_wake: Option<bool>,
     /// The metrics whose result is +Inf, which is work and never 0 (R4, R25).
     pub infinite: Vec<String>,
+    /// The metrics whose query can return a constant without any series, as `... or vector(0)` does (R4).
+    pub with_constant: Vec<String>,
     /// What the data checks found behind the readings.
     pub findings: Vec<Finding>,
 }

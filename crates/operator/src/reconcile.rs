@@ -135,7 +135,7 @@ async fn evaluate(
 
     let has_goal = autoscaler.membership.goal().is_some();
     let mut decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
-    if decided.needs_probe() || autoscaler.memory.has_late_samples {
+    if decided.needs_probe() {
         let (probed, resized) = beside_members(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
         let seen = decided.probed(probed).resized(resized);
         decided = Decided::of(seen, &autoscaler.memory.history, has_goal);

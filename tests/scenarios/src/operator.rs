@@ -261,6 +261,7 @@ fn through_text(history: &History) -> History {
     back.growth = until(&history.growth).growth;
     back.readiness = Readiness::decode(&history.readiness.encode());
     back.estimated_since.clone_from(&history.estimated_since);
+    back.has_late_samples = history.has_late_samples;
     back
 }
 

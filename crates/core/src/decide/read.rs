@@ -47,6 +47,19 @@ pub(super) fn any_unprobed(observation: &Observation) -> bool {
 }
 
 impl Pipeline<'_> {
+    /// Returns whether a reading needs a probe even if it asks for no change.
+    ///
+    /// A late rate reads low (R2). A 0 may come from `or vector(0)`, and its failed proof would end a countdown or start
+    /// the fallback (R4).
+    pub(super) fn doubts_a_steady_reading(&self) -> bool {
+        let relies_on_zero = self.history.sleep.idle_since.is_some() || self.policy.fallback.is_some();
+        let may_be_constant = |metric: &MetricReading| {
+            metric.reading.value() == Some(Quantity::ZERO) && self.details.with_constant.contains(&metric.name)
+        };
+        let mut unprobed = self.observation.readings.iter().filter(|it| it.reading.is_unprobed());
+        unprobed.any(|metric| self.history.has_late_samples || relies_on_zero && may_be_constant(metric))
+    }
+
     pub(super) fn read_and_merge(&mut self) -> Merged {
         let mut steps = Vec::with_capacity(self.policy.metrics.len());
         for metric in &self.policy.metrics {

@@ -17,8 +17,6 @@ pub(crate) struct Memory {
     pub history: History,
     /// Whether the next leader needs the readiness in the history.
     pub stores_readiness: bool,
-    /// Whether the last decision corrected a result for late samples. The next result then reads low too.
-    pub has_late_samples: bool,
     /// The target that it belongs to.
     pub target_uid: Option<String>,
     /// The sources whose numbers it is made of. Held here, a tenant's client keeps what it knows between evaluations.
@@ -57,7 +55,6 @@ impl Memory {
         history.estimated_since = estimated.collect();
         Self {
             history,
-            has_late_samples: false,
             stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
             sources: Chosen::remembered(status.sources.clone()),

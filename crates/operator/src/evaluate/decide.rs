@@ -1,11 +1,11 @@
 //! Step 3: the core decides how many. Pure.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Cause, Decision, Finding, History, MetricReading, Policy, Quantity, decide_with};
+use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, decide_with};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 
 /// What is to be done.
 #[derive(Debug)]
@@ -49,21 +49,7 @@ impl Decided {
 
     /// Whether it would change the size on readings that nobody has looked behind.
     pub(crate) fn needs_probe(&self) -> bool {
-        self.decision.needs_probe
-            || self.free.as_ref().is_some_and(|free| free.needs_probe)
-            || self.relies_on_a_constant()
-    }
-
-    /// Returns whether a 0 may come from `or vector(0)`, and a failed proof would end a countdown or start the fallback (R4).
-    fn relies_on_a_constant(&self) -> bool {
-        let mut metrics = self.seen.spec.metrics.iter().zip(&self.seen.observation.readings);
-        let may_be_constant = |(metric, read): (&CompiledMetric, &MetricReading)| {
-            let plan = metric.as_query().and_then(|metric| metric.query.plan().ok());
-            let is_zero = read.reading.is_unprobed() && read.reading.value() == Some(Quantity::ZERO);
-            is_zero && plan.is_some_and(|plan| plan.has_constant)
-        };
-        let matters = self.decision.history.sleep.idle_since.is_some() || self.seen.spec.policy.fallback.is_some();
-        matters && metrics.any(may_be_constant)
+        self.decision.needs_probe || self.free.as_ref().is_some_and(|free| free.needs_probe)
     }
 
     /// What was seen, with what the probes have found.
@@ -80,8 +66,6 @@ impl Plan {
     /// Remembers a decision.
     pub(crate) fn decided(decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
         memory.history = decided.decision.history.clone();
-        let mut findings = decided.decision.trail.findings.iter();
-        memory.has_late_samples = findings.any(|it| matches!(it.cause, Cause::LateSamples { result: Some(_), .. }));
         let seen = &decided.seen;
         // Somebody has just taken our change back once too often: this evaluation must not be the next round.
         if seen.mode == EffectiveMode::Active

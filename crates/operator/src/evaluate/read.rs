@@ -46,6 +46,10 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
         readings.push(read.metric);
     }
     add_requests(spec, &mut readings, own, &mut details);
+    let with_constant = spec
+        .queries()
+        .filter(|it| it.query.plan().is_ok_and(|plan| plan.has_constant));
+    details.with_constant = with_constant.map(|metric| metric.name.clone()).collect();
     details.would_wake = spec.is_trusted_to_wake().then_some(true);
     (readings, details)
 }

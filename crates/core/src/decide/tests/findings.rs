@@ -84,6 +84,38 @@ fn r25_a_countdown_starts_after_a_hold_only_when_a_probe_agrees() {
 }
 
 #[test]
+fn r2_probes_go_on_until_samples_are_no_longer_late() {
+    let (selector, age) = ("load".to_owned(), jiff::SignedDuration::from_secs(90));
+    let result = Some(Quantity::ZERO);
+    let late = Details {
+        findings: vec![Finding::new("load", Cause::LateSamples { selector, age, result })],
+        ..Details::default()
+    };
+    let needs_probe_after = |details: &Details, history: &History| {
+        let history = decide_with(&policy(), &observe(1, fresh("0")), details, history, at(0)).history;
+        let next = decide(&policy(), &observe(1, unprobed("0")), &history, at(15));
+        (next.needs_probe, history)
+    };
+    let (while_late, history) = needs_probe_after(&late, &settled(1));
+    let (afterwards, _) = needs_probe_after(&Details::default(), &history);
+    assert_eq!((while_late, afterwards), (true, false));
+}
+
+#[test]
+fn r4_a_zero_that_may_be_a_constant_is_probed_only_during_a_countdown() {
+    let needs_probe = |policy: &Policy, with_constant: &[&str]| {
+        let details = Details {
+            with_constant: with_constant.iter().map(|&name| name.to_owned()).collect(),
+            ..Details::default()
+        };
+        decide_with(policy, &observe(1, unprobed("0")), &details, &settled(1), at(0)).needs_probe
+    };
+    assert!(needs_probe(&sleeping(), &["load"]));
+    assert!(!needs_probe(&sleeping(), &[]));
+    assert!(!needs_probe(&policy(), &["load"]));
+}
+
+#[test]
 fn r4_infinity_is_work_although_nan_counts_as_zero() {
     let mut policy = sleeping();
     policy.metrics[0].when_nan = WhenNan::Zero;
