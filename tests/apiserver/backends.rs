@@ -76,6 +76,7 @@ const SITUATIONS: &[Situation] = situations![
     healthy::failed_pod_stays_a_target_per_pod,
     healthy::utf8_names_per_pod | NO_UTF8,
     lost::own_pods_are_not_scraped,
+    lost::only_the_sidecar_of_a_pod_is_scraped | NO_UP,
     lost::own_pod_is_not_scraped_with_a_value_target,
     lost::own_pod_is_in_a_crash_loop | NO_UP,
     lost::foreign_target_is_down | NO_UP,

@@ -122,6 +122,11 @@ impl Feed {
     }
 
     pub(super) fn add(&self, instance: &Instance) {
+        self.add_at(instance, instance.address());
+    }
+
+    /// Adds a scrape target with the labels of an instance, at any address.
+    pub(super) fn add_at(&self, instance: &Instance, address: SocketAddr) {
         match &self.collector {
             Collector::Scraper { targets, .. } => {
                 let labels = instance
@@ -129,7 +134,7 @@ impl Feed {
                     .iter()
                     .map(|(name, value)| (&**name, &**value))
                     .collect::<Vec<_>>();
-                targets.add(instance.job, instance.address(), &labels).unwrap();
+                targets.add(instance.job, address, &labels).unwrap();
             }
             Collector::Otlp(sender) => {
                 let attributes = instance.labels_with("service.name", "service.instance.id");

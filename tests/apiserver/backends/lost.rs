@@ -60,6 +60,33 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     web.scales_to(2).await;
 }
 
+/// One pod exports the series. Another never had them, because only its sidecar can be scraped. A third is idle, and has
+/// a closed port that supplies nothing.
+pub(super) async fn only_the_sidecar_of_a_pod_is_scraped(backend: Backend) {
+    let mut setup = Setup::serving(290.0);
+    setup.export = |pod, share| {
+        if share.rank == 0 {
+            pod.set_rate(REQUESTS, share.load);
+        }
+    };
+    let web = start(backend, setup).await;
+    let pods = web.pods();
+    for (pod, host, port_of) in [(1, 2, 0), (2, 3, 2)] {
+        let closed = ([127, 0, 0, host], pods[port_of].instance.address().port());
+        web.feed.add_at(&pods[pod].instance, closed.into());
+    }
+    for pod in &pods[..3] {
+        web.keep_pod(&pod.name).await;
+    }
+    autoscale(&web, REQUEST_RATE).await;
+    web.set_load(LOW);
+    web.scales_to(3).await;
+    web.wait_reason("ScaleDownLimitedByMetric", "").await;
+    web.holds().await;
+    web.delete_pod(&pods[1].name).await;
+    web.scales_to(2).await;
+}
+
 /// With a `value` target, the share of a pod is unknown, so one lost pod holds the replicas.
 pub(super) async fn own_pod_is_not_scraped_with_a_value_target(backend: Backend) {
     let web = start(backend, Setup::serving(HIGH)).await;

@@ -43,6 +43,13 @@ pub struct ScrapeTarget {
     pub instance: String,
 }
 
+impl ScrapeTarget {
+    /// Returns the job and the port, which the same endpoint of every pod shares. An `instance` may have no port.
+    pub(super) fn endpoint(&self) -> (&str, Option<&str>) {
+        (&self.job, self.instance.rsplit_once(':').map(|(_, port)| port))
+    }
+}
+
 /// The series of one pod from one scrape target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodSeries {

@@ -103,12 +103,17 @@ fn unscraped<Scope>(
 ) -> Option<usize> {
     let down = &selected.current.down;
     let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
-    let jobs: BTreeSet<_> = targets.map(|target| &target.job).collect();
-    let is_in_jobs = |pod: &&PodSeries| jobs.contains(&pod.target.job);
+    let endpoints: BTreeSet<_> = targets.map(ScrapeTarget::endpoint).collect();
+    let jobs: BTreeSet<_> = endpoints.iter().map(|(job, _)| *job).collect();
+    let is_in_jobs = |pod: &&PodSeries| jobs.contains(pod.target.job.as_str());
     scrapes.known.iter().find(is_in_jobs)?;
 
     let down = names(scrapes.known.iter().filter(|pod| down.contains(&pod.target)));
-    let up = names(scrapes.up.iter().filter(is_in_jobs));
+    // If a pod has the port that supplies the series, a scraped sidecar in the same job does not make up for it.
+    let has_endpoint = |pod: &&PodSeries| endpoints.contains(&pod.target.endpoint());
+    let with_port = names(scrapes.known.iter().filter(has_endpoint));
+    let counts = |pod: &&PodSeries| has_endpoint(pod) || is_in_jobs(pod) && !with_port.contains(pod.pod.as_str());
+    let up = names(scrapes.up.iter().filter(counts));
     let workload = context.workload;
     let reached = workload.staying((&up | &selected.pods_with_data()).difference(&down).count());
     // A failed pod that was replaced stays in `up`, but then as many pods are scraped as there are replicas.
