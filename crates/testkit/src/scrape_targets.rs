@@ -47,6 +47,6 @@ impl ScrapeTargets {
     }
 
     fn file(&self, job: &str, target: SocketAddr) -> PathBuf {
-        self.0.join(format!("{job}-{}.json", target.port()))
+        self.0.join(format!("{job}-{}-{}.json", target.ip(), target.port()))
     }
 }
