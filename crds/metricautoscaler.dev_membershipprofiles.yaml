@@ -1392,6 +1392,13 @@ spec:
                     maxItems: 8
                     minItems: 1
                     type: array
+                  mayStayReady:
+                    description: >-
+                      Whether the operator may remove the pod of an idle member although the pod is
+                      Ready. Set it to true only if a client loses nothing when the member that it uses
+                      stops, because the member only forwards requests. It requires `idle`. Default
+                      false.
+                    type: boolean
                 type: object
               times:
                 description: How long things take, and how long the operator waits.

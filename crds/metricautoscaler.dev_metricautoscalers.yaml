@@ -269,8 +269,9 @@ spec:
                   profileName:
                     description: >-
                       Name of the MembershipProfile, which describes how members of this kind of
-                      cluster leave and join. The profiles vernemq, etcd and rabbitmq are built in. A
-                      MembershipProfile object with the same name replaces a built-in profile.
+                      cluster leave and join. The profiles vernemq, etcd, rabbitmq, elasticsearch and
+                      opensearch are built in. A MembershipProfile object with the same name replaces a
+                      built-in profile.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -1131,8 +1132,9 @@ spec:
                   profileName:
                     description: >-
                       Name of the MembershipProfile, which describes how members of this kind of
-                      cluster leave and join. The profiles vernemq, etcd and rabbitmq are built in. A
-                      MembershipProfile object with the same name replaces a built-in profile.
+                      cluster leave and join. The profiles vernemq, etcd, rabbitmq, elasticsearch and
+                      opensearch are built in. A MembershipProfile object with the same name replaces a
+                      built-in profile.
                     maxLength: 253
                     minLength: 1
                     type: string

@@ -6,3 +6,4 @@ resources:
 - vernemq.yaml
 - etcd.yaml
 - rabbitmq.yaml
+- elasticsearch.yaml

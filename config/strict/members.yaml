@@ -16,7 +16,8 @@ spec:
     - namespaceSelector:
         matchLabels: {metricautoscaler.dev/members: "true"}
     ports:
-    # vernemq, etcd, the sidecar of rabbitmq
+    # vernemq, etcd, the sidecar of rabbitmq, elasticsearch
     - {protocol: TCP, port: 8888}
     - {protocol: TCP, port: 2379}
     - {protocol: TCP, port: 15680}
+    - {protocol: TCP, port: 9200}

@@ -35,7 +35,7 @@ metadata:
   name: elasticsearch
 spec:
   serviceName: elasticsearch
-  # The first nodes elect a master together.
+  # After a stop of all nodes, a majority of them must start to elect a master.
   podManagementPolicy: Parallel
   # The shards of a node that has left are elsewhere.
   persistentVolumeClaimRetentionPolicy:
@@ -68,9 +68,10 @@ spec:
           value: elasticsearch
         - name: discovery.seed_hosts
           value: elasticsearch
-        # Read only where there is no cluster yet.
+        # Only for the first start: see README.md. With this setting, a node that has lost its data may form a second cluster.
         - name: cluster.initial_master_nodes
-          value: elasticsearch-0,elasticsearch-1,elasticsearch-2
+          valueFrom:
+            configMapKeyRef: {name: elasticsearch-bootstrap, key: nodes, optional: true}
         - name: node.store.allow_mmap
           value: "false"
         - name: xpack.security.enabled
@@ -80,15 +81,10 @@ spec:
           containerPort: 9200
         - name: transport
           containerPort: 9300
-        # A node that is to get no data must not be Ready: the operator removes no pod that may have clients.
         readinessProbe:
-          exec:
-            command:
-            - /bin/bash
-            - -c
-            - |
-              settings=$(curl --silent --fail 'http://localhost:9200/_cluster/settings?flat_settings=true') &&
-              [[ ! $settings =~ exclude\._name\":\"([^\"]*,)?$HOSTNAME[,\"] ]]
+          httpGet:
+            path: /_cluster/health?local=true
+            port: http
           periodSeconds: 5
           timeoutSeconds: 5
         resources:

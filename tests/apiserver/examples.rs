@@ -86,9 +86,9 @@ fn every_example_has_all_its_files_and_a_test() {
             "{case}"
         );
     }
-    // Its metric is the kubelet's, and its profile is no built-in one: `membership/elasticsearch.rs`.
+    // Its metric is the kubelet's: `membership/elasticsearch.rs`.
     let of_members = "elasticsearch";
-    let own = ["README.md", "autoscaler.yaml", "profile.yaml", "workload.yaml"];
+    let own = ["README.md", "autoscaler.yaml", "workload.yaml"];
     assert_eq!(
         names(&example::directory().join(of_members)),
         own.map(str::to_owned).into()

@@ -203,8 +203,8 @@ pub struct MetricAutoscalerSpec {
 #[serde(rename_all = "camelCase")]
 pub struct Membership {
     /// Name of the MembershipProfile, which describes how members of this kind of cluster leave and join. The profiles
-    /// vernemq, etcd and rabbitmq are built in. A MembershipProfile object with the same name replaces a built-in
-    /// profile.
+    /// vernemq, etcd, rabbitmq, elasticsearch and opensearch are built in. A MembershipProfile object with the same
+    /// name replaces a built-in profile.
     #[schemars(length(min = 1, max = MAX_OBJECT_NAME))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')")
         .message("profileName must be the name of a MembershipProfile: lower case letters, digits, '-' and '.', with a letter or digit first and last"))]

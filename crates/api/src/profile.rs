@@ -229,6 +229,12 @@ pub struct SubjectQuestions {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Question>", length(min = 1, max = MAX_STEPS))]
     pub leaving: Option<Vec<Question>>,
+
+    /// Whether the operator may remove the pod of an idle member although the pod is Ready. Set it to true only if a client
+    /// loses nothing when the member that it uses stops, because the member only forwards requests. It requires `idle`.
+    /// Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub may_stay_ready: Option<bool>,
 }
 
 /// A condition that must be true before a member leaves.

@@ -4,7 +4,7 @@
 //! after a crash the next look finds either that the act has happened, or that it may have; acts are repeated only where
 //! the profile allows it. Nothing here asks anybody, reads a clock, or knows how an act is carried out.
 //!
-//! The rules M1 to M21 are those of `docs/reference/rules.md`.
+//! The rules M1 to M22 are those of `docs/reference/rules.md`.
 
 pub mod back_off;
 pub mod codec;

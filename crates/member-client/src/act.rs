@@ -6,12 +6,12 @@ use autoscaler_api::profile::Recipient;
 use autoscaler_core::membership::{Effect, Operation, Reply};
 use cel::Value;
 
-use crate::client::{Answer, Client, is_success};
+use crate::client::{Answer, Client, describe_error, is_success};
 use crate::cluster::{Cluster, Pod};
 use crate::expression::Expression;
 use crate::expression::values::{as_bool, as_texts};
 use crate::look::ask_member;
-use crate::profile::{ActPart, Compiled, Source};
+use crate::profile::{ActPart, Compiled, Request, Source};
 use crate::request_context::{Rendered, RequestContext};
 
 /// Most items that an act is sent for.
@@ -30,11 +30,33 @@ pub struct ActRequest<'a> {
     pub effect: Effect,
 }
 
+/// The result of an act.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Acted {
+    /// The outcome that the state machine receives.
+    pub reply: Reply,
+    /// A sentence about the first response whose HTTP status was an error.
+    pub error: Option<String>,
+}
+
+impl Acted {
+    const UNCLEAR: Self = Self {
+        reply: Reply::Unclear,
+        error: None,
+    };
+}
+
+impl From<Reply> for Acted {
+    fn from(reply: Reply) -> Self {
+        Self { reply, error: None }
+    }
+}
+
 pub(crate) async fn act(
     client: &Client,
     request: ActRequest<'_>,
     may_send: impl Fn(Duration) -> bool + Send + Sync,
-) -> Reply {
+) -> Acted {
     let ActRequest {
         profile,
         cluster,
@@ -44,28 +66,32 @@ pub(crate) async fn act(
     let member = &operation.member;
     let context = RequestContext::new(&profile.0, cluster, Some(member.ordinal), Some(&member.name));
     let Some(act) = part(profile, operation, effect) else {
-        return Reply::Unclear;
+        return Acted::UNCLEAR;
     };
     let may_be_unlisted = operation.is_repeated() || profile.outliving().is_undone_by(operation, effect);
     let Some(recipient) = recipient(client, &context, operation, act.to, may_be_unlisted).await else {
-        return Reply::Unclear;
+        return Acted::UNCLEAR;
     };
-    let Some(requests) = requests(client, &context, act, recipient).await else {
-        return Reply::Unclear;
+    let requests = match requests(client, &context, act, recipient).await {
+        Ok(requests) => requests,
+        Err(acted) => return acted,
     };
-    let mut replies = Vec::new();
-    for request in &requests {
+    let mut acted = Acted::from(Reply::Expected);
+    for (index, request) in requests.iter().enumerate() {
         if !may_send(act.timeout) {
-            return Reply::Unclear;
+            return Acted::UNCLEAR;
         }
-        let reply = send(client, &context, act, recipient, request).await;
-        if reply == Reply::Refused && replies.is_empty() {
-            return Reply::Refused;
+        let sent = send(client, &context, act, recipient, request).await;
+        match sent.reply {
+            Reply::Refused if index == 0 => return sent,
+            Reply::Expected => {}
+            Reply::Refused | Reply::Unclear => {
+                acted.reply = Reply::Unclear;
+                acted.error = acted.error.or(sent.error);
+            }
         }
-        replies.push(reply);
     }
-    let is_expected = replies.iter().all(|reply| *reply == Reply::Expected);
-    if is_expected { Reply::Expected } else { Reply::Unclear }
+    acted
 }
 
 /// What the profile says about an effect. A step is found by its name: the profile may be another one by now.
@@ -119,38 +145,47 @@ async fn lists(client: &Client, context: &RequestContext<'_>, pod: &Pod) -> Opti
     let Source::Http(request) = &members.source else {
         return None;
     };
-    let answer = ask(client, context, pod, &context.request(request, pod, None)?).await?;
+    let answer = ask(client, context, pod, request).await.ok()?;
     let mut variables = context.variables(pod);
     variables.extend(answer.variables());
     as_texts(&members.expression.evaluate(&variables)?)
 }
 
-/// What is to be sent, in order: one request, or one for each item that the recipient tells of at this moment.
-async fn requests(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod) -> Option<Vec<Rendered>> {
+/// Returns the requests to send, in order: one, or one for each item that the recipient reports at this moment.
+/// If the items are unknown, the error is the result of the act.
+async fn requests(
+    client: &Client,
+    context: &RequestContext<'_>,
+    act: &ActPart,
+    to: &Pod,
+) -> Result<Vec<Rendered>, Acted> {
     let Some((question, items)) = &act.for_each else {
-        return Some(vec![context.request(&act.request, to, None)?]);
+        return Ok(vec![context.request(&act.request, to, None).ok_or(Acted::UNCLEAR)?]);
     };
-    let answer = ask(client, context, to, &context.request(question, to, None)?).await?;
     let mut variables = context.variables(to);
-    variables.extend(answer.variables());
-    let Value::List(items) = items.evaluate(&variables)? else {
-        return None;
-    };
-    if items.len() > MAX_ITEMS {
-        return None;
+    variables.extend(ask(client, context, to, question).await?.variables());
+    match items.evaluate(&variables) {
+        Some(Value::List(items)) if items.len() <= MAX_ITEMS => {
+            let requests = items.iter().map(|item| context.request(&act.request, to, Some(item)));
+            requests.collect::<Option<_>>().ok_or(Acted::UNCLEAR)
+        }
+        _ => Err(Acted::UNCLEAR),
     }
-    items
-        .iter()
-        .map(|item| context.request(&act.request, to, Some(item)))
-        .collect()
 }
 
-async fn send(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod, request: &Rendered) -> Reply {
+async fn send(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod, request: &Rendered) -> Acted {
     match client.send(context, to, request, act.timeout).await {
-        Ok(answer) => classify(context, act, to, &answer),
+        Ok(answer) => Acted {
+            reply: classify(context, act, to, &answer),
+            error: http_error(context, to, &answer),
+        },
         // It was not sent, or whatever came of it, nobody told.
-        Err(_) => Reply::Unclear,
+        Err(_) => Acted::UNCLEAR,
     }
+}
+
+fn http_error(context: &RequestContext<'_>, pod: &Pod, answer: &Answer) -> Option<String> {
+    (!is_success(answer.status)).then(|| describe_error(context.cluster, pod, answer.status))
 }
 
 fn classify(context: &RequestContext<'_>, act: &ActPart, to: &Pod, answer: &Answer) -> Reply {
@@ -164,8 +199,17 @@ fn classify(context: &RequestContext<'_>, act: &ActPart, to: &Pod, answer: &Answ
     if is_expected { Reply::Expected } else { Reply::Unclear }
 }
 
-/// The answer of one pod to one question that is not part of a look; what is no success is none.
-async fn ask(client: &Client, context: &RequestContext<'_>, pod: &Pod, request: &Rendered) -> Option<Answer> {
-    let answer = ask_member(client, context, pod.ordinal, request).await.ok()?;
-    is_success(answer.status).then_some(answer)
+/// Sends one question outside a look, and returns its successful response.
+async fn ask(client: &Client, context: &RequestContext<'_>, pod: &Pod, request: &Request) -> Result<Answer, Acted> {
+    let request = context.request(request, pod, None).ok_or(Acted::UNCLEAR)?;
+    let answer = ask_member(client, context, pod.ordinal, &request)
+        .await
+        .or(Err(Acted::UNCLEAR))?;
+    match http_error(context, pod, &answer) {
+        None => Ok(answer),
+        error => Err(Acted {
+            error,
+            ..Acted::UNCLEAR
+        }),
+    }
 }

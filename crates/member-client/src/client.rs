@@ -15,7 +15,7 @@ use cel::Value;
 use reqwest::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, redirect, retry};
 
-use crate::cluster::Pod;
+use crate::cluster::{Cluster, Pod};
 use crate::expression::values::of_json;
 use crate::request_context::{Rendered, RequestContext, of_a_pod};
 use crate::template::Template;
@@ -49,6 +49,28 @@ impl Answer {
 /// Whether an HTTP status says that all is well.
 pub(crate) fn is_success(status: u16) -> bool {
     (200..300).contains(&status)
+}
+
+/// Returns whether an HTTP status means that the request lacked a valid credential.
+pub(crate) fn is_denied(status: u16) -> bool {
+    matches!(status, 401 | 403)
+}
+
+/// Describes a response of a pod whose HTTP status is an error.
+pub(crate) fn describe_error(cluster: &Cluster, pod: &Pod, status: u16) -> String {
+    let name = &pod.name;
+    match (is_denied(status), &cluster.credential) {
+        (false, _) => format!("{name} answers with HTTP {status}"),
+        (true, None) => {
+            format!("{name} requires a credential (HTTP {status}), and the operator has none for this namespace")
+        }
+        (true, Some(_)) if pod.is_credential_withheld => {
+            format!(
+                "{name} is new: the operator sends it the credential once it has been a Ready member for gossipSeconds"
+            )
+        }
+        (true, Some(_)) => format!("{name} refuses the credential (HTTP {status})"),
+    }
 }
 
 /// Why there is no answer.
@@ -108,7 +130,7 @@ impl Client {
         request: &Rendered,
         timeout: Duration,
     ) -> Result<Answer, NoAnswer> {
-        let credential = credential(context)?;
+        let credential = credential(context)?.filter(|_| !pod.is_credential_withheld);
         let to = address(pod, context.profile.port)?;
         let (client, origin) = match &context.profile.server_name {
             Some(name) => encrypted(context, pod, name, to)?,

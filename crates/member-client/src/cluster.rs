@@ -31,6 +31,7 @@ pub struct Cluster {
 
 /// One pod.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact about the pod")]
 pub struct Pod {
     /// Its name.
     pub name: String,
@@ -46,6 +47,8 @@ pub struct Pod {
     pub is_ready: bool,
     /// Being deleted.
     pub is_terminating: bool,
+    /// It may not know the cluster's credential yet, so requests go without it (M22).
+    pub is_credential_withheld: bool,
     /// Its containers, as far as the kubelet has reported them.
     pub containers: Vec<Container>,
 }

@@ -120,6 +120,12 @@ impl Faults {
     fn subject(&mut self, questions: Option<&SubjectQuestions>) -> Option<(Option<Ask>, Vec<Ask>)> {
         let position = Position::of(Asked::Leaving);
         let idle = questions.and_then(|of| of.idle.as_ref());
+        if idle.is_none() && questions.is_some_and(|of| of.may_stay_ready == Some(true)) {
+            self.fault(
+                "spec.subject.mayStayReady",
+                "requires subject.idle: without it, the operator cannot tell when to remove a Ready pod",
+            );
+        }
         let idle = self.optional(idle, |faults, ask| {
             faults.question("spec.subject.idle", ask, position.proof())
         });

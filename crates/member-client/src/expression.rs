@@ -13,7 +13,8 @@ use std::sync::{Arc, LazyLock};
 use std::thread;
 
 use autoscaler_api::limits::MAX_EXPRESSION;
-use cel::{Context, Env, Program, Value, extensions};
+use cel::extractors::This;
+use cel::{Context, Env, ExecutionError, Program, ResolveResult, Value, extensions};
 
 /// Enough for a text of nothing but brackets. Only the pages that are used are real.
 const STACK: usize = 64 << 20;
@@ -60,6 +61,7 @@ impl Expression {
             Arc::new(environment)
         });
         let mut context = Context::with_env(Arc::clone(&STANDARD));
+        context.add_function(grammar::ITEMS, items).ok()?;
         for (name, value) in variables {
             context.add_variable_from_value(*name, value.clone());
         }
@@ -79,6 +81,24 @@ fn parse(text: &str, purpose: Use<'_>) -> Result<Expression, String> {
         proof::check(program.expression())?;
     }
     Ok(Expression(Arc::new(program)))
+}
+
+/// Implements `items`: reads a setting that may be a list or a separated text, without blanks and empty items.
+#[expect(clippy::needless_pass_by_value, reason = "the crate passes arguments by value")]
+fn items(This(setting): This<Value>, separator: Arc<String>) -> ResolveResult {
+    let texts = match setting {
+        Value::String(text) => Some(vec![text.to_string()]),
+        other => values::as_texts(&other),
+    };
+    let texts =
+        texts.ok_or_else(|| ExecutionError::function_error(grammar::ITEMS, "needs a text or a list of texts"))?;
+    let parts = texts
+        .iter()
+        .flat_map(|text| text.split(separator.as_str()))
+        .map(str::trim);
+    Ok(Value::List(Arc::new(
+        parts.filter(|part| !part.is_empty()).map(values::text).collect(),
+    )))
 }
 
 /// What is wrong, without the text and the arrow below it.

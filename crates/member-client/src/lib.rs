@@ -20,7 +20,7 @@ mod shipped;
 mod template;
 mod tls;
 
-pub use act::ActRequest;
+pub use act::{ActRequest, Acted};
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
 pub use look::{Found, LookRequest, MemberFacts, Questions};
@@ -30,7 +30,6 @@ pub use tls::{Tls, TlsError};
 
 use std::time::Duration;
 
-use autoscaler_core::membership::Reply;
 use client::Client;
 
 /// Asks members and sends them acts.
@@ -56,7 +55,7 @@ impl Members {
     /// Carries out one effect on a member: a step of the drain, its undo, or forgetting. `may_send` is asked just before each
     /// request, with the time for which its reply is waited for: whether this replica still leads, and the request cannot be under way
     /// any more when nobody waits for it (M15). What was not sent is `Unclear`, too.
-    pub async fn act(&self, request: ActRequest<'_>, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Reply {
+    pub async fn act(&self, request: ActRequest<'_>, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Acted {
         act::act(&self.0, request, may_send).await
     }
 }

@@ -55,6 +55,8 @@ pub struct Found {
     /// Who could not be asked, or what could not be read, one sentence each, for people. By class and code: no body, no
     /// secret.
     pub trouble: Vec<String>,
+    /// The sentence about a member that rejected the credential, if any did.
+    pub rejection: Option<String>,
 }
 
 /// The member that a look is about, as far as it can be asked itself.

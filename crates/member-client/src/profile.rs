@@ -112,6 +112,11 @@ impl Compiled {
         Outliving(steps.map(|step| step.name.clone()).collect())
     }
 
+    /// Returns whether the pod of an idle member may be removed while it is Ready.
+    pub fn may_stay_ready(&self) -> bool {
+        self.0.spec.subject.as_ref().and_then(|subject| subject.may_stay_ready) == Some(true)
+    }
+
     /// The spec it was compiled from.
     pub fn spec(&self) -> &MembershipProfileSpec {
         &self.0.spec

@@ -7,13 +7,16 @@ use autoscaler_api::MembershipProfile;
 use crate::profile::Compiled;
 
 /// Their names.
-pub const BUILT_IN: [&str; 3] = ["vernemq", "etcd", "rabbitmq"];
+pub const BUILT_IN: [&str; 5] = ["vernemq", "etcd", "rabbitmq", "elasticsearch", "opensearch"];
 
-static COMPILED: LazyLock<[Compiled; 3]> = LazyLock::new(|| {
+static COMPILED: LazyLock<[Compiled; 5]> = LazyLock::new(|| {
+    let elasticsearch = compiled(include_str!("../../../config/profiles/elasticsearch.yaml"));
     [
         compiled(include_str!("../../../config/profiles/vernemq.yaml")),
         compiled(include_str!("../../../config/profiles/etcd.yaml")),
         compiled(include_str!("../../../config/profiles/rabbitmq.yaml")),
+        elasticsearch.clone(),
+        elasticsearch,
     ]
 });
 

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Reply};
-use autoscaler_member_client::{ActRequest, Cluster, Found, LookRequest, Members, Pod};
+use autoscaler_member_client::{ActRequest, Cluster, Credential, Found, LookRequest, Members, Pod};
 use autoscaler_testkit::vernemq::Nodes;
 use autoscaler_testkit::wait::eventually;
 
@@ -76,7 +76,7 @@ impl TestCluster {
             operation: &operation,
             effect,
         };
-        members.act(request, |_| true).await
+        members.act(request, |_| true).await.reply
     }
 
     async fn until(&self, what: &str, holds: impl Fn(&Found) -> bool + Copy) -> Found {
@@ -182,7 +182,7 @@ async fn a_wrong_key_is_refused_and_told() {
             service: "vernemq".to_owned(),
             domain: "cluster.local".to_owned(),
             pods: vec![pod(2, nodes.address("0").unwrap().into())],
-            credential: None,
+            credential: Some(Credential::new(b"wrong").unwrap()),
             tls: None,
         },
         nodes,

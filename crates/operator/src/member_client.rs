@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use autoscaler_core::membership::Reply;
-use autoscaler_member_client::{ActRequest, Found, LookRequest, Members, Questions};
+use autoscaler_member_client::{ActRequest, Acted, Found, LookRequest, Members, Questions};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -17,7 +16,7 @@ pub(crate) trait MemberClient: Send + Sync {
     fn look<'a>(&'a self, request: LookRequest<'a>, questions: &'a dyn Questions) -> BoxFuture<'a, Found>;
 
     /// Carries out one act, if it may be sent at that moment.
-    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Reply>;
+    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted>;
 }
 
 impl MemberClient for Members {
@@ -25,7 +24,7 @@ impl MemberClient for Members {
         Self::look(self, request, questions).boxed()
     }
 
-    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Reply> {
+    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted> {
         Self::act(self, request, may_send).boxed()
     }
 }

@@ -15,6 +15,7 @@ mod live_target;
 mod look;
 mod queries;
 mod takeover;
+mod waits;
 
 pub(crate) use driver::{follow, look_after, resume};
 

@@ -17,6 +17,7 @@ fn shipped(name: &str) -> Value {
 #[case("vernemq")]
 #[case("etcd")]
 #[case("rabbitmq")]
+#[case("elasticsearch")]
 #[tokio::test]
 async fn a_shipped_profile_is_stored_as_it_is(#[case] name: &str) {
     let written = shipped(name);

@@ -192,7 +192,7 @@ async fn strictly_nothing_is_reached_but_dns_prometheus_members_and_ports_of_api
         [{"kubernetes.io/metadata.name": "kube-system"}, [53, 53]],
         [null, [443, 6443]],
         [{"kubernetes.io/metadata.name": "monitoring"}, [9090]],
-        [{"metricautoscaler.dev/members": "true"}, [8888, 2379, 15680]],
+        [{"metricautoscaler.dev/members": "true"}, [8888, 2379, 15680, 9200]],
     ]);
     assert_eq!(json!(reached.collect::<Vec<_>>()), expected);
 }
@@ -327,7 +327,7 @@ async fn the_shipped_profiles_are_a_target_of_their_own() {
         .filter_map(|profile| profile["metadata"]["name"].as_str())
         .collect();
     names.sort_unstable();
-    assert_eq!(names, ["etcd", "rabbitmq", "vernemq"]);
+    assert_eq!(names, ["elasticsearch", "etcd", "rabbitmq", "vernemq"]);
 }
 
 #[tokio::test]

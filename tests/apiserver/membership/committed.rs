@@ -91,7 +91,7 @@ async fn sessions_that_stay_keep_the_pod_and_what_to_do_is_told() {
     );
     assert_contains(
         &case.cluster.describe().await,
-        "restart its container: it is a member again then",
+        "Only if its leave has ended with an error, restart its container",
     );
     operator.wait_evaluations(3).await;
     assert_eq!((case.times(HARD), case.times(RESIZE)), (1, 0));

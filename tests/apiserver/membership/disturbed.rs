@@ -83,7 +83,7 @@ async fn a_leave_that_comes_to_nothing_is_told_with_what_to_do_and_begun_anew_af
     case.give_up_after("2").await;
     let operator = case.leave_for_good(2).await;
     case.cluster.wait_stable("False", reason::STEP_STALLED).await;
-    let advice = "restart its container: it is a member again then, and is drained anew";
+    let advice = "restart its container: the operator then drains it again";
     assert_contains(&case.cluster.describe().await, advice);
     operator.wait_evaluations(3).await;
     assert_eq!((case.times(HARD), case.times(RESIZE)), (1, 0));

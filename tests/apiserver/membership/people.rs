@@ -36,14 +36,10 @@ async fn m10_a_person_scales_five_to_two_while_a_member_leaves_and_scaling_back_
     env.scale_by_hand("StatefulSet", "broker", 2).await;
     case.cluster.wait_pods(2).await;
     let message = case.cluster.wait_healthy("False", reason::UNDRAINED_REMOVAL).await;
+    assert_contains(&message, "If its volumes still exist, scale back up to restore it");
     assert_contains(
         &message,
-        "was removed without a drain and is still a member; what it holds is in its claim",
-    );
-    let text = case.cluster.describe().await;
-    assert_contains(
-        &text,
-        "or forget it for good with the annotation metricautoscaler.dev/forget: VerneMQ@broker-",
+        "with the annotation metricautoscaler.dev/forget: VerneMQ@broker-",
     );
     operator.wait_evaluations(3).await;
     assert_eq!(case.forgotten(), Vec::<String>::new());

@@ -113,3 +113,15 @@ async fn the_netsplits_of_every_version_of_vernemq_are_seen() {
         env.prometheus.wait_for(&query, |seen| seen > 0.0).await;
     }
 }
+
+#[tokio::test]
+async fn every_file_of_the_elasticsearch_example_is_accepted_without_a_warning() {
+    let env = TestEnv::new("elasticsearch-files").await;
+    for file in ["workload.yaml", "autoscaler.yaml"] {
+        let path = repository().join("examples/elasticsearch").join(file);
+        let (path, namespace) = (path.display().to_string(), env.namespace.as_str());
+        let arguments = ["apply", "--dry-run=server", "-n", namespace, "-f", &path];
+        let output = env.plane.kubectl(&arguments).await.unwrap();
+        assert!(output.success && output.stderr.is_empty(), "{file}: {}", output.stderr);
+    }
+}

@@ -323,39 +323,40 @@ reasons! {
     /// that have pods.
     MEMBERS_DISAGREE = "MembersDisagree", &[(MembershipHealthy, False), (MembershipStable, False)],
         "The message says which member reports what. Look at its log.";
-    /// The next pod would get the volume claim of an earlier member. A member that starts with old data does not join.
+    /// The next pod would get the volume claim of an earlier member. A member that starts with old data may not join.
     STALE_CLAIM = "StaleClaim", UNDER_WAY,
         "If you do not need the data, delete the claim of the ordinal in the message. To prevent this, set \
          persistentVolumeClaimRetentionPolicy.whenScaled: Delete on the StatefulSet.";
     /// A step has shown no progress for longer than the profile allows, and it cannot be undone.
     STEP_STALLED = "StepStalled", UNDER_WAY,
-        "Look at the log of the member that the message names: its sessions or queues do not move. If that log \
-         shows that the member's own leave command failed, restart its container. The operator then drains it again.";
+        "Look at the log of the member that the message names: its data does not move. Restart its container only if the \
+         message suggests that, and the log shows that the member's own leave command failed.";
     /// The operator does not know whether a step that cannot be undone has happened. The next checks will show it.
     IN_DOUBT = "InDoubt", UNDER_WAY, "Wait. The operator does not repeat the step before it knows.";
-    /// The proof that the member has left is not complete. Another member does not answer or still lists it, or it is
-    /// unknown whether the member still serves clients.
+    /// The proof that the member has left is not complete. Another member does not answer or does not confirm it, or
+    /// the member is not known to be idle.
     NOT_PROVEN = "NotProven", UNDER_WAY, "Wait. If this reason stays, look at the member that the message names.";
     /// No other member can confirm that this one has left. All pods that knew this member were replaced.
     NOBODY_AFFIRMS = "NobodyAffirms", UNDER_WAY,
         "Look at the cluster by hand. The operator keeps the pod, because it may be the only one with data.";
     /// The member has left the cluster but still serves clients alone. So its pod is kept.
     LEAVER_SERVES_ALONE = "LeaverServesAlone", UNDER_WAY,
-        "Stop its process (VerneMQ: vmq-admin node stop). The operator then removes the pod.";
+        "Move those clients to other members, and then stop the member's process. The operator then removes the pod.";
     /// The replicas were lowered, but the pod stays. The StatefulSet controller waits for a pod with a lower
-    /// ordinal that is not available, or the node of the pod does not answer.
+    /// ordinal that is not available, or the deletion of the pod does not end.
     LEAVER_LINGERS = "LeaverLingers", UNDER_WAY,
-        "The message says which. Repair the pods with lower ordinals, or delete the node if it is down for good.";
+        "The message says which. Repair the pods with lower ordinals, or check the pod's finalizers, grace period and node.";
     /// The member has left, but its pod stays. Somebody raised the replicas, or the pod was replaced before the operator lowered them.
     LEFT_AND_STAYS = "LeftAndStays", UNDER_WAY,
-        "If the pod does not join by itself, delete it. Delete its claim too if you do not need the data.";
+        "Wait while the other members list it. If they do not, and the pod does not join by itself, delete the pod. Delete \
+         its claim too if you do not need the data.";
     /// A node does not answer, and the member may still run there. The other members forget it only when the node is
     /// known to be down.
     NODE_NOT_LOST = "NodeNotLost", UNDER_WAY,
-        "When you are certain that the node is down, delete it or taint it with node.kubernetes.io/out-of-service.";
+        "Repair the node that the message names. Only if it is powered off, taint it with node.kubernetes.io/out-of-service.";
     /// The new pod has not joined the cluster for longer than the profile allows.
     JOIN_STALLED = "JoinStalled", UNDER_WAY,
-        "Look at the log of the new pod. A common cause is data of an earlier member.";
+        "The message says which condition is not met. Look at the log of the new pod.";
     /// The target was deleted and created again during an operation that cannot be taken back.
     TARGET_REPLACED = "TargetReplaced", UNDER_WAY,
         "Look at the cluster by hand. To give the operation up, delete the MetricAutoscaler.";
@@ -366,10 +367,10 @@ reasons! {
 
     // Members of a cluster: what is wrong with them, or with what is needed to ask them.
 
-    /// A member does not answer, or not as the profile expects.
+    /// A member does not answer, rejects the credential, or does not answer as the profile expects.
     MEMBER_SILENT = "MemberSilent", UNHEALTHY,
-        "The message names the member. Check that the operator can reach its API (network policy, listener), and that \
-         its version fits the profile.";
+        "The message names the member. Check that the operator can reach its API (network policy, listener), that it \
+         has the credential, and that its version fits the profile.";
     /// The profile needs a credential, and this autoscaler has none.
     CREDENTIAL_MISSING = "CredentialMissing", UNHEALTHY,
         "Mount the credential into the operator, at the path that the message names.";
@@ -378,9 +379,9 @@ reasons! {
     /// The profile cannot be used. Its own status names the field.
     PROFILE_NOT_ACCEPTED = "ProfileNotAccepted", UNHEALTHY,
         "Correct the profile. kubectl describe mpf shows what is wrong.";
-    /// A person or another writer removed a member before it had left the cluster. The data of the member is in its claim.
+    /// A person or another writer removed a member before it had left the cluster.
     UNDRAINED_REMOVAL = "UndrainedRemoval", UNHEALTHY,
-        "To bring the member back, scale up again. To forget it for good, set the annotation \
+        "If its volumes still exist, scale up again to restore it. To give up its data for good, set the annotation \
          metricautoscaler.dev/forget as the message says.";
 
     // No metric can be read. The first one's reason stands in the condition, the others in currentMetrics.

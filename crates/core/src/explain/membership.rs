@@ -44,7 +44,7 @@ fn phase(operation: &Operation) -> String {
             };
             format!("{name} is being drained, {}{back}", step(at))
         }
-        Work::Leave(Leave::Drained { .. }) => format!("{name} is drained, and the proof of it is looked for"),
+        Work::Leave(Leave::Drained { .. }) => format!("every drain step for {name} is done"),
         Work::Leave(Leave::Patched) => format!("{name} has left, and its pod is being removed"),
         Work::Leave(Leave::Gone) => format!("the pod of {name} is gone, and the others have to forget it"),
         Work::Leave(Leave::Verifying) => format!("{name} is gone, and the others are watched for a while"),
@@ -55,6 +55,24 @@ fn phase(operation: &Operation) -> String {
         Work::Join(Join::Withdrawing) => format!("{name} never came into the cluster, and its pod is being removed"),
         Work::Forget => format!("{name}, which nobody drained, is being forgotten"),
     }
+}
+
+/// Kubernetes takes the taint as proof that nothing runs on the node, and detaches its volumes.
+const IF_POWERED_OFF: &str = "only if the node is powered off, taint it with node.kubernetes.io/out-of-service";
+
+/// Describes a stalled step. A restart helps only if the operator will not send the step again by itself.
+fn stalled(operation: &Operation, step: &str) -> String {
+    let mut steps = operation.plan.steps.iter();
+    let advice = if steps.any(|planned| planned.name == step && planned.is_repeatable) {
+        "The operator keeps repeating the step"
+    } else {
+        "Only if its leave has ended with an error, restart its container: the operator then drains it again"
+    };
+    let name = &operation.member.name;
+    format!(
+        "the step {step} has not moved for longer than the profile allows, and cannot be taken back; look at the log of the \
+         pod of {name}. {advice}"
+    )
 }
 
 /// Why it waits.
@@ -70,24 +88,20 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
         Wait::Target => "waiting for the rollout of the StatefulSet to end".to_owned(),
         Wait::Quorum => format!("waiting: a cluster of {} would have no quorum", operation.to),
         Wait::StaleClaim => format!(
-            "waiting: a claim of an earlier member is left at ordinal {}, and whoever starts on it does not join; delete \
+            "waiting: a claim of an earlier member is left at ordinal {}, and a member that starts on it may not join; delete \
              it if nothing on it is needed, or set persistentVolumeClaimRetentionPolicy.whenScaled: Delete",
             operation.member.ordinal
         ),
         Wait::Step(step) => format!("waiting for the step {step} to be done"),
-        Wait::Stalled(step) => format!(
-            "the step {step} has not moved for longer than the profile allows, and cannot be taken back; look at the log \
-             of the pod of {name}. If its leave has ended with an error, restart its container: it is a member again then, and is \
-             drained anew"
-        ),
+        Wait::Stalled(step) => stalled(operation, step),
         Wait::InDoubt => format!("waiting to know whether {name} has begun to leave: the answer was lost"),
-        Wait::Proof => format!("waiting until every other member confirms that {name} has left"),
+        Wait::Proof => format!("waiting until every other member confirms that {name} is drained"),
         Wait::NobodyAffirms => format!(
             "nobody is left who knew {name}: every pod that could confirm that it has left was made anew; its pod is kept"
         ),
         Wait::LeaverServesAlone => format!(
             "{name} has left the cluster and serves clients alone (it is Ready, or has sessions): its pod is kept until \
-             that is over; stop its process (VerneMQ: vmq-admin node stop), and the pod is removed"
+             that is over; once you have moved those clients, stop its process, and the operator removes the pod"
         ),
         Wait::LeaverUnknown => format!("waiting to know that {name} serves nobody any more"),
         Wait::Patch => "waiting for the API server to take the new count".to_owned(),
@@ -97,23 +111,19 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
              those"
         ),
         Wait::DeletionStalled => format!(
-            "the pod of {name} is being deleted, and does not end: its node may not answer; delete the node, or taint it \
-             node.kubernetes.io/out-of-service, once it is certain that it is down"
+            "the pod of {name} is being deleted, and does not end: check its finalizers, its grace period and its node; \
+             {IF_POWERED_OFF}"
         ),
         Wait::LeftAndStays => format!(
             "{name} has left the cluster, and its pod stays: the replicas were raised, or the pod was made anew before they were \
              lowered. If it does not join by itself, delete its pod, with its claim if nothing on it is needed"
         ),
         Wait::Forgotten => format!("waiting until every other member has forgotten {name}"),
-        Wait::NodeLost => format!(
-            "waiting to know that nothing of {name} still runs: a node does not answer; delete the node, or taint it \
-             node.kubernetes.io/out-of-service, once it is certain that it is down"
-        ),
+        Wait::NodeLost => format!("waiting, because {name} may still run on an unreachable node; {IF_POWERED_OFF}"),
         Wait::Joined => format!("waiting until {name} is Ready and every member lists it"),
-        Wait::JoinStalled => format!(
-            "{name} has not come into the cluster for longer than the profile allows; look at the log of its pod: data of \
-             an earlier member is a common cause"
-        ),
+        Wait::JoinStalled => {
+            format!("{name} has not joined within the profile's stallSeconds; look at the log of its pod")
+        }
         Wait::Settled => "waiting: everybody agrees, and it has to stay so for a while".to_owned(),
         Wait::UnderWay => "waiting: what was sent last may still arrive".to_owned(),
         Wait::Undone(step) => format!("waiting until what the step {step} did is taken back"),
@@ -201,8 +211,8 @@ pub fn idle(idle: &Idle) -> String {
         Idle::TargetGoing => "the StatefulSet is being deleted".to_owned(),
         Idle::NoAllowedSize => "no size that the profile allows lies within minReplicas and maxReplicas".to_owned(),
         Idle::Undrained(name) => format!(
-            "{name} was removed without a drain and is still a member; what it holds is in its claim. Scale back to bring \
-             it back, or forget it for good with the annotation metricautoscaler.dev/forget: {name}"
+            "{name} was removed without a drain and is still a member. If its volumes still exist, scale back up to restore it. \
+             Otherwise give up its data for good with the annotation metricautoscaler.dev/forget: {name}"
         ),
         Idle::NoPod => "the pod that would leave is not there".to_owned(),
         Idle::RecordLost => {

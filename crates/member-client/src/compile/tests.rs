@@ -146,6 +146,7 @@ fn the_digest_is_of_every_field_and_of_nothing_else() {
 fn every_built_in_profile_compiles_and_is_what_is_shipped() {
     for name in BUILT_IN {
         let compiled = built_in(name).unwrap();
+        let name = &*name.replace("opensearch", "elasticsearch");
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../config/profiles");
         let text = std::fs::read_to_string(format!("{file}/{name}.yaml")).unwrap();
         let shipped: MembershipProfile = serde_saphyr::from_str(&text).unwrap();
@@ -158,4 +159,12 @@ fn every_built_in_profile_compiles_and_is_what_is_shipped() {
         assert_eq!(Compiled::compile(&again).unwrap().digest(), compiled.digest());
     }
     assert!(built_in("none").is_none());
+}
+
+#[test]
+fn may_stay_ready_requires_idle() {
+    let mut spec = with("/subject/mayStayReady", json!(true));
+    assert!(compile(spec.clone()).unwrap_err()[0].starts_with("spec.subject.mayStayReady"));
+    spec["subject"]["idle"] = json!({"http": {"path": "/"}, "expr": "json.idle"});
+    assert!(compile(spec).unwrap().may_stay_ready());
 }

@@ -35,6 +35,7 @@ pub(super) const METHODS: [(&str, usize); 4] = [("size", 0), ("startsWith", 1), 
 /// Methods between a text and a list, each with one character as its argument: what comes out is no larger than what went in.
 pub(super) const SPLIT: &str = "split";
 pub(super) const JOIN: &str = "join";
+pub(super) const ITEMS: &str = "items";
 
 /// A macro, as the parser wrote it out.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -101,7 +102,7 @@ impl<'a> Walk<'a> {
     fn call(&mut self, call: &'a CallExpr, depth: usize) -> Result<(), String> {
         let (name, arguments) = (call.func_name.as_str(), call.args.len());
         let is_known = match call.target {
-            Some(_) if [SPLIT, JOIN].contains(&name) => return self.list_in_a_text(call, depth),
+            Some(_) if [SPLIT, JOIN, ITEMS].contains(&name) => return self.list_in_a_text(call, depth),
             Some(_) => METHODS.contains(&(name, arguments)),
             None => OPERATORS.contains(&name) || (FUNCTIONS.contains(&name) && arguments == 1),
         };

@@ -300,7 +300,7 @@ fn the_page_has_every_function_and_every_bound() {
     let functions = grammar::FUNCTIONS
         .iter()
         .chain(grammar::METHODS.iter().map(|(name, _)| name))
-        .chain(&[grammar::SPLIT, grammar::JOIN]);
+        .chain(&[grammar::SPLIT, grammar::JOIN, grammar::ITEMS]);
     for function in functions {
         assert!(
             page.contains(&format!("\"{function}\"")) || page.contains(&format!("\"{function}()\"")),

@@ -6,7 +6,7 @@ use autoscaler_core::membership::{Fact, Gate, Operation, View};
 use cel::Value;
 
 use super::{Answers, Found, MemberFacts};
-use crate::client::{NoAnswer, is_success};
+use crate::client::{NoAnswer, describe_error, is_denied, is_success};
 use crate::cluster::Pod;
 use crate::expression::values::{as_bool, as_texts, as_whole, texts};
 use crate::profile::{Ask, Compiled, Source, StepPart};
@@ -63,6 +63,7 @@ pub(super) fn found(
         drained: reading.fact(&parts.drained),
         progress: parts.progress.as_ref().and_then(|ask| reading.number(ask)),
         trouble: reading.trouble(),
+        rejection: reading.rejection(),
     }
 }
 
@@ -217,11 +218,8 @@ impl Reading<'_> {
             for answer in answers {
                 match answer {
                     Err(no_answer) => sentences.push(format!("{} {no_answer}", pod.name)),
-                    Ok(status @ (401 | 403)) => {
-                        sentences.push(format!("{} refuses the credential (HTTP {status})", pod.name));
-                    }
                     Ok(status) if !is_success(status) => {
-                        sentences.push(format!("{} answers with HTTP {status}", pod.name));
+                        sentences.push(describe_error(self.context.cluster, pod, status));
                     }
                     Ok(_) => {}
                 }
@@ -244,6 +242,19 @@ impl Reading<'_> {
         }
         sentences.truncate(MAX_TROUBLE);
         sentences
+    }
+
+    /// Describes the first response that rejected the credential, or that required one.
+    fn rejection(&self) -> Option<String> {
+        let cluster = self.context.cluster;
+        cluster
+            .pods
+            .iter()
+            .filter(|pod| !pod.is_credential_withheld)
+            .find_map(|pod| {
+                let status = self.answers_of(pod).flatten().find(|status| is_denied(*status))?;
+                Some(describe_error(cluster, pod, status))
+            })
     }
 
     /// Who answers everything, but not in the words that the profile reads.

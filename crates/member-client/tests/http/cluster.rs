@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Operation, Reply};
-use autoscaler_member_client::{ActRequest, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in};
+use autoscaler_member_client::{
+    ActRequest, Acted, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in,
+};
 use serde_json::Value;
 use tokio_rustls::TlsAcceptor;
 
@@ -107,6 +109,10 @@ impl TestCluster {
     }
 
     pub(crate) async fn act_if(&self, effect: Effect, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Reply {
+        self.acted(effect, may_send).await.reply
+    }
+
+    pub(crate) async fn acted(&self, effect: Effect, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Acted {
         let members = Members::new().unwrap();
         let request = ActRequest {
             profile: &self.profile,

@@ -18,6 +18,7 @@ pub(crate) fn pod(ordinal: u32, ip: IpAddr) -> Pod {
         host_network: false,
         is_ready: true,
         is_terminating: false,
+        is_credential_withheld: false,
         containers: vec![Container {
             name: "broker".to_owned(),
             is_running: true,

@@ -272,7 +272,7 @@ async fn looks_and_acts_can_be_handed_to_another_thread() {
         operation,
         effect: HARD,
     };
-    let act: BoxFuture<'_, Reply> = members.act(request, |_| true).boxed();
+    let act: BoxFuture<'_, Reply> = members.act(request, |_| true).map(|acted| acted.reply).boxed();
     act.await;
 }
 

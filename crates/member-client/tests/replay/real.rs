@@ -108,6 +108,7 @@ impl Operator {
                 uid: state.uid,
                 is_ready: state.is_ready,
                 is_terminating: state.is_terminating,
+                is_credential_withheld: false,
                 ..pod
             }
         });

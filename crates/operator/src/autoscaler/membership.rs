@@ -2,6 +2,7 @@
 
 pub(crate) mod intent;
 pub(crate) mod leftovers;
+pub(crate) mod newcomers;
 pub(crate) mod past;
 
 use std::fmt::Display;
@@ -12,14 +13,16 @@ use autoscaler_api::conditions::{Status, clip, reason};
 use autoscaler_api::status::MAX_DOING;
 use autoscaler_api::{MembershipStatus, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
 use autoscaler_core::explain::whole_seconds;
-use autoscaler_core::membership::{Join, Leave, Operation, Reply, Work};
+use autoscaler_core::membership::{Join, Leave, Member, Operation, Work};
 use autoscaler_core::{Replicas, Seconds};
+use autoscaler_member_client::Acted;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::intent::Intent;
 use self::leftovers::{Leftovers, Settled};
+use self::newcomers::Newcomers;
 use self::past::PastOperations;
 use super::status::Finding;
 use crate::api_server::events::EventNote;
@@ -73,7 +76,10 @@ pub(crate) struct MembershipState {
     pub leftovers: Leftovers,
     pub settled: Settled,
     /// An act that was sent, and has not been answered.
-    pub flight: Option<AbortOnDropHandle<Reply>>,
+    pub flight: Option<AbortOnDropHandle<Acted>>,
+    /// The HTTP error with which a member responded to the operation's last act.
+    pub act_error: Option<String>,
+    pub newcomers: Newcomers,
     pub report: Option<MembershipReport>,
     pub has_finalizer: bool,
     /// The last look found it stuck.
@@ -105,6 +111,8 @@ impl MembershipState {
             leftovers: Leftovers::default(),
             settled: Settled::of(status.last_replicas.map(Replicas::from)),
             flight: None,
+            act_error: None,
+            newcomers: Newcomers::default(),
             report: None,
             has_finalizer: false,
             is_stuck: false,
@@ -136,7 +144,7 @@ impl MembershipState {
     /// Nothing is under way any more.
     pub(crate) fn rest(&mut self) {
         (self.current, self.flight, self.looked) = (CurrentOperation::Nothing, None, None);
-        (self.profile, self.stored_profile) = (None, None);
+        (self.profile, self.stored_profile, self.act_error) = (None, None, None);
         self.refusals = 0;
         self.takeover = Takeover::default();
     }
@@ -147,6 +155,12 @@ impl MembershipState {
             CurrentOperation::Operation(operation) => Some(operation),
             CurrentOperation::Nothing | CurrentOperation::Unreadable { .. } => None,
         }
+    }
+
+    /// Returns the member that is leaving, once its leave has passed the gates.
+    pub(crate) fn leaving(&self) -> Option<&Member> {
+        let has_begun = |operation: &&Operation| matches!(operation.work, Work::Leave(at) if at != Leave::Gating);
+        self.operation().filter(has_begun).map(|operation| &operation.member)
     }
 
     /// Whether an operation is under way, readable or not: nobody else may write the size.
@@ -324,6 +338,15 @@ impl MembershipReport {
     pub(crate) fn unknown(why: &str) -> Self {
         let finding = (Status::Unknown, reason::NOT_PROBED, why.to_owned());
         Self::new(finding.clone(), finding)
+    }
+
+    /// Makes `MembershipHealthy` name a rejected credential, whatever else it reports.
+    pub(crate) fn name_rejection(&mut self, rejection: &str) {
+        match &mut self.healthy {
+            (Status::False, _, message) if message.contains(rejection) => {}
+            (Status::False, _, message) => *message = format!("{message}; {rejection}"),
+            other => *other = (Status::False, reason::MEMBER_SILENT, rejection.to_owned()),
+        }
     }
 
     /// Says more of what is waited for.

@@ -5,21 +5,24 @@ use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
 use autoscaler_api::conditions::{Status, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
-use autoscaler_core::membership::{Fact, Idle, Leave, Operation, PodState, Quorum, Retry, Wait, Work, World};
+use autoscaler_core::membership::{Fact, Idle, Leave, Operation, PodState, Quorum, Retry, Work, World};
 
+use super::look::Look;
+use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
 use crate::autoscaler::membership::MembershipReport;
 use crate::autoscaler::membership::past::PastOperations;
 use crate::autoscaler::status::Finding;
 
-/// The condition `MembershipStable` while an operation is under way.
-pub(super) fn under_way(operation: &Operation, wait: Option<&Wait>, requests: &Requests) -> (Finding, String) {
-    let mut doing = explain::operation(operation);
-    if let Some(wait) = wait {
-        doing = format!("{doing}; {}", explain::wait(operation, wait));
-    }
-    let reason = wait.and_then(reason_of).unwrap_or(match operation.work {
+/// Returns the condition `MembershipStable` during an operation, and its sentence.
+pub(super) fn under_way(operation: &Operation, wait: Option<Described>, requests: &Requests) -> (Finding, String) {
+    let doing = explain::operation(operation);
+    let (reason, doing) = match wait {
+        Some(Described { reason, sentence }) => (reason, format!("{doing}; {sentence}")),
+        None => (None, doing),
+    };
+    let reason = reason.unwrap_or(match operation.work {
         Work::Leave(Leave::Aborting { .. }) => reason::TAKING_BACK,
         Work::Leave(_) => reason::MEMBER_LEAVING,
         Work::Join(_) => reason::MEMBER_JOINING,
@@ -88,54 +91,11 @@ fn ignored(written: Option<&str>, annotation: &str, id: Option<&str>) -> String 
     }
 }
 
-fn reason_of(wait: &Wait) -> Option<&'static str> {
-    Some(match wait {
-        Wait::Agreement => reason::MEMBERS_DISAGREE,
-        Wait::Gate(_) => reason::GATE_CLOSED,
-        Wait::Target => reason::ROLLOUT_IN_PROGRESS,
-        Wait::Quorum => reason::QUORUM_AT_RISK,
-        Wait::StaleClaim => reason::STALE_CLAIM,
-        Wait::Stalled(_) => reason::STEP_STALLED,
-        Wait::InDoubt => reason::IN_DOUBT,
-        Wait::Proof | Wait::LeaverUnknown => reason::NOT_PROVEN,
-        Wait::NobodyAffirms => reason::NOBODY_AFFIRMS,
-        Wait::LeaverServesAlone => reason::LEAVER_SERVES_ALONE,
-        Wait::LeaverLingers | Wait::DeletionStalled => reason::LEAVER_LINGERS,
-        Wait::LeftAndStays => reason::LEFT_AND_STAYS,
-        Wait::NodeLost => reason::NODE_NOT_LOST,
-        Wait::JoinStalled => reason::JOIN_STALLED,
-        Wait::TargetReplaced => reason::TARGET_REPLACED,
-        Wait::Step(_)
-        | Wait::Patch
-        | Wait::PodGone
-        | Wait::Forgotten
-        | Wait::Joined
-        | Wait::Settled
-        | Wait::UnderWay
-        | Wait::Undone(_)
-        | Wait::Stopped
-        | Wait::Deposed => return None,
-    })
-}
-
-/// Whether an operation is stuck, for the metrics.
-pub(super) fn is_stalled(wait: &Wait) -> bool {
-    matches!(
-        wait,
-        Wait::Stalled(_) | Wait::JoinStalled | Wait::LeaverLingers | Wait::DeletionStalled | Wait::LeftAndStays
-    )
-}
-
 /// The condition `MembershipHealthy` after a look.
-pub(super) fn healthy(
-    world: &World,
-    operation: Option<&Operation>,
-    undrained: Option<&str>,
-    trouble: &[String],
-) -> Finding {
+pub(super) fn healthy(look: &Look, operation: Option<&Operation>) -> Finding {
+    let Look { world, trouble, .. } = look;
     let unhealthy = |reason, message| (Status::False, reason, message);
-    if let Some(name) = undrained {
-        let message = explain::idle(&Idle::Undrained(name.to_owned()));
+    if let Some(message) = undrained(look, operation) {
         return unhealthy(reason::UNDRAINED_REMOVAL, message);
     }
     // A member on its way out or in is told by the other condition.
@@ -192,6 +152,24 @@ pub(super) fn healthy(
         return (Status::True, reason::MEMBERS_AGREE, message);
     }
     unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
+}
+
+/// Describes a member that was removed without a drain, with advice only if its data may still exist (M10).
+fn undrained(look: &Look, operation: Option<&Operation>) -> Option<String> {
+    let name = look.undrained.as_ref()?;
+    let own = operation.filter(|operation| operation.member.name == *name);
+    let is_checked_member = operation.is_none() || own.is_some();
+    let detail = match own.map(|operation| operation.work) {
+        // The others may list a drained member for a while after its pod is gone.
+        Some(Work::Leave(_)) => return None,
+        Some(Work::Forget) => "the operator is making the cluster forget it",
+        Some(Work::Join(_)) => "the operator is restoring its pod",
+        None if is_checked_member && look.world.subject.has_stale_claim.is_no() => "its data was deleted with its pod",
+        None => return Some(explain::idle(&Idle::Undrained(name.clone()))),
+    };
+    Some(format!(
+        "{name} was removed without a drain and is still a member; {detail}"
+    ))
 }
 
 /// What happened between two states of an operation.

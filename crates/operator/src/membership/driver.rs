@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::membership::{Event, step};
+use autoscaler_core::membership::{Event, Leave, Work, step};
 use jiff::Timestamp;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -111,12 +111,16 @@ async fn take_reply(membership: &mut MembershipState, now: Timestamp) {
         return;
     }
     let Some(flight) = membership.flight.take() else { return };
-    let (Ok(reply), CurrentOperation::Operation(operation), Some(profile)) =
+    let (Ok(acted), CurrentOperation::Operation(operation), Some(profile)) =
         (flight.await, &membership.current, &membership.profile)
     else {
         return;
     };
-    let kept = step(operation, &Event::Replied(reply), profile.compiled.machine(), now).operation;
+    let kept = step(operation, &Event::Replied(acted.reply), profile.compiled.machine(), now).operation;
+    // A successful undo must not hide the error that caused the abort.
+    if acted.error.is_some() || !matches!(kept.work, Work::Leave(Leave::Aborting { .. })) {
+        membership.act_error = acted.error;
+    }
     membership.current = CurrentOperation::Operation(Box::new(kept));
 }
 
@@ -154,11 +158,14 @@ async fn turn(context: &Context, parts: &mut MembershipParts<'_>) -> MembershipR
         }
         Err(obstacle) => return hindered(parts.snapshot, parts.membership, &obstacle),
     };
-    let report = match parts.membership.operation().cloned() {
+    let mut report = match parts.membership.operation().cloned() {
         Some(operation) if must_wait => takeover::look_ahead(context, parts, &look, &operation).await,
         Some(operation) => execute::advance(context, parts, &look, operation).await,
         None => execute::begin(context, parts, &look, &intent),
     };
+    if let Some(rejection) = &look.rejection {
+        report.name_rejection(rejection);
+    }
     note(context, parts.membership, &look, &report);
     report
 }
@@ -215,6 +222,10 @@ fn note(context: &Context, membership: &mut MembershipState, look: &Look, report
     if !membership.is_busy() && look.world.is_whole() && look.world.is_agreed().is_yes() {
         membership.past.agreed = Some(look.world.target.replicas);
     }
+    let leaving = membership.leaving().map(|member| member.ordinal);
+    membership
+        .newcomers
+        .record(&look.live.cluster.pods, &look.world, leaving, look.now);
     membership.looked = Some(LastLook {
         at: look.at,
         replicas: look.world.target.replicas,

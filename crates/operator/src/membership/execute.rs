@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::{Status, reason};
-use autoscaler_api::status::MAX_RECORD;
+use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
+use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_DOING, MAX_RECORD};
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{
@@ -13,7 +13,7 @@ use autoscaler_core::membership::{
     begin as core_begin, step,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
-use autoscaler_member_client::{ActRequest, Members};
+use autoscaler_member_client::{ActRequest, Acted, Members};
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Api;
@@ -23,7 +23,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::look::{Look, reader};
-use super::{conditions, finalizer};
+use super::{conditions, finalizer, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
 use crate::autoscaler::membership::intent::Intent;
@@ -47,7 +47,7 @@ pub(super) fn begin(
     intent: &Intent,
 ) -> MembershipReport {
     let (now, requests, membership) = (look.now, &parts.snapshot.requests, &mut *parts.membership);
-    let healthy = conditions::healthy(&look.world, None, look.undrained.as_deref(), &look.trouble);
+    let healthy = conditions::healthy(look, None);
     let machine = look.profile.compiled.machine();
     let name = |ordinal| Members::name(&look.profile.compiled, &look.live.cluster, ordinal);
     let replicas = look.world.target.replicas;
@@ -111,12 +111,11 @@ pub(super) async fn advance(
         Then::Wait(wait) => Some(wait.clone()),
         Then::Act(_) | Then::Look | Then::End(_) => None,
     };
-    let (stable, doing) = conditions::under_way(&after, wait.as_ref(), &parts.snapshot.requests);
-    let healthy = conditions::healthy(&look.world, Some(&after), look.undrained.as_deref(), &look.trouble);
-    let mut report = MembershipReport::new(healthy, stable);
-    // What keeps a gate from being answered is no fault of a member's health.
-    if matches!(wait, Some(Wait::Gate(_) | Wait::Agreement)) && !look.trouble.is_empty() {
-        report.add(look.trouble.join("; "));
+    let described = wait.as_ref().map(|wait| waits::describe(&after, wait, look));
+    let (stable, doing) = conditions::under_way(&after, described, &parts.snapshot.requests);
+    let mut report = MembershipReport::new(conditions::healthy(look, Some(&after)), stable);
+    if let Some(error) = parts.membership.act_error.as_ref().filter(|_| wait.is_some()) {
+        report.add(format!("the last request failed: {error}"));
     }
     let is_join = matches!(after.work, Work::Join(_));
     let kept_back = look.live.kept_back(after.member.ordinal).filter(|_| is_join);
@@ -133,7 +132,7 @@ pub(super) async fn advance(
         report.healthy = (Status::False, reason::FORBIDDEN, right.to_string());
     }
     report.events.extend(conditions::advanced(&before, &after));
-    let is_stuck = wait.as_ref().is_some_and(conditions::is_stalled);
+    let is_stuck = wait.as_ref().is_some_and(waits::is_stalled);
     let was_stuck = std::mem::replace(&mut parts.membership.is_stuck, is_stuck);
     if is_stuck && !was_stuck {
         context.metrics.operation_stalled();
@@ -255,7 +254,8 @@ async fn store_intent(
     report: &MembershipReport,
 ) -> Result<(), NotReady> {
     let operation = Some(parts.membership.status_of(intended, report.doing.clone()));
-    let next = status_with(parts, operation);
+    let mut next = status_with(parts, operation);
+    refresh_stable_condition(&mut next, report);
     let intent = parts.membership.intent.as_ref();
     let is_as_decided = intent.is_some_and(|intent| intent.is_of(parts.snapshot));
     let written = match parts.membership.operation().filter(|before| before.can_be_called_off()) {
@@ -264,6 +264,16 @@ async fn store_intent(
         None => store(context, parts.snapshot, parts.status, &next).await,
     };
     parts.note_write(written).then_some(()).ok_or(NotReady::NotStored)
+}
+
+/// Updates `MembershipStable` in the write that stores an act, so that the status does not offer `abort` after the commit.
+fn refresh_stable_condition(status: &mut MetricAutoscalerStatus, report: &MembershipReport) {
+    let (_, reason, message) = &report.stable;
+    let mut conditions = status.conditions.iter_mut();
+    let stable = conditions.find(|it| it.type_ == ConditionType::MembershipStable.as_str() && it.status == "False");
+    if let Some(stable) = stable {
+        (stable.reason, stable.message) = ((*reason).to_owned(), clip(message.clone(), MAX_CONDITION_MESSAGE));
+    }
 }
 
 /// An operation is at its end.
@@ -366,7 +376,7 @@ impl ScaleWrite {
 ///
 /// A member may give up what it began when whoever asked goes away: VerneMQ does, as long as it waits for the others to be
 /// ready. Then the member is found to be back, and told once more, which is no second commit.
-async fn send(context: &Context, act: Act<'_>, intended: BootTime) -> Option<AbortOnDropHandle<Reply>> {
+async fn send(context: &Context, act: Act<'_>, intended: BootTime) -> Option<AbortOnDropHandle<Acted>> {
     let (look, operation, effect) = (act.look, &act.operation, act.effect);
     let reader = &reader(context, &look.live.cluster.namespace, &look.live.cluster.target);
     let is_as_seen = match effect {
@@ -477,6 +487,13 @@ pub(super) async fn end(
     let before = parts.membership.past.clone();
     let past = &mut parts.membership.past;
     past.ends(operation, ended, generation, parts.began);
+    let error = parts
+        .membership
+        .act_error
+        .as_ref()
+        .filter(|_| matches!(ended, Ended::Aborted(_)));
+    let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
+    past.last_result = past.last_result.take().map(|result| clip(result + &error, MAX_DOING));
     past.let_forget(&parts.snapshot.requests.forget);
     parts.membership.current = CurrentOperation::Operation(Box::new(operation.clone()));
     if !store_end(context, parts).await {
@@ -490,7 +507,7 @@ pub(super) async fn end(
         parts.membership.intent = Some(Intent::undecided(parts.snapshot, parts.spec));
     }
     context.metrics.operation_ended(operation, ended);
-    let sentence = explain::ended(operation, ended);
+    let sentence = explain::ended(operation, ended) + &error;
     let (reason, is_warning) = match ended {
         Ended::Done => (reason::OPERATION_DONE, false),
         Ended::Aborted(_) => (reason::OPERATION_ABORTED, true),

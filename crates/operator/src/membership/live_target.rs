@@ -1,6 +1,7 @@
 //! What the API server tells of a target and its pods: everything live, for a cache may lag behind what an operation has
 //! done (M3, M4). Reads only.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use autoscaler_core::Replicas;
@@ -16,6 +17,7 @@ use kube::{Api, Client, ResourceExt};
 
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
+use crate::autoscaler::membership::newcomers::PodTimes;
 use crate::workload::target::rolls;
 
 /// The taint by which a person says that a node is down for good (KEP-2268).
@@ -41,8 +43,10 @@ pub(super) struct LiveTarget {
     pub resource_version: String,
     /// For whoever asks the members.
     pub cluster: Cluster,
+    /// The times of its pods, by UID.
+    pub times: BTreeMap<String, PodTimes>,
     /// Labels of its pods.
-    labels: Vec<std::collections::BTreeMap<String, String>>,
+    labels: Vec<BTreeMap<String, String>>,
     /// Its pods are made one after the other, each when those before it are Ready.
     is_ordered: bool,
     /// Names of its claim templates.
@@ -120,6 +124,10 @@ impl Reader<'_> {
                 tls,
             },
             is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
+            times: own
+                .iter()
+                .filter_map(|pod| Some((pod.uid()?, times(pod.status.as_ref()?))))
+                .collect(),
             labels: own.iter().map(|pod| pod.labels().clone()).collect(),
             keeps_elsewhere: spec.template.spec.iter().any(keeps_data),
             templates: spec
@@ -187,16 +195,16 @@ impl Reader<'_> {
         Ok(all.items.iter().filter(|budget| covers(budget)).map(room).collect())
     }
 
-    /// Whether nothing of a pod that the API server does not know any more can still run: every node answers, so its
-    /// kubelet has ended what is not there any more, or a person has said that the node is down for good (M4).
-    pub(super) async fn is_nothing_cut_off(&self) -> Result<bool, ApiError> {
+    /// Returns the nodes on which a deleted pod may still run: those that are neither Ready nor tainted as out of service (M4).
+    pub(super) async fn unreachable_nodes(&self) -> Result<Vec<String>, ApiError> {
         let api: Api<Node> = Api::all(self.client.clone());
         let nodes = self.guard.read("list nodes", api.list(&ListParams::default())).await;
         let nodes = nodes.map_err(|error| match MissingBinding::to_nodes(&error) {
             Some(right) => ApiError::Forbidden(right),
             None => ApiError::Call(error),
         })?;
-        Ok(nodes.items.iter().all(|node| is_ready(node) || is_out_of_service(node)))
+        let unreachable = nodes.iter().filter(|node| !is_ready(node) && !is_out_of_service(node));
+        Ok(unreachable.map(ResourceExt::name_any).collect())
     }
 
     /// Whether the namespace is being deleted (M13).
@@ -294,6 +302,7 @@ fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
         host_network: spec.host_network.unwrap_or(false),
         is_ready: is_ready && !is_terminating,
         is_terminating,
+        is_credential_withheld: false,
         containers: status
             .container_statuses
             .unwrap_or_default()
@@ -301,6 +310,17 @@ fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
             .map(container)
             .collect(),
     })
+}
+
+fn times(status: &v1::PodStatus) -> PodTimes {
+    let mut conditions = status.conditions.iter().flatten();
+    let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True");
+    let started =
+        |container: &v1::ContainerStatus| Some(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0);
+    PodTimes {
+        running_since: status.container_statuses.iter().flatten().filter_map(started).max(),
+        ready_since: ready.map(|ready| ready.last_transition_time.as_ref().map(|at| at.0).unwrap_or_default()),
+    }
 }
 
 fn container(status: &v1::ContainerStatus) -> Container {
@@ -411,6 +431,7 @@ mod tests {
             host_network: false,
             is_ready,
             is_terminating: false,
+            is_credential_withheld: false,
             containers: Vec::new(),
         };
         let live = |is_ordered: bool, is_ready: bool| LiveTarget {
@@ -428,6 +449,7 @@ mod tests {
                 credential: None,
                 tls: None,
             },
+            times: BTreeMap::new(),
             labels: Vec::new(),
             is_ordered,
             templates: Vec::new(),

@@ -40,8 +40,12 @@ pub(super) struct Look {
     pub undrained: Option<String>,
     /// What could not be answered, for people.
     pub trouble: Vec<String>,
+    /// The sentence about a member that rejected the credential.
+    pub rejection: Option<String>,
     /// A right that is missing.
     pub lacks: Option<MissingBinding>,
+    /// The nodes on which a member that is to be forgotten may still run.
+    pub unreachable_nodes: Vec<String>,
 }
 
 impl Look {
@@ -105,13 +109,8 @@ pub(super) async fn look(
 ) -> Result<Look, Obstacle> {
     let at = context.clock.boot();
     let namespace = &parts.snapshot.namespace;
-    let settings = &context.settings;
-    let directory = settings.credentials_dir.as_deref();
-    let credential = credentials::read(directory, namespace, &profile.compiled).await?;
-    let tls = credentials::read_tls(directory, namespace, &profile.compiled).await?;
     let reader = reader(context, namespace, &reference.name);
-    let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
-    let live = live.ok_or_else(|| Obstacle::NoTarget(reference.name.clone()))?;
+    let live = read_target(context, &reader, parts, &profile).await?;
     let operation = parts.membership.operation();
     let about = match operation {
         Some(operation) => operation.member.ordinal,
@@ -126,8 +125,8 @@ pub(super) async fn look(
     };
     let asked = context.members.look(request, &questions);
     let (found, extra) = tokio::join!(asked, extra(&reader, parts, &live, about));
-    let (trouble, mut extra) = (found.trouble.clone(), extra?);
-    let lacks = extra.lacks.take();
+    let (trouble, rejection, mut extra) = (found.trouble.clone(), found.rejection.clone(), extra?);
+    let (lacks, unreachable_nodes) = (extra.lacks.take(), extra.unreachable_nodes.clone().unwrap_or_default());
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
@@ -161,8 +160,34 @@ pub(super) async fn look(
         world: seen,
         about,
         trouble,
+        rejection,
         lacks,
+        unreachable_nodes,
     })
+}
+
+/// Reads the target and the credential, and withholds the credential from new pods (M22).
+async fn read_target(
+    context: &Context,
+    reader: &Reader<'_>,
+    parts: &MembershipParts<'_>,
+    profile: &CheckedProfile,
+) -> Result<LiveTarget, Obstacle> {
+    let (settings, profile) = (&context.settings, &profile.compiled);
+    let directory = settings.credentials_dir.as_deref();
+    let credential = credentials::read(directory, reader.namespace, profile).await?;
+    let tls = credentials::read_tls(directory, reader.namespace, profile).await?;
+    let has_credential = credential.is_some();
+    let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
+    let mut live = live.ok_or_else(|| Obstacle::NoTarget(reader.name.to_owned()))?;
+    let (newcomers, leaving) = (&parts.membership.newcomers, parts.membership.leaving());
+    for pod in &mut live.cluster.pods {
+        let times = live.times.get(&pod.uid).copied().unwrap_or_default();
+        pod.is_credential_withheld = has_credential
+            && leaving.is_none_or(|member| member.uid.as_ref() != Some(&pod.uid))
+            && newcomers.is_new(&pod.uid, times, &profile.machine().times, parts.began);
+    }
+    Ok(live)
 }
 
 /// What members believe that are to come back: that they belong to the cluster, for nobody has drained them.
@@ -200,8 +225,8 @@ async fn extra(
         Some(Work::Forget) => {
             extra.claim = Some(reader.data(live, about).await?);
             // Without the right it is not known, and the operation can still end otherwise.
-            match reader.is_nothing_cut_off().await {
-                Ok(is_nothing_cut_off) => extra.is_node_lost = is_nothing_cut_off,
+            match reader.unreachable_nodes().await {
+                Ok(nodes) => extra.unreachable_nodes = Some(nodes),
                 Err(ApiError::Forbidden(right)) => extra.lacks = Some(right),
                 Err(error) => return Err(error),
             }
@@ -238,8 +263,8 @@ struct Extra {
     pub claim: Option<Fact>,
     /// Disruption budgets.
     pub budgets: Vec<Gate>,
-    /// Nothing of a pod that is gone can still run.
-    pub is_node_lost: bool,
+    /// The nodes on which a deleted pod may still run, if the nodes were listed.
+    pub unreachable_nodes: Option<Vec<String>>,
     /// What was sent before the status was lost may still arrive.
     pub is_record_lost: bool,
     /// The namespace is being deleted.
@@ -254,6 +279,7 @@ fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extr
     let is_ready = pods
         .iter()
         .any(|pod| Some(pod.ordinal) == request.about && pod.is_ready);
+    let is_ready = is_ready && !may_be_removed_while_ready(request, &found);
     let mut target = live.target.clone();
     target.is_going |= extra.is_namespace_going;
     World {
@@ -267,7 +293,7 @@ fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extr
             is_stopped: found.subject.is_stopped,
             is_leaving: found.subject.is_leaving,
             is_idle: found.subject.is_idle,
-            is_node_lost: extra.is_node_lost,
+            is_node_lost: extra.unreachable_nodes.is_some_and(|nodes| nodes.is_empty()),
             has_stale_claim: extra.claim.unwrap_or(Fact::Unknown),
         },
         gates: found.gates.into_iter().chain(extra.budgets).collect(),
@@ -278,6 +304,17 @@ fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extr
         is_record_lost: extra.is_record_lost,
         wish,
     }
+}
+
+/// Returns whether `mayStayReady` applies: the leaving member is idle, and every step of its drain is still in effect (M2).
+///
+/// It ends with `Verifying`, where a pod that stays must count as Ready again, or the operation could not end.
+fn may_be_removed_while_ready(request: &LookRequest<'_>, found: &Found) -> bool {
+    let work = request.operation.map(|operation| operation.work);
+    request.profile.may_stay_ready()
+        && matches!(work, Some(Work::Leave(at)) if at != Leave::Verifying)
+        && found.subject.is_idle.is_yes()
+        && found.done.iter().all(|done| done.is_yes())
 }
 
 fn pods(request: &LookRequest<'_>) -> Vec<PodState> {

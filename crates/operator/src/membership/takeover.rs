@@ -9,12 +9,14 @@
 //! the count again begins before the wait is over. Only a person could raise it in time for such a copy. The model check has no
 //! wait at all (`Action::Takeover` in `tests/model`): what is done here is a part of what it tries.
 
+use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Effect, Leave, Operation, Then, Wait, Work};
 use jiff::Timestamp;
 
 use super::conditions;
 use super::execute::{Act, look_soon, store_and_act};
 use super::look::Look;
+use super::waits::Described;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
 use crate::autoscaler::membership_parts::MembershipParts;
@@ -50,7 +52,7 @@ pub(super) async fn look_ahead(
     current: &Operation,
 ) -> MembershipReport {
     let mut report = waiting(parts.snapshot, current);
-    report.healthy = conditions::healthy(&look.world, Some(current), look.undrained.as_deref(), &look.trouble);
+    report.healthy = conditions::healthy(look, Some(current));
     let ahead = parts.membership.takeover.ahead.take();
     let before = ahead.unwrap_or_else(|| current.clone());
     let next = look.step(&before);
@@ -76,7 +78,9 @@ pub(super) async fn look_ahead(
 fn waiting(snapshot: &Snapshot, current: &Operation) -> MembershipReport {
     let why = "another replica of the operator led until now: what it sent may still arrive";
     let mut report = MembershipReport::unknown(why);
-    let (stable, doing) = conditions::under_way(current, Some(&Wait::UnderWay), &snapshot.requests);
+    let sentence = explain::wait(current, &Wait::UnderWay);
+    let wait = Described { reason: None, sentence };
+    let (stable, doing) = conditions::under_way(current, Some(wait), &snapshot.requests);
     (report.stable, report.doing) = (stable, Some(doing));
     report.add(why);
     report

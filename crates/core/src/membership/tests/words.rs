@@ -33,7 +33,7 @@ use crate::membership::*;
     "Draining",
     "shrinking from 3 to 2: broker-2 is being drained, every step is done"
 )]
-#[case(Work::Leave(Leave::Drained { committed: true }), "Leave", "Drained", "shrinking from 3 to 2: broker-2 is drained, and the proof of it is looked for")]
+#[case(Work::Leave(Leave::Drained { committed: true }), "Leave", "Drained", "shrinking from 3 to 2: every drain step for broker-2 is done")]
 #[case(
     Work::Leave(Leave::Patched),
     "Leave",

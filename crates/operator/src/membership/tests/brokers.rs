@@ -5,7 +5,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
-use autoscaler_member_client::{ActRequest, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions};
+use autoscaler_member_client::{
+    ActRequest, Acted, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions,
+};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::Value;
@@ -26,6 +28,8 @@ struct State {
     /// Whose door is closed; or, where the others keep that by name, who is on their list.
     soft: BTreeSet<u32>,
     keeps_names: bool,
+    /// Pods are Ready although their door is closed.
+    stays_ready: bool,
     stopped: BTreeSet<u32>,
     looks: u32,
     hesitates: Duration,
@@ -121,12 +125,14 @@ impl Brokers {
 
     pub(super) fn is_ready(&self, ordinal: u32) -> bool {
         let state = self.state.lock().unwrap();
-        !state.soft.contains(&ordinal) && !state.stopped.contains(&ordinal) && !state.lost.contains(&ordinal)
+        let is_open = state.stays_ready || !state.soft.contains(&ordinal);
+        is_open && !state.stopped.contains(&ordinal) && !state.lost.contains(&ordinal)
     }
 
     fn found(&self, profile: &Compiled, cluster: &Cluster, about: u32, steps: usize) -> Found {
         let mut state = self.state.lock().unwrap();
         state.looks += 1;
+        state.stays_ready = profile.may_stay_ready();
         state.keeps_names = !profile.outliving().0.is_empty();
         let name = |ordinal: u32| Members::name(profile, cluster, ordinal);
         let lists: Vec<String> = state.members.iter().map(|member| name(*member)).collect();
@@ -174,6 +180,7 @@ impl Brokers {
             // Each session has one message.
             progress: (!is_stopped).then_some(sessions),
             trouble: Vec::new(),
+            rejection: None,
         };
         if let Some((path, pod)) = state.changes.take() {
             self.server.serve(&path, pod);
@@ -220,14 +227,14 @@ impl MemberClient for Brokers {
         .boxed()
     }
 
-    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Reply> {
+    fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted> {
         async move {
             let hesitates = self.state.lock().unwrap().hesitates;
             tokio::time::sleep(hesitates).await;
             if may_send(Duration::from_secs(10)) {
-                self.carry_out(request.operation, request.effect)
+                self.carry_out(request.operation, request.effect).into()
             } else {
-                Reply::Unclear
+                Reply::Unclear.into()
             }
         }
         .boxed()
