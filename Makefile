@@ -49,8 +49,9 @@ help: ## List the targets
 
 .PHONY: demo
 demo: export CARGO_TERM_COLOR := auto
-demo: toolchain go ## Watch a Deployment and a StatefulSet follow PromQL on a real control plane (KEEP=1 stays up)
-	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 6 on Debian 12 with micromamba. The demo takes a minute."
+demo: toolchain go ## Watch two workloads and a real etcd cluster follow PromQL on a real control plane (KEEP=1 stays up)
+	@$(call packages,curl,curl)
+	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 6 on Debian 12 with micromamba. The demo takes just over two minutes."
 	@$(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas
 	@$(PROGRAMS)/demo
 
@@ -65,12 +66,13 @@ EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
 
 .PHONY: test-ci
 test-ci: ## The checks and suites that CI runs on every push (about 40 minutes on a fresh machine)
-	@$(call packages,ip,iproute2)
+	@$(call packages,curl ip,curl iproute2)
 	@$(EACH); each fmt-check deny verify lint test test-membership test-oldest
 
 .PHONY: test-all
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
-	@$(EACH); each doc test test-backends test-oldest test-cluster model-check release test-release
+	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
+	$(EACH); each doc test test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
 ##@ Parts of them
 
@@ -103,7 +105,7 @@ FILTER ?=
 .PHONY: test-apiserver
 test-apiserver: binaries ## The operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
 	@# The tests mostly wait: more of them at once than there are cores.
-	@# What is skipped here is test-membership, test-crash-walk, test-rabbitmq and test-backends.
+	@# What is skipped here is test-membership, test-crash-walk, test-backends and the suites of real clusters.
 	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus -- --test-threads 12 \
 		--skip membership:: --skip backends:: $(FILTER)
 
@@ -115,7 +117,7 @@ test-backends: programs ## Late, sparse and lost data on real Prometheus, Victor
 .PHONY: test-membership
 test-membership: binaries ## The same with clusters: members that leave and come under the real controllers (FILTER=name)
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
-		--skip membership::previous --skip backends:: $(or $(FILTER),membership::)
+		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## The operator killed, and paused, at every effect of what is done with members, on a real API server (CRASH_WALK=short for a part)
@@ -124,7 +126,23 @@ test-crash-walk: binaries ## The operator killed, and paused, at every effect of
 
 .PHONY: test-rabbitmq
 test-rabbitmq: binaries ## Real RabbitMQ, 5 to 3 to 5 nodes, with sessions and a queue in it (Debian's packages, unpacked; some minutes)
-	$(CARGO) test --locked --workspace --test apiserver -- --nocapture membership::rabbitmq
+	@# One cluster at a time: a node needs a port that is free on every address.
+	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 1 membership::rabbitmq
+
+.PHONY: test-elasticsearch
+test-elasticsearch: binaries ## Real Elasticsearch and OpenSearch, 3 to 2 to 3 nodes under writes (needs micromamba; FILTER=OpenSearch)
+	@$(call packages,mvn unzip,maven unzip)
+	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),membership::elasticsearch)
+
+# The directory of a VerneMQ release, with bin/vernemq in it. No package registry has one.
+VERNEMQ ?=
+
+.PHONY: test-vernemq
+test-vernemq: binaries ## Real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
+	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
+	@$(call packages,curl,curl)
+	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
+	VERNEMQ='$(abspath $(VERNEMQ))' $(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
 
 # With `--nocapture`, because a table is what one wants; each of its times has to be as promised, which tests do not ask.
 .PHONY: membership-numbers
@@ -385,7 +403,7 @@ fmt-check: toolchain ## Check the format
 .PHONY: lint
 lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, shellcheck on the scripts, and clippy; warnings are errors
 	@$(WITH_TOOLS) actionlint
-	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin
+	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin crates/testkit/tools/{elasticsearch,vernemq}/*.sh
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc

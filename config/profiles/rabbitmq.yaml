@@ -1,4 +1,5 @@
 # RabbitMQ 3.10 or newer. It cannot be drained over HTTP, so a sidecar on port 15680 does that, like the one in examples/rabbitmq.
+# It is not for clusters of RabbitMQ's own operator, which owns the replicas of its StatefulSet.
 # Each request does what the commands beside it do. It answers with status 200 and JSON. An error is a 500, never a guess.
 #
 #   GET /members          rabbitmqctl cluster_status
@@ -12,7 +13,7 @@
 #     Queues of stopped nodes count too, and streams count as quorum queues.
 #   POST /grow?without=N  rabbitmq-queues grow NODE all, for each running node except N, until `short` is 0
 #   POST /drain, /revive  rabbitmq-upgrade drain, rabbitmq-upgrade revive
-#   POST /shrink?node=N   rabbitmq-queues shrink N; it answers once no queue has a member on N
+#   POST /shrink?node=N   the same as /grow, then rabbitmq-queues shrink N; it answers once no queue has a member on N
 #   POST /forget?node=N   rabbitmqctl decommission_mqtt_node N, then forget_cluster_node N; it succeeds if N is no member, too
 #   GET /ready            the readiness probe of the pod, without the credential: 503 while the broker starts or is drained
 #

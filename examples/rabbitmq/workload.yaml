@@ -195,6 +195,8 @@ data:
        || Other <- Running -- [Node], element(3, queues(Node)) > 0],
       {200, "{}"};
     act(<<"/shrink">>, [{<<"node">>, Name}]) ->
+      %% A queue that was declared since the step `grow` may have its only replica there.
+      act(<<"/grow">>, [{<<"without">>, Name}]),
       Node = member(Name),
       evaluate("rabbit_quorum_queue:shrink_all(Node)", [{'Node', Node}]),
       {_, 0, _} = queues(Node),

@@ -1,6 +1,8 @@
 //! Operations on members: the double of VerneMQ as the pods of a StatefulSet under the real controllers, and operators under
 //! the rights of `config/rbac`.
 
+mod api_key;
+mod budget;
 mod committed;
 mod disturbed;
 mod elasticsearch;
@@ -17,7 +19,9 @@ mod previous;
 pub(crate) mod profiles;
 mod rabbitmq;
 mod rights;
+mod status;
 mod upgraded;
+mod vernemq;
 mod walk;
 
 use autoscaler_api::conditions::reason;

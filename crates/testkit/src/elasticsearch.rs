@@ -1,118 +1,83 @@
-//! A double of Elasticsearch as an operator sees it: who belongs to the cluster, how many shards each node has, and the list of nodes
-//! that get none.
-//!
-//! Elasticsearch itself cannot be had here. One process per pod (the program `elasticsearch-double`) answers what the nodes' master knows,
-//! which stands in one file that all of them share. What it answers is written down row by row in `elasticsearch/contract.yaml`, each
-//! row with its place in Elasticsearch's source.
-//!
-//! What is not doubled: documents, replicas, elections, and a cluster in two halves.
+//! Downloads real Elasticsearch from Maven Central, and real OpenSearch and Java from conda-forge, into the cache.
 
-mod answers;
-mod cluster;
-pub mod contract;
-
+use std::fs;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use clap::Args;
-use serde_json::json;
-use tokio::task::AbortHandle;
-use tokio::time::sleep;
+use crate::cache;
+use crate::packages::{Manager, PackageError, run};
 
-use crate::background::runtime;
-use crate::http_server::serve_on;
-use crate::listener::Listener;
-use cluster::{BEAT, EXCLUDED, Shared};
-
-/// Answers 200 while the node may be ready by the probe of `examples/elasticsearch`, which is no HTTP request.
-pub const READY: &str = "/testkit/ready";
-
-/// How one node runs.
-#[derive(Debug, Clone, Args)]
-pub struct NodeOptions {
-    /// The name among the nodes.
-    #[arg(long)]
-    pub name: String,
-    /// The pod's address.
-    #[arg(long, env = "POD_IP")]
-    pub address: IpAddr,
-    /// Of the HTTP API.
-    #[arg(long, default_value_t = 9200)]
-    pub port: u16,
-    /// Where the nodes keep what their master knows.
-    #[arg(long)]
-    pub cluster: PathBuf,
+/// A search server, in the version that the tests run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Server {
+    /// The version of `examples/elasticsearch`.
+    Elasticsearch,
+    /// The build of conda-forge, which has no security plugin.
+    OpenSearch,
 }
 
-/// The list of nodes that get no data, as the cluster in this directory has it.
-pub fn excluded(cluster: &Path) -> io::Result<String> {
-    let list = Shared::open(cluster)?.change(|cluster| cluster.persistent.get(EXCLUDED).cloned())?;
-    Ok(list
-        .as_ref()
-        .and_then(|list| list.as_str())
-        .unwrap_or_default()
-        .to_owned())
+/// The programs of an unpacked server.
+#[derive(Debug, Clone)]
+pub struct Installed {
+    /// Which server it is.
+    pub server: Server,
+    /// Its start script.
+    pub start: PathBuf,
+    /// The value for `JAVA_HOME`.
+    pub java: PathBuf,
 }
 
-/// A person sets this list.
-pub fn exclude(cluster: &Path, list: &str) -> io::Result<()> {
-    let set = |cluster: &mut cluster::Cluster| drop(cluster.persistent.insert(EXCLUDED.to_owned(), json!(list)));
-    Shared::open(cluster)?.change(set)
-}
-
-/// How many shards a node has.
-pub fn shards(cluster: &Path, node: &str) -> io::Result<usize> {
-    Shared::open(cluster)?.change(|cluster| cluster.shards_of(node))
-}
-
-/// A node that runs. It ends when this is dropped.
-#[derive(Debug)]
-pub struct Node {
-    name: String,
-    shared: Shared,
-    listener: Listener,
-    beat: AbortHandle,
-}
-
-impl Node {
-    /// Starts it; it is a node of its cluster at once.
-    pub fn start(options: NodeOptions) -> io::Result<Self> {
-        let shared = Shared::open(&options.cluster)?;
-        shared.change(|cluster| cluster.beat(&options.name))?;
-        let (name, beats, asked) = (
-            options.name.clone(),
-            shared.clone(),
-            (shared.clone(), options.name.clone()),
-        );
-        let listener = serve_on((options.address, options.port).into(), move |request| {
-            let (shared, name) = asked.clone();
-            Box::pin(answers::answer(shared, name, request))
-        })?;
-        let beat = runtime().spawn(async move {
-            // Whoever cannot write is not heard of, and is soon no node any more.
-            while beats.change(|cluster| cluster.beat(&options.name)).is_ok() {
-                sleep(BEAT).await;
+impl Server {
+    /// Returns the server from the cache, and downloads it the first time. Blocks.
+    pub fn locate(self) -> Result<Installed, PackageError> {
+        let start = match self {
+            Self::Elasticsearch => {
+                cached("elasticsearch-9.1.0", elasticsearch)?.join("elasticsearch-9.1.0/bin/elasticsearch")
             }
-        });
-        Ok(Self {
-            name,
-            shared,
-            listener,
-            beat: beat.abort_handle(),
+            Self::OpenSearch => cached("opensearch-3.5.0", opensearch)?.join("libexec/opensearch/bin/opensearch"),
+        };
+        let java = cached("openjdk-25", |root| conda(&["openjdk=25"], root))?.join("lib/jvm");
+        Ok(Installed {
+            server: self,
+            start,
+            java,
         })
     }
-
-    /// Where it answers.
-    pub fn address(&self) -> SocketAddr {
-        self.listener.address()
-    }
 }
 
-impl Drop for Node {
-    fn drop(&mut self) {
-        self.beat.abort();
-        // If that fails, the others miss it a little later.
-        let _ = self.shared.change(|cluster| cluster.end(&self.name));
+fn cached(name: &str, fill: fn(&Path) -> Result<(), PackageError>) -> Result<PathBuf, PackageError> {
+    let cache = cache::directory().ok_or_else(|| io::Error::other("HOME is not set"))?;
+    cache::fill_once(&cache.join("tools").join(name), fill)
+}
+
+fn conda(packages: &[&str], root: &Path) -> Result<(), PackageError> {
+    Manager::conda_forge()
+        .unwrap_or(Manager::Conda("micromamba"))
+        .unpack(packages, root)
+}
+
+fn elasticsearch(root: &Path) -> Result<(), PackageError> {
+    fs::create_dir_all(root)?;
+    let artifact = "-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:9.1.0:zip";
+    let copy = [
+        "--quiet",
+        "dependency:copy",
+        artifact,
+        &format!("-DoutputDirectory={}", root.display()),
+    ];
+    run(Command::new("mvn").args(copy).current_dir(root))?;
+    run(Command::new("unzip")
+        .args(["-q", "elasticsearch-9.1.0.zip"])
+        .current_dir(root))?;
+    Ok(fs::remove_file(root.join("elasticsearch-9.1.0.zip"))?)
+}
+
+fn opensearch(root: &Path) -> Result<(), PackageError> {
+    conda(&["--no-deps", "opensearch=3.5.0"], root)?;
+    // The server needs these, and a conda package cannot hold an empty directory.
+    for directory in ["plugins", "logs", "extensions"] {
+        fs::create_dir_all(root.join("libexec/opensearch").join(directory))?;
     }
+    Ok(())
 }

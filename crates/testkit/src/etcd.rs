@@ -121,7 +121,8 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         Ok(rows.map(|row| (text(row, "key"), text(row, "value"))).collect())
     }
 
-    async fn ask(&self, pod: &str, what: &str, body: &Value) -> Result<Value, String> {
+    /// Sends a request to the JSON API of a member, such as `kv/range`.
+    pub async fn ask(&self, pod: &str, what: &str, body: &Value) -> Result<Value, String> {
         let address = (self.locate)(pod).await;
         let address = address.ok_or_else(|| format!("{pod} does not run"))?;
         let request = self.client.post(format!("http://{address}/v3/{what}"));

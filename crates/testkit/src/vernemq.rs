@@ -1,8 +1,10 @@
 //! VerneMQ from outside: starts nodes of `crates/vernemq-double`, talks to them, and reads the calls that were recorded.
 
 mod broker;
+pub mod clients;
 mod nodes;
 mod reading;
+pub mod release;
 
 pub use broker::{Answer, Broker, Inside, InsideQueue, TEST};
 pub use nodes::{Nodes, NodesError};

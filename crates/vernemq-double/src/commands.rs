@@ -119,10 +119,7 @@ impl Known {
                 let rows = status.iter().map(|(key, value)| json!({"Status": key, "Value": value}));
                 Outcome::Said(table(rows))
             }
-            Self::NodeHistory => {
-                let has_history = node.state().has_history;
-                Outcome::Said(text(if has_history { "existing_state" } else { "empty_state" }))
-            }
+            Self::NodeHistory => Outcome::Said(text("existing_state")),
             Self::NodeStop => {
                 node.begin_stop();
                 Outcome::Said(text("Done"))
@@ -294,6 +291,8 @@ async fn add_key(node: &Arc<Node>, key: Option<String>, scope: &str) -> Outcome 
         }
     })
     .await;
+    let mut state = node.state();
+    state.cached_keys = Some(state.metadata.keys.clone());
     Outcome::Said(text("Done"))
 }
 

@@ -1,19 +1,22 @@
 //! The contract of the double as one table: what is asked in which state, what comes back, and what is so afterwards.
 //!
 //! Each row names its place in the source of VerneMQ 2.2.0 (commit 90ebd3e), of clique, or of docker-vernemq (84855d5). The
-//! double is checked against every row. A real broker is checked against those that ask nothing of the runner but its address;
-//! the others say what they would need.
+//! simulator is checked against every row, and the brokers of a real release against those that are `verified`.
+
+mod real;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use autoscaler_testkit::shape::fits;
+use autoscaler_testkit::vernemq::release::Release;
 use autoscaler_testkit::vernemq::{Answer, Broker, Nodes, NodesError};
 use autoscaler_testkit::wait::within;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+
+use real::Clients;
 
 const TABLE: &str = include_str!("contract.yaml");
 const SOON: Duration = Duration::from_mins(1);
@@ -26,6 +29,8 @@ pub struct Row {
     pub name: String,
     /// Where that is so.
     pub source: Vec<String>,
+    /// Whether real brokers were seen to keep the row.
+    pub verified: bool,
     /// How many nodes form the cluster; called a, b, c and so on.
     #[serde(default = "one")]
     nodes: u8,
@@ -40,24 +45,6 @@ pub struct Row {
     /// What is so afterwards, in this order, each at last.
     #[serde(default)]
     later: Vec<Step>,
-    /// Can be asked of any broker, and changes nothing there.
-    #[serde(default)]
-    pub real: bool,
-}
-
-impl Row {
-    /// What a run against a real broker would need besides its address, if the row needs anything.
-    pub fn needs(&self) -> Option<&'static str> {
-        if self.real {
-            None
-        } else if self.nodes > 1 {
-            Some("a cluster whose members may be stopped and lost")
-        } else if !self.flags.is_empty() {
-            Some("a broker that is configured for it")
-        } else {
-            Some("a broker that nobody uses, for it changes something")
-        }
-    }
 }
 
 fn one() -> u8 {
@@ -169,35 +156,29 @@ pub fn rows() -> Vec<Row> {
 }
 
 /// Checks a row against nodes of the double that are made for it.
-pub async fn check(row: &Row, mut nodes: Nodes) -> Result<(), Broken> {
+pub async fn check(row: &Row, nodes: Nodes) -> Result<(), Broken> {
+    run(row, nodes, None).await
+}
+
+/// Checks a row against real brokers that are started for it.
+pub async fn check_release(row: &Row, release: &Release) -> Result<(), Broken> {
+    run(row, Nodes::real(release)?, Some(&Clients::new(release))).await
+}
+
+async fn run(row: &Row, mut nodes: Nodes, real: Option<&Clients<'_>>) -> Result<(), Broken> {
     let flags: Vec<&str> = row.flags.iter().map(String::as_str).collect();
     nodes = nodes.with_flags(&flags);
     nodes.form(row.nodes).await?;
     for step in &row.given {
-        take(step, &mut nodes).await?;
+        take(step, &mut nodes, real).await?;
     }
     asked(&row.ask, &nodes.broker(&row.ask.of), &all_names())
         .await
         .map_err(Broken::Answer)?;
     for step in &row.later {
-        take(step, &mut nodes).await?;
+        take(step, &mut nodes, real).await?;
     }
     Ok(())
-}
-
-/// Checks a row against a real broker. Only for rows that are [`Row::real`].
-pub async fn check_real(row: &Row, address: SocketAddr, key: Option<&str>) -> Result<(), Broken> {
-    let mut broker = Broker::new(address, address);
-    if let Some(key) = key {
-        broker = broker.with_key(key);
-    }
-    let status = broker.get("/status.json").await.map_err(Broken::Answer)?;
-    // The node that was asked comes first (vmq_status_http.erl:74).
-    let own = status.json[0]
-        .as_object()
-        .and_then(|nodes| nodes.keys().next().cloned());
-    let names = BTreeMap::from([("a".to_owned(), own.unwrap_or_default())]);
-    asked(&row.ask, &broker, &names).await.map_err(Broken::Answer)
 }
 
 async fn asked(ask: &Ask, broker: &Broker, names: &BTreeMap<String, String>) -> Result<(), String> {
@@ -232,7 +213,7 @@ fn compare(ask: &Ask, answer: &Answer, names: &BTreeMap<String, String>) -> Resu
     (status_fits && shape_fits && text_fits).then_some(()).ok_or_else(seen)
 }
 
-async fn take(step: &Step, nodes: &mut Nodes) -> Result<(), Broken> {
+async fn take(step: &Step, nodes: &mut Nodes, real: Option<&Clients<'_>>) -> Result<(), Broken> {
     let outcome = match step {
         Step::Kill(node) => {
             nodes.kill(node);
@@ -242,7 +223,7 @@ async fn take(step: &Step, nodes: &mut Nodes) -> Result<(), Broken> {
         Step::Exits { node, code } => same(&nodes.exited(node).await, &Some(*code)),
         Step::Start(node) => nodes.start(node).await.map_err(|error| error.to_string()),
         Step::Wipe(node) => nodes.wipe(node).map_err(|error| error.to_string()),
-        _ => within(SOON, || attempt(step, nodes)).await,
+        _ => within(SOON, || attempt(step, nodes, real)).await,
     };
     outcome.map_err(|seen| Broken::Step {
         step: format!("{step:?}"),
@@ -251,7 +232,12 @@ async fn take(step: &Step, nodes: &mut Nodes) -> Result<(), Broken> {
 }
 
 /// Steps that can be tried again.
-async fn attempt(step: &Step, nodes: &Nodes) -> Result<(), String> {
+async fn attempt(step: &Step, nodes: &Nodes, real: Option<&Clients<'_>>) -> Result<(), String> {
+    if let Some(clients) = real
+        && let Some(outcome) = clients.attempt(step, nodes).await
+    {
+        return outcome;
+    }
     match step {
         Step::Session { at, client } => {
             nodes.broker(at).connect(client).await?;
@@ -340,8 +326,6 @@ mod tests {
                 "{}",
                 row.name
             );
-            let reads_only = row.given.is_empty() && row.later.is_empty() && row.flags.is_empty();
-            assert!(!row.real || reads_only, "{}", row.name);
         }
     }
 }

@@ -1,141 +1,185 @@
 # What VerneMQ's HTTP management API answers, row by row: see contract.rs.
 # Sources: "file:lines" below apps/vmq_server/src of vernemq/vernemq 90ebd3e (2.2.0) unless a folder says otherwise; clique/ is
-# vernemq/clique 0.3.8-verne; docker/ is vernemq/docker-vernemq 84855d5. All were read, not run.
+# vernemq/clique 0.3.8-verne; docker/ is vernemq/docker-vernemq 84855d5.
+#
+# `verified: true` means that real brokers of 2.1.1 and 2.2.0 keep the row; `make test-vernemq` runs these rows. The others need a
+# fault that only the simulator can produce, or an older version, and were only read in the sources.
 
 # The form of requests.
 - name: the members are a table of names and whether they run
   source: ["vmq_server_cli.erl:175-195", "vmq_cli_json_writer.erl:57-63"]
+  verified: true
   ask: {path: /api/v1/cluster/show, status: 200, json: {type: table, table: {<each>: {Node: "<text>", Running: "<boolean>"}}}}
-  real: true
 - name: a lone node lists itself
   source: ["apps/vmq_swc/src/vmq_swc_peer_service_manager.erl:136-140"]
+  verified: true
   ask: {path: /api/v1/cluster/show, status: 200, json: {table: [{Node: "{a}", Running: true}]}}
 - name: nothing but GET, HEAD and OPTIONS is taken, even for what changes things
   source: ["vmq_http_mgmt_api.erl:41-42"]
+  verified: true
   ask: {method: POST, path: /api/v1/cluster/show, status: 405}
-  real: true
 - name: an unknown command is a bad request
   source: ["vmq_http_mgmt_api.erl:65-77", "clique/clique_command.erl:111-120"]
+  verified: true
   ask: {path: /api/v1/cluster/explode, status: 400}
-  real: true
 - name: the alias for the cluster's status leads to a command that is gone
   source: ["vmq_http_mgmt_api.erl:117", "vmq_server_cli.erl:176"]
+  verified: true
   ask: {path: /api/v1/cluster, status: 400}
-  real: true
 - name: an argument that the command does not know is a bad request
   source: ["clique/clique_parser.erl:168-188"]
+  verified: true
   ask: {path: "/api/v1/cluster/show?node=x", status: 400}
-  real: true
 - name: an argument after a flag with a value is a bad request, so a sorted query does not work
   source: ["clique/clique_parser.erl:58-71", "clique/clique_parser.erl:120-121"]
+  verified: true
   ask: {path: "/api/v1/cluster/leave?--kill_sessions&--timeout=5&node=nobody@nowhere", status: 400}
-  real: true
 - name: an argument after a flag without a value is taken for that value
   source: ["clique/clique_parser.erl:118-119", "vmq_server_cli.erl:368-370"]
+  verified: true
   ask: {path: "/api/v1/cluster/leave?--kill_sessions&node=nobody@nowhere", status: 200, json: {type: alert, alert: [{type: text, text: You have to provide a node}]}}
-  real: true
 - name: a short flag without a value is a bad request
   source: ["vmq_http_mgmt_api.erl:107-108", "vmq_http_mgmt_api.erl:74-76"]
+  verified: true
   ask: {path: "/api/v1/cluster/leave?node=nobody@nowhere&-k", status: 400}
-  real: true
 - name: a leave without a node is an alert, with status 200
   source: ["vmq_server_cli.erl:368-370", "vmq_cli_json_writer.erl:78-82"]
+  verified: true
   ask: {path: /api/v1/cluster/leave, status: 200, json: {type: alert, alert: [{type: text, text: You have to provide a node}]}}
-  real: true
 - name: a timeout that is no number is a bad request
   source: ["vmq_server_cli.erl:357-364"]
+  verified: true
   ask: {path: "/api/v1/cluster/leave?node=nobody@nowhere&--timeout=soon", status: 400}
-  real: true
 - name: an interval that is no number crashes whoever divides by it
   source: ["vmq_server_cli.erl:345-352", "vmq_server_cli.erl:377"]
+  verified: true
   ask: {path: "/api/v1/cluster/leave?node={a}&--summary-interval=soon", status: 500}
-  # Against a real broker, were this read wrongly, it would suspend its listeners.
 - name: a join without a node is an alert
   source: ["vmq_server_cli.erl:533-537"]
+  verified: true
   ask: {path: /api/v1/cluster/join, status: 200, json: {type: alert, alert: {<each>: {type: text, text: {<begins>: You have to provide a discovery node}}}}}
-  real: true
 
 # Keys.
 - name: without a key nobody is answered
   source: ["vmq_auth_apikey.erl:133-137", "vmq_auth_apikey.erl:126-132"]
+  verified: true
   flags: ["--auth-mode=apikey"]
   ask: {path: /api/v1/cluster/show, status: 401}
 - name: a wrong key is no key
   source: ["vmq_auth_apikey.erl:107-117"]
+  verified: true
   flags: ["--auth-mode=apikey", "--api-key=right"]
   given: [{ask: {path: /api/v1/cluster/show, key: right, status: 200}}]
   ask: {path: /api/v1/cluster/show, key: wrong, status: 401}
 - name: whether a command is known is looked at before the key
   source: ["vmq_http_mgmt_api.erl:57-77"]
+  verified: true
   flags: ["--auth-mode=apikey"]
   ask: {path: /api/v1/cluster/explode, status: 400}
-- name: a key that one node was given is good at every node
+- name: a key that one node was given is good at a node that has not read its keys yet
   source: ["vmq_auth_apikey.erl:56-58"]
+  verified: true
   nodes: 2
-  flags: ["--auth-mode=apikey"]
-  given: [{admin: {of: a, words: api-key add key=right scope=mgmt}}]
+  flags: ["--auth-mode=apikey", '--knobs={"hears_keys_after_seconds": 0}']
+  given:
+  - admin: {of: a, words: api-key add key=right scope=mgmt}
+  # A later subscription shows that the key has arrived, without a request that carries it.
+  - session: {at: a, client: c1}
+  - ask: {of: b, path: /metrics, contains: ['router_subscriptions{node="{b}"} 1']}
+  ask: {of: b, path: /api/v1/cluster/show, key: right, status: 200}
+- name: a node reads its keys at the first request that carries one, and again only when a key is added at that node
+  source: ["vmq_config.erl:get_env", "vmq_auth_apikey.erl:56-58"]
+  verified: true
+  nodes: 2
+  flags: ["--auth-mode=apikey", '--knobs={"hears_keys_after_seconds": 0}']
+  given:
+  - ask: {of: b, path: /api/v1/cluster/show, key: right, status: 401}
+  - admin: {of: a, words: api-key add key=right scope=mgmt}
+  - session: {at: a, client: c1}
+  - ask: {of: b, path: /metrics, contains: ['router_subscriptions{node="{b}"} 1']}
+  ask: {of: b, path: /api/v1/cluster/show, key: right, status: 401}
+  later:
+  - admin: {of: b, words: api-key add key=right scope=mgmt}
+  - ask: {of: b, path: /api/v1/cluster/show, key: right, status: 200}
+- name: a request without a key does not make a node read its keys
+  source: ["vmq_auth_apikey.erl:133-137"]
+  verified: true
+  nodes: 2
+  flags: ["--auth-mode=apikey", '--knobs={"hears_keys_after_seconds": 0}']
+  given:
+  - ask: {of: b, path: /api/v1/cluster/show, status: 401}
+  - admin: {of: a, words: api-key add key=right scope=mgmt}
+  - session: {at: a, client: c1}
+  - ask: {of: b, path: /metrics, contains: ['router_subscriptions{node="{b}"} 1']}
   ask: {of: b, path: /api/v1/cluster/show, key: right, status: 200}
 - name: a key of another scope opens nothing here
   source: ["vmq_auth_apikey.erl:107-117", "vmq_http_mgmt_api.erl:60"]
+  verified: true
   flags: ["--auth-mode=apikey"]
   given: [{admin: {of: a, words: api-key add key=right scope=health}}]
   ask: {path: /api/v1/cluster/show, key: right, status: 401}
-- name: a key makes a history, so one that is given before the node has joined keeps it out
-  source: ["vmq_auth_apikey.erl:56-58", "apps/vmq_swc/src/vmq_swc_peer_service.erl:52-66", "docker/bin/vernemq.sh:371"]
-  given: [{admin: {of: a, words: api-key add key=right scope=mgmt}}]
-  ask: {path: /api/v1/node/history, status: 200, json: {text: existing_state}}
 - name: health, status and metrics need no key
   source: ["vmq_health_http.erl:72-78", "vmq_status_http.erl:52-58"]
+  verified: true
   flags: ["--auth-mode=apikey"]
   ask: {path: /health/ping, status: 200, json: {status: OK}}
 
 # Health, status, metrics.
 - name: a ping says nothing but that the process is there
   source: ["vmq_health_http.erl:35-36"]
+  verified: true
   ask: {path: /health/ping, status: 200, json: {status: OK}}
-  real: true
 - name: the health of a node that runs is fine
   source: ["vmq_health_http.erl:37-46"]
+  verified: true
   ask: {path: /health, status: 200, json: {status: OK}}
 - name: a suspended listener shows in the health of its node
   source: ["vmq_health_http.erl:47-56", "vmq_health_http.erl:111-129"]
+  verified: true
   given: [{ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
-  ask: {path: /health/listeners, status: 503, json: {status: DOWN, reason: {<begins>: Listeners are not ready}}}
+  ask: {path: /health/listeners, status: 503, json: {status: DOWN, reason: {<some>: 76}}}
 - name: a suspended listener is a reason for the whole node to be down
   source: ["vmq_health_http.erl:37-46"]
+  verified: true
   given: [{ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
   ask: {path: /health, status: 503, json: {status: DOWN, reasons: {<some>: {<begins>: Listeners are not ready}}}}
 - name: the numbers of one node are a table too
   source: ["vmq_info.erl:46-83"]
+  verified: true
   ask: {path: /api/v1/node/status, status: 200, json: {type: table, table: {<some>: {Status: num_online, Value: 0}}}}
 - name: a status that cannot be put together is an error without a body
   source: ["vmq_status_http.erl:67-88"]
+  verified: false
   flags: ['--knobs={"status_fails": true}']
   ask: {path: /status.json, status: 500}
 - name: a node of which a member is down finds itself healthy
   source: ["vmq_health_http.erl:93-109"]
+  verified: true
   nodes: 2
   given: [{kill: b}, {ask: {path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{b}", Running: false}}}}}]
   ask: {path: /health, status: 200}
 - name: a member that is down shows in the health of the whole cluster
   source: ["vmq_health_http.erl:131-146"]
+  verified: true
   nodes: 2
   given: [{kill: b}, {ask: {path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{b}", Running: false}}}}}]
   ask: {path: /health/listeners_full_cluster, status: 503, json: {status: DOWN, reasons: [At least one node is offline]}}
 - name: the status tells of the node that was asked first, and of its listeners
   source: ["vmq_status_http.erl:67-88", "vmq_info.erl:46-83"]
+  verified: true
   ask:
     path: /status.json
     status: 200
     json: [{"{a}": {num_online: "<number>", num_offline: "<number>", queue_in: "<number>", version: "<text>", mystatus: "<any>",
             listeners: {<each>: {type: "<text>", status: "<text>", ip: "<text>", port: "<number>"}}}}]
-  real: true
 - name: the status tells of every node that can be reached
   source: ["vmq_status_http.erl:68-77"]
+  verified: true
   nodes: 2
   ask: {path: /status.json, status: 200, json: [{"{a}": {mystatus: [{"{a}": true, "{b}": true}]}, "{b}": {num_online: 0}}]}
 - name: metrics have the prefix of 2.0, the node as label, and a series per version of MQTT
   source: ["vmq_metrics_http.erl:112-150", "apps/vmq_server/priv/vmq_server.schema:2145-2155"]
+  verified: true
   ask:
     path: /metrics
     status: 200
@@ -143,25 +187,29 @@
                'vernemq_netsplit_detected{node="{a}"} ', 'vernemq_queue_processes{node="{a}"} ']
 - name: metrics of a 1.x have no prefix
   source: ["vmq_metrics_http.erl:54", "apps/vmq_server/priv/vmq_server.schema:2145-2155"]
+  verified: false
   flags: ["--prometheus-namespace="]
   ask: {path: /metrics, status: 200, contains: ["\nmqtt_publish_received{node="]}
 
 # Listeners.
 - name: listeners are told with their port as text
   source: ["vmq_listener_cli.erl:435-444", "vmq_ranch_config.erl:205"]
+  verified: true
   ask: {path: /api/v1/listener/show, status: 200, json: {type: table, table: {<each>: {type: "<text>", status: "<text>", address: "<text>", port: "<text>", mountpoint: "<text>", max_conns: "<any>", active_conns: "<number>", all_conns: "<number>"}}}}
-  real: true
 - name: a listener that nobody has cannot be restarted, and whoever tries crashes
   source: ["vmq_ranch_config.erl:87-90"]
+  verified: true
   ask: {path: "/api/v1/listener/restart?address=127.0.0.1&port=1", status: 500}
 - name: a listener can be made anew
   source: ["vmq_listener_cli.erl:280-303"]
+  verified: true
   ask: {path: "/api/v1/listener/start?address=127.0.0.1&port=1884", status: 200, json: {type: text, text: Done}}
   later: [{ask: {path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, port: "1884", status: running}}}}}]
 
 # Leaving, softly.
 - name: a leave without teardown suspends the listeners of the member, and no more
   source: ["vmq_server_cli.erl:436-440", "vmq_ranch_config.erl:82-85"]
+  verified: true
   nodes: 2
   given: [{online: {at: b, client: c1}}]
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}", status: 200, json: {type: text, text: Done! Use -k to teardown and migrate existing sessions!}}
@@ -171,6 +219,7 @@
   - agree
 - name: a suspended listener is restarted where it was
   source: ["vmq_listener_cli.erl:374-400"]
+  verified: true
   given: [{ask: {path: "/api/v1/listener/start?address=127.0.0.1&port=1884", status: 200}}, {ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
   ask: {path: "/api/v1/listener/restart?address=127.0.0.1&port=1884", status: 200, json: {type: text, text: Done}}
   later: [{ask: {path: /api/v1/listener/show, json: {table: {<some>: {port: "1884", status: running}}}}}]
@@ -178,6 +227,7 @@
 # Leaving for good.
 - name: a leave with teardown moves every queue, removes the member, and stops its node
   source: ["vmq_server_cli.erl:392-421", "apps/vmq_swc/src/vmq_swc_plugin.erl:72-91"]
+  verified: true
   nodes: 3
   given:
   - session: {at: c, client: c1}
@@ -188,23 +238,27 @@
   later: [{exits: {node: c, code: 0}}, agree, {messages: [m1, m2, m3]}]
 - name: a clean leave is no netsplit for the survivors
   source: ["vmq_cluster.erl:247-262", "apps/vmq_server/test/vmq_cluster_SUITE.erl:471-527"]
+  verified: true
   nodes: 3
   ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions", status: 200}
   later: [{exits: {node: c, code: 0}}, agree, {ask: {of: a, path: /metrics, contains: ['netsplit_detected{node="{a}"} 0']}}]
 - name: a leave can be asked of any member
   source: ["vmq_server_cli.erl:427-429"]
+  verified: true
   nodes: 2
   given: [{session: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
   ask: {of: a, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: b, code: 0}}, agree, {messages: [m1]}]
 - name: connected clients are cut, and their queues moved
   source: ["vmq_server_cli.erl:398-404"]
+  verified: true
   nodes: 2
   given: [{online: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: b, code: 0}}, {messages: [m1]}]
 - name: a session that does not end fails the leave, with status 200, and the member stays without listeners
   source: ["vmq_server_cli.erl:416-420", "vmq_server_cli.erl:503-520"]
+  verified: false
   nodes: 2
   given: [{turn: {node: b, knobs: {stuck: [c1]}}}, {online: {at: b, client: c1}}]
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions&--summary-interval=1&--timeout=2", status: 200, json: {type: text, text: "error, still online queues, check the logs, and retry!"}}
@@ -213,18 +267,21 @@
   - ask: {of: b, path: /api/v1/listener/show, json: {table: {<none>: {type: mqtt}}}}
   # The deleted listener is no concern of anybody's.
   - ask: {of: b, path: /health/listeners, status: 200}
-- name: a member that is not ready holds a leave for ever, whatever the timeout
+# With two survivors cut off from each other, real brokers answered 500 after 8 and 13 s, and touched nothing.
+- name: a member that is not ready holds a leave, or crashes it
   source: ["vmq_server_cli.erl:490-501"]
+  verified: false
   nodes: 3
   flags: ['--knobs={"reply_cut_seconds": 60}']
   given: [{turn: {node: a, knobs: {not_ready: true}}}, {online: {at: c, client: c1}}]
-  ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions&--timeout=1", cut: true}
+  ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions&--timeout=1", status: 500, cut: true}
   later:
   - agree
   # The first phase has not ended, so nothing has been touched.
   - ask: {of: c, path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, status: running, active_conns: 1}}}}
 - name: a member that is down holds a leave, or crashes it
   source: ["vmq_server_cli.erl:490-501"]
+  verified: true
   nodes: 3
   flags: ['--knobs={"reply_cut_seconds": 60}']
   given: [{kill: b}]
@@ -232,6 +289,7 @@
   later: [{ask: {of: a, path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{c}", Running: true}}}}}]
 - name: a reply that takes longer than a minute is cut, and the leave goes on
   source: ["vmq_ranch_config.erl:415-444", "vmq_server_cli.erl:427"]
+  verified: false
   nodes: 2
   flags: ['--knobs={"reply_cut_seconds": 100, "queues_per_second": 0.1}']
   given: [{session: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
@@ -239,6 +297,7 @@
   later: [{exits: {node: b, code: 0}}, agree, {messages: [m1]}]
 - name: the last node cuts its clients and then fails
   source: ["vmq_reg.erl:780-781", "vmq_server_cli.erl:455-456"]
+  verified: true
   given: [{online: {at: a, client: c1}}]
   ask: {path: "/api/v1/cluster/leave?node={a}&--kill_sessions", status: 200, json: {type: text, text: "Unknown error: no_target_available"}}
   later:
@@ -246,6 +305,7 @@
   - ask: {path: /metrics, contains: ['active_mqtt_connections{node="{a}"} 0']}
 - name: a second call is not told that one is under way
   source: ["vmq_server_cli.erl:422-435"]
+  verified: false
   nodes: 2
   flags: ['--knobs={"reply_cut_seconds": 3600, "queues_per_second": 2, "lingers": true}']
   given:
@@ -258,6 +318,7 @@
   later: [{ask: {of: a, path: /api/v1/cluster/show, json: {table: [{Node: "{a}"}]}}}, {messages: [m1]}]
 - name: of two that leave at once the one sends to the other, with whom it ends
   source: ["vmq_server_cli.erl:378", "vmq_reg.erl:803-827"]
+  verified: false
   nodes: 3
   flags: ['--knobs={"reply_cut_seconds": 3600, "queues_per_second": 4}']
   given:
@@ -304,6 +365,7 @@
   later: [{exits: {node: c, code: 0}}, {kill: b}, {lost: [m10, m11, m12, m13, m14, m15, m16, m17, m18, m19, m20, m21, m22, m23, m24, m25, m26, m27]}]
 - name: survivors that hear late of a removal still list the member
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:79-81", "apps/vmq_swc/src/vmq_swc_peer_service_gossip.erl:80-108"]
+  verified: false
   nodes: 3
   given:
   - turn: {node: b, knobs: {hears_after_seconds: 300}}
@@ -315,6 +377,7 @@
 # After a leave.
 - name: a node that starts again on its data is alone, healthy, and serves clients
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:84-87", "apps/vmq_swc/src/vmq_swc_peer_service.erl:57-66"]
+  verified: true
   nodes: 2
   given:
   - session: {at: b, client: c1}
@@ -328,24 +391,16 @@
   - online: {at: b, client: c9}
 - name: a node with a history may not join
   source: ["apps/vmq_swc/src/vmq_swc_peer_service.erl:52-66", "vmq_server_cli.erl:543-544"]
+  verified: true
   nodes: 2
   given:
   - send: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions"}
   - exits: {node: b, code: 0}
   - start: b
   ask: {of: b, path: "/api/v1/cluster/join?discovery-node={a}", status: 500}
-- name: before 2.0 it may
-  source: ["apps/vmq_swc/src/vmq_swc_peer_service.erl:54-68"]
-  nodes: 2
-  flags: ["--allow-nonempty-join"]
-  given:
-  - send: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions"}
-  - exits: {node: b, code: 0}
-  - start: b
-  ask: {of: b, path: "/api/v1/cluster/join?discovery-node={a}", status: 200, json: {type: text, text: Done}}
-  later: [agree]
 - name: a node that starts on nothing joins again by itself
   source: ["docker/bin/vernemq.sh:173-188", "docker/bin/join_cluster.sh:1-40"]
+  verified: true
   nodes: 2
   given:
   - send: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions"}
@@ -354,17 +409,15 @@
   - start: b
   ask: {of: b, path: /health/ping, status: 200}
   later: [agree]
-- name: one registration of a client makes a history
-  source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:240-262"]
-  given: [{session: {at: a, client: c1}}]
-  ask: {path: /api/v1/node/history, status: 200, json: {type: text, text: existing_state}}
-- name: a node that was never used has none
+- name: even a node that was never used reports a history
   source: ["vmq_server_cli.erl:155-173"]
-  ask: {path: /api/v1/node/history, status: 200, json: {type: text, text: empty_state}}
+  verified: true
+  ask: {path: /api/v1/node/history, status: 200, json: {type: text, text: existing_state}}
 
 # A member that is down.
 - name: a node that is told to end never leaves, and is a netsplit for the others
   source: ["docker/bin/vernemq.sh:383-417", "vmq_cluster.erl:255-257"]
+  verified: true
   nodes: 2
   given: [{terminate: {node: b, code: 143}}]
   ask: {of: a, path: /health/ping, status: 200}
@@ -374,6 +427,7 @@
   - publishRefused: {at: a, client: c1}
 - name: a member that comes back with its data is a member, with its messages
   source: ["apps/vmq_swc/src/vmq_swc_peer_service_manager.erl:233-251", "vmq_cluster.erl:252-254"]
+  verified: true
   nodes: 2
   given:
   - session: {at: b, client: c1}
@@ -385,6 +439,7 @@
   later: [agree, {messages: [m1]}, {ask: {of: a, path: /metrics, contains: ['netsplit_resolved{node="{a}"} 1']}}]
 - name: a member that is down is written off by the same call, and what it stored is lost
   source: ["vmq_server_cli.erl:381-391", "vmq_reg.erl:934-998", "apps/vmq_server/test/vmq_cluster_SUITE.erl:547-600"]
+  verified: true
   nodes: 3
   given:
   - session: {at: c, client: c1}
@@ -399,6 +454,7 @@
   - messages: [m2]
 - name: a member that the asked node cannot reach is written off though it lives and serves
   source: ["vmq_server_cli.erl:380-384"]
+  verified: false
   nodes: 3
   given: [{session: {at: c, client: c1}}, {publish: {at: c, client: c1, messages: [m1]}}, {turn: {node: a, knobs: {unreachable: ["{c}"]}}}]
   ask: {of: a, path: "/api/v1/cluster/leave?node={c}&--kill_sessions", status: 200, json: {type: text, text: Done}}
@@ -407,11 +463,13 @@
   - ask: {of: c, path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, status: running}}}}
 - name: a name that nobody has is written off with the same word
   source: ["vmq_server_cli.erl:384", "vmq_server_cli.erl:482-488"]
+  verified: true
   nodes: 2
   ask: {of: a, path: "/api/v1/cluster/leave?node=VerneMQ@nobody", status: 200, json: {type: text, text: Done}}
   later: [agree]
 - name: of two dead members the first is removed and its queues are not repaired
   source: ["vmq_server_cli.erl:384-391", "vmq_server_cli.erl:490-501"]
+  verified: true
   nodes: 3
   flags: ['--knobs={"reply_cut_seconds": 60}']
   given: [{session: {at: b, client: c1}}, {kill: b}, {kill: c}]
@@ -421,6 +479,7 @@
   - ask: {of: a, path: /api/v1/session/show, json: {table: {<none>: {client_id: c1}}}}
 - name: whoever writes a member off forgets its own members on disk
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:84-87"]
+  verified: false
   nodes: 3
   given:
   - session: {at: a, client: c1}

@@ -1,9 +1,9 @@
 //! A double of VerneMQ as an operator sees it: its HTTP API, its membership, and the sessions and messages that can be lost.
 //!
-//! VerneMQ itself cannot be had here, so this stands in for it: one process per pod (the program `vernemq-double`), each with a data
-//! directory, and no shared memory or directory between them. They talk to each other, gossip, lose sight of one another and
-//! contradict each other as the real nodes do. What it answers is written down row by row in `contract.yaml`, each row
-//! with its place in VerneMQ's source (2.2.0, commit 90ebd3e), and the same rows can be run against a real broker.
+//! No package registry has VerneMQ, so this stands in for it in CI and in fault tests. Each pod runs one `vernemq-double`
+//! process with its own data directory. The processes share nothing: they gossip, lose sight of one another and contradict
+//! each other as real nodes do. `contract.yaml` lists what they answer, each row with its place in VerneMQ's source (2.2.0,
+//! commit 90ebd3e), and `make test-vernemq` runs the verified rows against real brokers.
 //!
 //! What is not doubled: MQTT itself (clients are played over HTTP), TLS, plugins, retained messages, other scopes of keys.
 //! Tests start nodes and talk to them with [`autoscaler_testkit::vernemq`].

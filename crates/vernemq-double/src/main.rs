@@ -2,11 +2,14 @@
 #![expect(clippy::print_stdout, reason = "vmq-admin talks to a person, or to a hook")]
 
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context;
 use autoscaler_testkit::vernemq::Broker;
+use autoscaler_testkit::vernemq::release::Release;
 use clap::Parser;
+use futures::StreamExt;
 use vernemq_double::{End, NodeOptions, contract, run};
 
 /// Stands in for VerneMQ in tests.
@@ -24,15 +27,13 @@ enum Command {
         #[arg(last = true, required = true)]
         words: Vec<String>,
     },
-    /// Check a real VerneMQ, given only its address, against the contract of this double. Only reads; rows that would need
-    /// more than an address are listed with what they need.
-    Contract {
-        /// Of its HTTP API, such as 127.0.0.1:8888.
-        #[arg(long)]
-        address: SocketAddr,
-        /// A key with scope mgmt.
-        #[arg(long)]
-        key: Option<String>,
+    /// Check the brokers of a real release against every verified row of the contract.
+    Verify {
+        /// The directory of the release.
+        release: PathBuf,
+        /// Only the rows with this in their name.
+        #[arg(default_value = "")]
+        filter: String,
     },
 }
 
@@ -58,26 +59,38 @@ fn main() -> anyhow::Result<ExitCode> {
                     Ok(ExitCode::FAILURE)
                 }
             },
-            Command::Contract { address, key } => check_real(address, key.as_deref()).await.map(|()| ExitCode::SUCCESS),
+            Command::Verify { release, filter } => verify(&release, &filter).await.map(|()| ExitCode::SUCCESS),
         }
     })
 }
 
-async fn check_real(address: SocketAddr, key: Option<&str>) -> anyhow::Result<()> {
-    let mut broken = 0;
-    for row in contract::rows() {
-        if let Some(needs) = row.needs() {
-            println!("not run  {}: needs {needs}", row.name);
-            continue;
+async fn verify(directory: &Path, filter: &str) -> anyhow::Result<()> {
+    let release = &Release::open(directory).context("failed to prepare the release")?;
+    let check = async |row: contract::Row| {
+        if !row.verified {
+            println!("not run  {}", row.name);
+            return None;
         }
-        match contract::check_real(&row, address, key).await {
+        let outcome = contract::check_release(&row, release).await;
+        match &outcome {
             Ok(()) => println!("holds    {}", row.name),
-            Err(error) => {
-                broken += 1;
-                println!("BROKEN   {}: {error} ({})", row.name, row.source.join(", "));
-            }
+            Err(error) => println!("BROKEN   {}: {error}", row.name),
         }
-    }
-    anyhow::ensure!(broken == 0, "{broken} rows do not hold");
+        Some(outcome.is_ok())
+    };
+    let rows = contract::rows().into_iter().filter(|row| row.name.contains(filter));
+    let outcomes: Vec<_> = futures::stream::iter(rows)
+        .map(check)
+        .buffer_unordered(3)
+        .collect()
+        .await;
+    let count = |outcome| outcomes.iter().filter(|it| **it == outcome).count();
+    println!(
+        "{} passed, {} failed, {} skipped",
+        count(Some(true)),
+        count(Some(false)),
+        count(None)
+    );
+    anyhow::ensure!(count(Some(false)) == 0, "the release does not keep the contract");
     Ok(())
 }

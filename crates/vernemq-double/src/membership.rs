@@ -5,6 +5,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
+use std::time::Instant;
 
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
@@ -51,12 +52,14 @@ pub(crate) async fn join(node: &Arc<Node>, discovery: &str) -> Result<(), JoinEr
         let state = node.state();
         (state.has_history, state.members.clone())
     };
-    if has_history && !node.options.allow_nonempty_join {
+    if has_history {
         return Err(JoinError::NonEmptyNode);
     }
     let theirs: Members = told(node, discovery, &Message::SendMembers).await?;
     let metadata: Metadata = told(node, discovery, &Message::SendMetadata).await?;
     members.merge(theirs);
+    let delay = node.options.scaled(node.state().knobs.hears_keys_after_seconds);
+    node.state().keys_arrive = Some(Instant::now() + delay);
     // A name that was removed once is added anew by its owner.
     if !members.contains(node.name()) {
         members.put(node.name(), true);

@@ -45,9 +45,6 @@ pub struct NodeOptions {
     /// What every metric's name begins with: `vernemq_` since 2.0, nothing before.
     #[arg(long, default_value = "vernemq_")]
     pub prometheus_namespace: String,
-    /// A node with a history may join, as before 2.0 (`vmq_swc.prevent_nonempty_join` off).
-    #[arg(long)]
-    pub allow_nonempty_join: bool,
     /// Misbehaviour from the start, as JSON.
     #[arg(long, default_value = "{}", value_parser = Knobs::parse)]
     pub knobs: Knobs,
@@ -90,6 +87,8 @@ pub struct Knobs {
     pub stuck: BTreeSet<String>,
     /// So late it hears of changes of the membership.
     pub hears_after_seconds: f64,
+    /// How long after its join it gets the cluster's API keys. Real brokers took 6 to 13 seconds.
+    pub hears_keys_after_seconds: f64,
     /// How long a reply may take before the connection is cut; the work goes on.
     pub reply_cut_seconds: f64,
     /// Replies of the API are lost after the work is done.
@@ -113,6 +112,7 @@ impl Default for Knobs {
             not_ready: false,
             stuck: BTreeSet::new(),
             hears_after_seconds: 0.0,
+            hears_keys_after_seconds: 10.0,
             reply_cut_seconds: 60.0,
             loses_replies: false,
             unreachable: BTreeSet::new(),

@@ -85,8 +85,7 @@ fn is_authorized(node: &Node, request: &Request<Incoming>) -> bool {
         Some(basic) => basic.strip_prefix("Basic ").and_then(user_of),
         None => header("x-api-key"),
     };
-    let state = node.state();
-    key.is_some_and(|key| state.metadata.keys.get(&key).is_some_and(|scope| scope == "mgmt"))
+    key.is_some_and(|key| node.state().keys().get(&key).is_some_and(|scope| scope == "mgmt"))
 }
 
 /// The user of `base64(user:password)`.

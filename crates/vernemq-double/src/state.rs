@@ -1,6 +1,7 @@
 //! Answers: what does one node know and hold at this moment? Data only: nobody is asked and nothing is waited for.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -92,6 +93,10 @@ pub(crate) struct State {
     pub(crate) metadata: Metadata,
     /// Something was ever written here, or heard from a cluster: it may not join another one.
     pub(crate) has_history: bool,
+    /// When the keys of the cluster that it has joined arrive.
+    pub(crate) keys_arrive: Option<Instant>,
+    /// The keys as it first read them. Only a key that is added at this node replaces them (`get_env` in `vmq_config.erl`).
+    pub(crate) cached_keys: Option<Versioned<String>>,
     pub(crate) queues: BTreeMap<String, Queue>,
     pub(crate) listeners: Vec<ListenerRow>,
     pub(crate) readiness: Readiness,
@@ -108,6 +113,8 @@ impl State {
             members,
             metadata: Metadata::default(),
             has_history: false,
+            keys_arrive: None,
+            cached_keys: None,
             queues: BTreeMap::new(),
             listeners: listeners(options),
             readiness: Readiness {
@@ -120,6 +127,19 @@ impl State {
             knobs: options.knobs.clone(),
             is_stopping: false,
         }
+    }
+
+    /// Returns the keys that the API accepts, and caches them at the first call.
+    pub(crate) fn keys(&mut self) -> &Versioned<String> {
+        let have_arrived = self.keys_arrive.is_none_or(|at| at <= Instant::now());
+        let stored = || {
+            if have_arrived {
+                self.metadata.keys.clone()
+            } else {
+                Versioned::default()
+            }
+        };
+        self.cached_keys.get_or_insert_with(stored)
     }
 
     pub(crate) fn is_ready(&self) -> bool {

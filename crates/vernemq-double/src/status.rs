@@ -17,7 +17,10 @@ pub(crate) fn health(node: &Node, path: &str) -> Option<(StatusCode, Value)> {
     let listeners = listeners_concern(&state);
     let concerns: Vec<String> = match path {
         "/health/ping" => Vec::new(),
-        "/health/listeners" => return Some(listeners.map_or_else(fine, |reason| down("reason", json!(reason)))),
+        // VerneMQ sends this one text as character codes.
+        "/health/listeners" => {
+            return Some(listeners.map_or_else(fine, |reason| down("reason", json!(reason.as_bytes()))));
+        }
         "/health" => {
             let alone = !state.readiness.members.contains_key(node.name());
             let alone = alone.then(|| "Node has not joined cluster".to_owned());

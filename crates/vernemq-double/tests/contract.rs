@@ -31,28 +31,3 @@ async fn the_double_keeps_every_row_of_its_contract() {
         outcomes.len()
     );
 }
-
-#[tokio::test]
-async fn a_broker_of_which_only_the_address_is_known_is_checked_against_what_it_can_be_asked() {
-    let mut nodes = Nodes::new(program()).unwrap();
-    nodes.form(1).await.unwrap();
-    let address = format!("{}:8888", nodes.address("a").unwrap());
-    let check = |address: &str| {
-        let mut check = tokio::process::Command::new(program());
-        check.args(["contract", "--address", address]);
-        check
-    };
-    let said = check(&address).output().await.unwrap();
-    let text = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(said.status.success(), "{text}");
-    let count = |word: &str| text.lines().filter(|line| line.starts_with(word)).count();
-    let rows = contract::rows();
-    let readable = rows.iter().filter(|row| row.needs().is_none()).count();
-    assert!(readable >= 10, "{readable}");
-    assert_eq!((count("holds"), count("not run")), (readable, rows.len() - readable));
-
-    // And whatever is no broker does not pass.
-    let exporter = autoscaler_testkit::exporter::Exporter::start();
-    let said = check(&exporter.address().to_string()).output().await.unwrap();
-    assert!(!said.status.success());
-}

@@ -1,83 +1,153 @@
-//! Nodes of Elasticsearch, or rather of its double, as `examples/elasticsearch` has them: they leave and come by the profile that is
-//! applied with them.
+//! `make test-elasticsearch`: the built-in profile on real Elasticsearch and OpenSearch, whose pods stay Ready while they leave.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+#![expect(clippy::print_stdout, reason = "the counts are a result of the suite")]
+
+mod search;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_testkit::elasticsearch::{exclude, excluded, shards};
-use autoscaler_testkit::kubelet::sets::{SetOptions, elasticsearch};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::elasticsearch::Server::{self, Elasticsearch, OpenSearch};
+use autoscaler_testkit::recorder::Side;
+use reqwest::Method;
+use rstest::rstest;
+use serde_json::{Value, json};
 
-use super::member_cluster::{MemberCluster, PATIENCE};
-use crate::shared::{operator_binary, repository};
-use crate::test_env::TestEnv;
+use super::member_cluster::PATIENCE;
+use crate::operator::Operator;
+use crate::test_env::assert_contains;
+use search::{EXCLUDE, Search};
 
-impl MemberCluster {
-    async fn elasticsearch(name: &str, members: u32) -> Self {
-        let program = operator_binary().with_file_name("elasticsearch-double");
-        let set = |options: &SetOptions<'_>, files: &Path| elasticsearch(options, files, &program).unwrap();
-        let cluster = Box::pin(Self::raise(name, members, "Delete", set)).await;
-        cluster.give_rights().await;
-        cluster
+impl Search {
+    /// Starts an operator, and an autoscaler that wants three nodes.
+    async fn autoscale(&self) -> Operator {
+        let operator = self.operator("operator").await;
+        let profile = format!("{:?}", self.server).to_lowercase();
+        self.cluster.autoscale_by(&profile, 300.0).await;
+        self.scales_to(3).await;
+        operator
     }
 
-    /// Where the nodes keep their cluster.
-    fn elasticsearch_cluster(&self) -> PathBuf {
-        self.kubelet.directory().join("files")
+    async fn operator(&self, name: &str) -> Operator {
+        self.cluster.env.operator_with(name, &["--lease-duration", "30"]).await
     }
 
-    /// The profile of the example, under a name of this test environment.
-    async fn elasticsearch_profile(&self) -> String {
-        let name = self.env.cluster_name();
-        let example = fs::read_to_string(repository().join("examples/elasticsearch/profile.yaml")).unwrap();
-        let own = example.replacen("  name: elasticsearch\n", &format!("  name: {name}\n"), 1);
-        assert_ne!(own, example);
-        self.env.plane.apply(&own).await.unwrap();
-        name
-    }
-
-    /// So many nodes, each with data.
-    async fn wait_data(&self, nodes: u32) {
-        self.wait_pods(nodes).await;
-        for ordinal in 0..nodes {
-            let name = format!("broker-{ordinal}");
-            patiently(&format!("{name} has data"), PATIENCE, || async {
-                shards(&self.elasticsearch_cluster(), &name).unwrap() > 0
-            })
-            .await;
+    async fn assert_nothing_went_wrong(&self, scenario: &str) {
+        assert_eq!(self.lost(scenario).await, 0);
+        for warning in [reason::UNDRAINED_REMOVAL, reason::OPERATION_ABORTED] {
+            let events = self.cluster.env.events("broker", warning).await;
+            assert!(events.is_empty(), "{events:#?}");
         }
-        self.wait_rest().await;
     }
 }
 
+/// The cluster starts with one node, as the example does, and is yellow until it has a second one.
+#[rstest]
 #[tokio::test]
-async fn every_file_of_the_example_is_accepted_without_a_warning() {
-    let env = TestEnv::new("elasticsearch-files").await;
-    for file in ["profile.yaml", "workload.yaml", "autoscaler.yaml"] {
-        let path = repository().join("examples/elasticsearch").join(file);
-        let (path, namespace) = (path.display().to_string(), env.namespace.as_str());
-        let arguments = ["apply", "--dry-run=server", "-n", namespace, "-f", &path];
-        let output = env.plane.kubectl(&arguments).await.unwrap();
-        assert!(output.success && output.stderr.is_empty(), "{file}: {}", output.stderr);
-    }
-}
+async fn m21_a_yellow_cluster_scales_up_and_keeps_every_document_through_a_cycle(
+    #[values(Elasticsearch, OpenSearch)] server: Server,
+) {
+    let search = Search::start(server, 1).await;
+    search.create("single", 6, 0).await;
+    search.create("copied", 3, 1).await;
+    search.wait_health(1, "yellow").await;
+    let _operator = search.autoscale().await;
 
-#[tokio::test]
-async fn m21_a_node_of_elasticsearch_leaves_and_the_next_of_its_name_gets_data() {
-    let cluster = MemberCluster::elasticsearch("elasticsearch", 4).await;
-    let state = cluster.elasticsearch_cluster();
-    exclude(&state, "retired").unwrap();
-    let _operator = cluster.env.operator().await;
-    cluster
-        .autoscale_by(&cluster.elasticsearch_profile().await, 300.0)
+    search.set(EXCLUDE, json!(["retired", " broker-22"])).await;
+    let transient =
+        |value: Value| search.send(Method::PUT, "_cluster/settings", json!({"transient": {EXCLUDE: value}}));
+    transient(json!("")).await;
+    search.cluster.env.set_load(200.0).await;
+    search
+        .cluster
+        .wait_describe("waiting for the gate no-transient-exclude-name")
         .await;
-    cluster.wait_data(3).await;
-    assert_eq!(excluded(&state).unwrap(), "retired");
+    transient(Value::Null).await;
 
-    cluster.env.set_load(400.0).await;
-    cluster.wait_data(4).await;
-    assert_eq!(excluded(&state).unwrap(), "retired");
-    let aborted = cluster.env.events("broker", reason::OPERATION_ABORTED).await;
-    assert!(aborted.is_empty(), "{aborted:#?}");
+    let cycle = async {
+        search.scales_to(2).await;
+        search.scales_to(3).await;
+    };
+    search.under_writes(&["single", "copied"], cycle).await;
+    search.assert_nothing_went_wrong("3 to 2 to 3").await;
+    assert_eq!(search.excluded().await, "retired,broker-22");
+    assert!(search.shards_on("broker-2").await > 0);
+
+    // For comparison.
+    let env = &search.cluster.env;
+    env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;
+    env.wait_condition("broker", "Ready", "True", reason::PAUSED).await;
+    env.scale_by_hand("StatefulSet", "broker", 2).await;
+    search.wait_health(2, "red").await;
+    assert!(search.lost("kubectl scale from 3 to 2").await > 0);
+}
+
+/// The move begins after the gates and before the exclusion, so the node has 0 shards although one is on its way.
+#[rstest]
+#[tokio::test]
+async fn m2_the_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsearch, OpenSearch)] server: Server) {
+    let search = Search::start(server, 3).await;
+    let (cluster, env) = (&search.cluster, &search.cluster.env);
+    search.set("cluster.routing.rebalance.enable", json!("none")).await;
+    search.set(EXCLUDE, json!("broker-1,broker-2")).await;
+    search.create("single", 1, 0).await;
+    search.set(EXCLUDE, Value::Null).await;
+    search.throttle(json!("5kb")).await;
+    let operator = search.autoscale().await;
+
+    let scenario = async {
+        let mut exclusion = cluster.kubelet.log().hold(Side::Before, |call| call.method == "PUT");
+        env.set_load(200.0).await;
+        exclusion.reached(PATIENCE).await.unwrap();
+        let command = json!({"move": {"index": "single", "shard": 0, "from_node": "broker-0", "to_node": "broker-2"}});
+        search
+            .send(Method::POST, "_cluster/reroute", json!({"commands": [command]}))
+            .await;
+        exclusion.release();
+        cluster.wait_stable("False", reason::NOT_PROVEN).await;
+        // Several times confirmSeconds.
+        operator.wait_evaluations(20).await;
+        assert_eq!(env.replicas("StatefulSet", "broker").await, 3, "the pod was removed");
+        assert_eq!(search.shards_on("broker-2").await, 0);
+        assert_eq!(search.get("_cluster/health").await["relocating_shards"], 1);
+        assert_contains(
+            &cluster.describe().await,
+            "which the profile defines as json.relocating_shards == 0",
+        );
+
+        search.throttle(Value::Null).await;
+        search.scales_to(2).await;
+        search.scales_to(3).await;
+    };
+    search.under_writes(&["single"], scenario).await;
+    search
+        .assert_nothing_went_wrong("a shard moved onto the leaving node")
+        .await;
+}
+
+#[rstest]
+#[tokio::test]
+async fn m15_a_new_operator_finishes_the_drain_of_one_that_was_killed(
+    #[values(Elasticsearch, OpenSearch)] server: Server,
+) {
+    let search = Search::start(server, 3).await;
+    search.create("single", 6, 0).await;
+    let operator = search.autoscale().await;
+    search.throttle(json!("5kb")).await;
+
+    let scenario = async {
+        search.cluster.env.set_load(200.0).await;
+        search
+            .cluster
+            .wait_describe("progress: 2 items remain on the member")
+            .await;
+        operator.process.kill();
+        let _next = search.operator("next").await;
+        search.throttle(Value::Null).await;
+        search.scales_to(2).await;
+        search.scales_to(3).await;
+    };
+    search.under_writes(&["single"], scenario).await;
+    search
+        .assert_nothing_went_wrong("the operator was killed during the drain")
+        .await;
+    assert_eq!(search.excluded().await, "");
 }

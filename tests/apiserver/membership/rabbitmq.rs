@@ -3,8 +3,8 @@
 //! It wants Debian's packages and some minutes, and so is run by `make test-rabbitmq` and left out of `make test-apiserver`.
 
 mod contents;
-mod mqtt;
 mod sidecar;
+mod traps;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,6 +20,7 @@ use serde_json::Value;
 use super::member_cluster::{MemberCluster, PATIENCE};
 use contents::Contents;
 
+const COOKIE: &str = "of-a-test";
 const CREDENTIAL: &str = "Bearer of-a-test";
 /// Where the sidecar listens itself: what the test asks is no call of the operator, and is not recorded.
 const SIDECAR: u16 = 25_680;
@@ -31,7 +32,7 @@ impl MemberCluster {
         let found = found.unwrap_or_else(|error| panic!("{error}"));
         let set = |options: &SetOptions<'_>, files: &Path| {
             let secrets = Secrets {
-                cookie: "of-a-test",
+                cookie: COOKIE,
                 credential: CREDENTIAL,
             };
             rabbitmq(options, files, &found, secrets).unwrap()
@@ -77,13 +78,8 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
     cluster.wait_nodes(5).await;
     let contents = Contents::new(&cluster);
     contents.fill(5).await;
-
-    let credentials = cluster.env.directory.join("credentials");
-    std::fs::create_dir_all(&credentials).unwrap();
-    let file = format!("{}.rabbitmq-sidecar", cluster.env.namespace);
-    std::fs::write(credentials.join(file), CREDENTIAL).unwrap();
-    let flags = ["--credentials-dir", &credentials.display().to_string()];
-    let _operator = cluster.env.operator_with("operator", &flags).await;
+    let queues = contents.spread("drained", 5).await;
+    let operator = cluster.operator_with_credential("rabbitmq-sidecar", CREDENTIAL).await;
     let revisions = Revisions::watch(cluster.env.plane, &cluster.env.namespace, "broker")
         .await
         .unwrap();
@@ -113,6 +109,16 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
         "{revisions:?}"
     );
     assert_eq!(cluster.finalizers().await, Vec::<String>::new());
+    assert_eq!(contents.readable(&queues).await, 200);
+
+    // For comparison.
+    drop(operator);
+    let queues = contents.spread("undrained", 5).await;
+    cluster.env.scale_by_hand("StatefulSet", "broker", 3).await;
+    cluster.wait_pods(3).await;
+    let readable = contents.readable(&queues).await;
+    println!("RabbitMQ, kubectl scale from 5 to 3: {readable} of 200 messages can be read");
+    assert!(readable < 200);
 }
 
 /// The member that an answer is about, as long as there is something on it.

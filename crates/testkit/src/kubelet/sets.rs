@@ -1,4 +1,4 @@
-//! `StatefulSets` for [`super::Kubelet`]: the doubles of VerneMQ and Elasticsearch, real etcd, and real RabbitMQ.
+//! `StatefulSets` for [`super::Kubelet`]: simulated VerneMQ, and real VerneMQ, etcd, RabbitMQ, Elasticsearch and OpenSearch.
 
 mod elasticsearch;
 mod etcd;

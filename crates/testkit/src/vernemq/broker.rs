@@ -116,6 +116,19 @@ impl Broker {
         Ok(rows.iter().filter_map(row).collect())
     }
 
+    /// Returns the members and whether each runs, from `/status.json`, which needs no API key.
+    pub async fn listed(&self) -> Result<BTreeMap<String, bool>, String> {
+        let answer = self.get("/status.json").await?;
+        let nodes = answer.json[0].as_object().ok_or(answer.text.clone())?;
+        // The response has the list of every node that this one reaches.
+        let mut lists: Vec<_> = nodes.values().map(|node| &node["mystatus"][0]).collect();
+        lists.dedup();
+        match lists.as_slice() {
+            [agreed] => serde_json::from_value((*agreed).clone()).map_err(|error| error.to_string()),
+            _ => Err(format!("the nodes disagree: {lists:?}")),
+        }
+    }
+
     /// `cluster leave`, with teardown of everything.
     pub async fn leave(&self, name: &str) -> Result<Answer, String> {
         let flags = "--kill_sessions&--summary-interval=1&--timeout=120";

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::Broker;
+use super::release::Release;
 use crate::hosts::{Hosts, new_address};
 use crate::process::{Process, ProcessError, ProcessSpec};
 use crate::scratch::Scratch;
@@ -46,6 +47,7 @@ pub struct Nodes {
     hosts: Hosts,
     running: BTreeMap<String, Running>,
     flags: Vec<String>,
+    is_real: bool,
     // Last: children end before their directory goes.
     scratch: Scratch,
 }
@@ -66,8 +68,23 @@ impl Nodes {
             ]
             .map(str::to_owned)
             .into(),
+            is_real: false,
             scratch,
         })
+    }
+
+    /// Creates a set of nodes that run a real release.
+    pub fn real(release: &Release) -> Result<Self, NodesError> {
+        let is_real = true;
+        Ok(Self {
+            is_real,
+            ..Self::new(&release.program())?
+        })
+    }
+
+    /// Returns the directory with the addresses of the nodes.
+    pub fn hosts(&self) -> &Path {
+        self.hosts.directory()
     }
 
     /// With further flags for every node; the last of one name counts.
@@ -96,7 +113,11 @@ impl Nodes {
         for name in self.running.keys() {
             let broker = self.broker(name);
             let agreed = within(READY, || async {
-                let listed = broker.inside().await?.members;
+                let listed = if self.is_real {
+                    broker.listed().await?
+                } else {
+                    broker.inside().await?.members
+                };
                 if listed == all {
                     Ok(())
                 } else {
@@ -125,7 +146,11 @@ impl Nodes {
             .args(&self.flags);
         let process = Process::spawn(&spec)?;
         let broker = Broker::at(address.into());
-        let up = process.wait_ready(READY, || async { broker.get("/health/ping").await.map(|_| ()) });
+        let up = process.wait_ready(READY, || async {
+            // For a moment after /health succeeds, the management API of a real broker returns 400 or 500.
+            let status = broker.get("/api/v1/cluster/show").await?.status;
+            matches!(status, 200 | 401).then_some(()).ok_or(status.to_string())
+        });
         up.await?;
         self.running.insert(name.to_owned(), Running { address, process });
         Ok(())
@@ -193,6 +218,11 @@ impl Nodes {
     }
 
     fn host(name: &str) -> String {
+        // A real broker needs an ordinal.
+        let name = match name.as_bytes() {
+            [letter @ b'a'..=b'z'] => (letter - b'a').to_string(),
+            _ => name.to_owned(),
+        };
         format!("vernemq-{name}.vernemq.default.svc.cluster.local")
     }
 

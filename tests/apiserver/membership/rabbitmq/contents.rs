@@ -2,12 +2,14 @@
 //! their clients, and a quorum queue.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
+use autoscaler_testkit::mqtt::Client;
 use autoscaler_testkit::wait::eventually;
+use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::super::member_cluster::{MemberCluster, PATIENCE};
-use super::mqtt::Client;
 
 const SESSIONS: u32 = 10;
 const MESSAGES: u32 = 10;
@@ -76,6 +78,62 @@ impl<'a> Contents<'a> {
         let rows = rows.as_array().unwrap().iter();
         let read: Vec<&str> = rows.map(|row| row["payload"].as_str().unwrap()).collect();
         assert_eq!(read, orders().collect::<Vec<_>>());
+    }
+
+    /// Declares a quorum queue with this many replicas, the first on `node`, and publishes ten messages to it.
+    pub(super) async fn declare(&self, node: u32, name: &str, replicas: u32) {
+        let arguments = json!({"x-queue-type": "quorum", "x-quorum-initial-group-size": replicas});
+        let queue = json!({"durable": true, "node": self.name(node), "arguments": arguments});
+        self.manage(reqwest::Method::PUT, &format!("queues/%2f/{name}"), queue)
+            .await;
+        let binding = format!("bindings/%2f/e/amq.topic/q/{name}");
+        self.manage(reqwest::Method::POST, &binding, json!({"routing_key": name}))
+            .await;
+        let mut publisher = self.connect(0, name, true).await;
+        for message in messages(0) {
+            publisher.publish(name, &message).await.unwrap();
+        }
+        publisher.disconnect().await.unwrap();
+    }
+
+    /// Declares twenty queues with three replicas each, evenly over the nodes, and returns their names.
+    pub(super) async fn spread(&self, prefix: &str, nodes: u32) -> Vec<String> {
+        let mut names = Vec::new();
+        for number in 0..20 {
+            let name = format!("{prefix}-{number}");
+            self.declare(number % nodes, &name, 3).await;
+            names.push(name);
+        }
+        names
+    }
+
+    /// Counts the messages that these queues deliver. A queue without a majority never responds.
+    pub(super) async fn readable(&self, queues: &[String]) -> usize {
+        let read = async |queue: &String| {
+            let url = format!("http://{}:15672/api/queues/%2f/{queue}/get", self.address(0).unwrap());
+            let all = json!({"count": 100, "ackmode": "ack_requeue_false", "encoding": "auto"});
+            let request = self.client.post(url).basic_auth("guest", Some("guest")).json(&all);
+            let response = request.timeout(Duration::from_mins(1)).send().await.ok()?;
+            Some(response.json::<Vec<Value>>().await.ok()?.len())
+        };
+        join_all(queues.iter().map(read)).await.into_iter().flatten().sum()
+    }
+
+    /// Waits until the cluster reports a resource alarm.
+    pub(super) async fn wait_alarm(&self) {
+        let url = format!("http://{}:15672/api/health/checks/alarms", self.address(0).unwrap());
+        eventually("an alarm", PATIENCE, || async {
+            let response = self.client.get(&url).basic_auth("guest", Some("guest")).send().await;
+            response.is_ok_and(|response| response.status() == 503)
+        })
+        .await;
+    }
+
+    fn name(&self, node: u32) -> String {
+        format!(
+            "rabbit@broker-{node}.broker.{}.svc.cluster.local",
+            self.cluster.env.namespace
+        )
     }
 
     /// Again and again: just after a client has gone, another one of its name may be refused.

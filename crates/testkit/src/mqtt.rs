@@ -1,8 +1,8 @@
-//! A client of MQTT 3.1.1 with quality of service 1, as much of it as the test needs.
+//! A client of MQTT 3.1.1 with quality of service 1, as much of it as the tests need.
 //!
 //! Source: the OASIS standard "MQTT Version 3.1.1", chapters 2 and 3.
 
-use std::io::{Error, Result};
+use std::io::{Error, ErrorKind, Result};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -24,15 +24,16 @@ const DISCONNECT: u8 = 0xe0;
 
 /// A connection.
 #[derive(Debug)]
-pub(super) struct Client {
+pub struct Client {
     stream: TcpStream,
     /// Whether the server knew it.
-    pub(super) had_session: bool,
+    pub had_session: bool,
     last: u16,
 }
 
 impl Client {
-    pub(super) async fn connect(address: Ipv4Addr, identifier: &str, clean: bool) -> Result<Self> {
+    /// Connects to port 1883. Without `clean`, the session outlives the connection.
+    pub async fn connect(address: Ipv4Addr, identifier: &str, clean: bool) -> Result<Self> {
         let stream = timeout(PATIENCE, TcpStream::connect((address, 1883))).await??;
         let mut client = Self {
             stream,
@@ -52,14 +53,15 @@ impl Client {
         Ok(client)
     }
 
-    pub(super) async fn subscribe(&mut self, topic: &str) -> Result<()> {
+    /// Subscribes, and waits for the acknowledgement.
+    pub async fn subscribe(&mut self, topic: &str) -> Result<()> {
         let body = [&self.number()[..], &text(topic), &[1]].concat();
         self.send(SUBSCRIBE, &body).await?;
         self.expect(SUBACK).await.map(|_| ())
     }
 
     /// Waits for the acknowledgement.
-    pub(super) async fn publish(&mut self, topic: &str, message: &str) -> Result<()> {
+    pub async fn publish(&mut self, topic: &str, message: &str) -> Result<()> {
         let number = self.number();
         let body = [&text(topic)[..], &number, message.as_bytes()].concat();
         self.send(PUBLISH_ONCE_AT_LEAST, &body).await?;
@@ -69,7 +71,7 @@ impl Client {
     }
 
     /// The next message, which is acknowledged.
-    pub(super) async fn receive(&mut self) -> Result<String> {
+    pub async fn receive(&mut self) -> Result<String> {
         let body = self.expect(PUBLISH).await?;
         let topic = usize::from(u16::from_be_bytes([body[0], body[1]]));
         let (head, message) = body.split_at(2 + topic + 2);
@@ -77,11 +79,16 @@ impl Client {
         Ok(String::from_utf8_lossy(message).into_owned())
     }
 
-    pub(super) async fn disconnect(mut self) -> Result<()> {
+    /// Disconnects, and waits until the server has closed the connection.
+    pub async fn disconnect(mut self) -> Result<()> {
         self.send(DISCONNECT, &[]).await?;
         // Until the server has seen it.
         let mut rest = Vec::new();
-        timeout(PATIENCE, self.stream.read_to_end(&mut rest)).await?.map(|_| ())
+        match timeout(PATIENCE, self.stream.read_to_end(&mut rest)).await? {
+            // VerneMQ resets the connection.
+            Err(error) if error.kind() != ErrorKind::ConnectionReset => Err(error),
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     fn number(&mut self) -> [u8; 2] {

@@ -1,0 +1,86 @@
+//! Joins of VerneMQ brokers that need an API key, which a new broker gets from its cluster only after it has joined (M22).
+
+use autoscaler_api::conditions::reason;
+use autoscaler_testkit::vernemq::Broker;
+use autoscaler_testkit::wait::patiently;
+use serde_json::json;
+
+use super::member_cluster::{MemberCluster, PATIENCE};
+use super::walk::crash_case::CrashCase;
+use crate::operator::Operator;
+use crate::test_env::assert_contains;
+
+pub(super) const KEY: &str = "key-of-a-test";
+
+impl MemberCluster {
+    /// Starts an operator that has this credential for the namespace.
+    pub(super) async fn operator_with_credential(&self, name: &str, secret: &str) -> Operator {
+        let directory = self.env.directory.join("credentials");
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join(format!("{}.{name}", self.env.namespace)), secret).unwrap();
+        let flags = ["--credentials-dir", &directory.display().to_string()];
+        self.env.operator_with("operator", &flags).await
+    }
+
+    /// Scales up by one broker, and fails as soon as the join stalls or a broker rejects the key.
+    pub(super) async fn joins_with_the_key(&self, profile: &str, members: u32) {
+        let _operator = self.operator_with_credential("vernemq-api-key", KEY).await;
+        self.autoscale_by(profile, f64::from(members) * 100.0).await;
+        patiently("the join ends", PATIENCE, || async {
+            let text = self.describe().await;
+            assert!(
+                !text.contains(reason::JOIN_STALLED) && !text.contains("refuses the credential"),
+                "{text}"
+            );
+            text.contains(&format!("grew from {} to {members}", members - 1))
+        })
+        .await;
+    }
+}
+
+impl CrashCase {
+    /// Starts two simulated brokers with a key. A third one gets the key 4 s after it has joined.
+    async fn with_a_key() -> Self {
+        let flags = ["--auth-mode=apikey", r#"--knobs={"hears_keys_after_seconds": 80}"#];
+        let case = Self::of("api-key", 2, 15, |options| {
+            options.flags = flags.map(str::to_owned).into();
+        })
+        .await;
+        case.edit_profile(json!({"times": {"gossipSeconds": 10, "stallSeconds": 60}}))
+            .await;
+        add_key(&case.broker(0).unwrap()).await;
+        case
+    }
+}
+
+async fn add_key(broker: &Broker) {
+    let add = ["api-key", "add", &format!("key={KEY}")].map(str::to_owned);
+    broker.vmq_admin(&add).await.unwrap();
+}
+
+#[tokio::test]
+async fn m22_a_new_broker_is_not_sent_the_key_before_it_knows_it() {
+    let case = CrashCase::with_a_key().await;
+    case.cluster.joins_with_the_key(&case.cluster.env.namespace, 3).await;
+}
+
+#[tokio::test]
+async fn a_joining_broker_that_rejects_the_key_is_named_and_joins_once_it_is_repaired() {
+    let case = CrashCase::with_a_key().await;
+    let cluster = &case.cluster;
+    let _operator = cluster.operator_with_credential("vernemq-api-key", KEY).await;
+    cluster.autoscale_by(&cluster.env.namespace, 300.0).await;
+    // Another client of the API, such as a dashboard, is too early.
+    let broker = patiently("the new broker answers", PATIENCE, || async {
+        let broker = case.broker(2).ok_or("it does not run")?.with_key(KEY);
+        broker.get("/api/v1/cluster/show").await.map(|_| broker.clone())
+    })
+    .await;
+
+    let rejected = "broker-2 refuses the credential (HTTP 401)";
+    cluster.wait_describe(rejected).await;
+    assert_contains(&cluster.wait_healthy("False", reason::MEMBER_SILENT).await, rejected);
+    assert_contains(&cluster.wait_stable("False", reason::MEMBER_JOINING).await, rejected);
+    add_key(&broker).await;
+    case.rests_with(3).await;
+}

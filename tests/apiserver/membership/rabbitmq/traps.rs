@@ -1,0 +1,80 @@
+//! The two traps of `write-a-profile.md` on real RabbitMQ: data that reaches a member while it leaves, and a degraded cluster
+//! that needs a new member.
+
+use std::process::Command;
+
+use autoscaler_api::conditions::reason;
+use autoscaler_testkit::rabbitmq::Rabbitmq;
+use autoscaler_testkit::recorder::Side;
+
+use super::super::member_cluster::{MemberCluster, PATIENCE};
+use super::contents::Contents;
+use super::{COOKIE, CREDENTIAL};
+use crate::shared::repository;
+
+impl MemberCluster {
+    /// Sets the share of memory above which the first node raises an alarm and blocks publishers.
+    fn set_memory_watermark(&self, share: &str) {
+        let rabbitmq = Rabbitmq::locate().unwrap();
+        let host = format!("broker-0.broker.{}.svc.cluster.local", self.env.namespace);
+        let call = format!(
+            "{{ok, _}} = net_kernel:start(['test@{host}', longnames]), \
+             ok = rpc:call('rabbit@{host}', vm_memory_monitor, set_vm_memory_high_watermark, [{share}]), halt()."
+        );
+        let mut erl = Command::new("erl");
+        erl.env("PATH", rabbitmq.path())
+            .env("HOSTS", self.kubelet.directory().join("hosts"));
+        erl.args(["-noinput", "-hidden", "-dist_listen", "false", "-setcookie", COOKIE]);
+        erl.args(["-epmd_module", "pod_epmd", "-start_epmd", "false", "-pa"])
+            .arg(rabbitmq.modules());
+        let output = erl
+            .args(["-eval", &call])
+            .current_dir(&self.env.directory)
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn queues_that_are_declared_during_a_leave_are_kept_and_an_alarm_does_not_block_a_join() {
+    let cluster = MemberCluster::rabbitmq("rabbitmq-traps", 3).await;
+    cluster.wait_nodes(3).await;
+    let (env, contents) = (&cluster.env, Contents::new(&cluster));
+    // Three nodes are enough to show it.
+    let shipped = std::fs::read_to_string(repository().join("config/profiles/rabbitmq.yaml")).unwrap();
+    let own = shipped.replacen("  name: rabbitmq\n", &format!("  name: {}\n", env.cluster_name()), 1);
+    env.plane.apply(&own.replace("[3, 5, 7, 9]", "[2, 3]")).await.unwrap();
+    let _operator = cluster.operator_with_credential("rabbitmq-sidecar", CREDENTIAL).await;
+
+    let log = cluster.kubelet.log();
+    let mut drain = log.hold(Side::Before, |call| call.path == "/drain");
+    let mut shrink = log.hold(Side::After, |call| call.path.starts_with("/shrink"));
+    cluster.autoscale_by(&env.cluster_name(), 200.0).await;
+    // The step `grow` is done, and this queue has its only replica on the leaving node.
+    drain.reached(PATIENCE).await.unwrap();
+    contents.declare(2, "after-grow", 1).await;
+    drain.release();
+    // The node is drained and empty, and still gets a replica of this queue.
+    shrink.reached(PATIENCE).await.unwrap();
+    contents.declare(0, "after-shrink", 3).await;
+    shrink.release();
+    cluster.wait_nodes(2).await;
+    cluster.wait_rest().await;
+    assert!(cluster.calls("/shrink") > 1);
+    // RabbitMQ lists the node until the operator has it forgotten, which is not a removal without a drain.
+    assert!(env.events("broker", reason::UNDRAINED_REMOVAL).await.is_empty());
+    assert_eq!(
+        contents
+            .readable(&["after-grow".to_owned(), "after-shrink".to_owned()])
+            .await,
+        20
+    );
+
+    cluster.set_memory_watermark("0.0");
+    contents.wait_alarm().await;
+    env.set_load(300.0).await;
+    cluster.wait_nodes(3).await;
+    cluster.wait_result("grew from 2 to 3").await;
+    contents.wait_alarm().await;
+}

@@ -1,0 +1,128 @@
+//! `make test-vernemq VERNEMQ=DIR`: the built-in profile on the brokers of a real VerneMQ release.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use autoscaler_api::conditions::reason;
+use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
+use autoscaler_testkit::vernemq::Broker;
+use autoscaler_testkit::vernemq::{clients, release::Release};
+use autoscaler_testkit::wait::patiently;
+use rstest::rstest;
+
+use super::api_key::KEY;
+use super::member_cluster::{MemberCluster, PATIENCE};
+
+/// Each broker has this many offline sessions, each with ten messages.
+const SESSIONS: u32 = 100;
+/// The port of the broker itself, where requests are not recorded.
+const PORT: u16 = 18_888;
+
+struct Brokers {
+    cluster: MemberCluster,
+    release: Release,
+}
+
+impl Brokers {
+    /// Starts the brokers one after the other. A pod is Ready as soon as its port is open, which is before it has joined.
+    async fn start(count: u32, auth_mode: &str) -> Self {
+        let directory = std::env::var_os("VERNEMQ").expect("run make test-vernemq VERNEMQ=DIR");
+        let release = Release::open(Path::new(&directory)).unwrap();
+        let set = |options: &SetOptions<'_>, _: &Path| {
+            let mut options = options.clone();
+            (options.has_claims, options.ready_after) = (false, 90);
+            options.flags.push(format!("--auth-mode={auth_mode}"));
+            vernemq(&options, &release.program())
+        };
+        let cluster = Box::pin(MemberCluster::raise("vernemq", count, "Delete", set)).await;
+        cluster.give_rights().await;
+        let brokers = Self { cluster, release };
+        brokers.wait_members(count).await;
+        for ordinal in 0..count {
+            let labels = [
+                ("namespace", &*brokers.cluster.env.namespace),
+                ("pod", &format!("broker-{ordinal}")),
+            ];
+            let target = (brokers.address(ordinal), PORT).into();
+            brokers
+                .cluster
+                .env
+                .prometheus
+                .add_target("vernemq", target, &labels)
+                .unwrap();
+        }
+        brokers
+    }
+
+    fn address(&self, ordinal: u32) -> Ipv4Addr {
+        let pod = format!("broker-{ordinal}");
+        self.cluster.kubelet.address(&self.cluster.env.namespace, &pod).unwrap()
+    }
+
+    async fn wait_members(&self, count: u32) {
+        self.cluster.wait_pods(count).await;
+        for ordinal in 0..count {
+            let api = (self.address(ordinal), PORT).into();
+            patiently(&format!("broker-{ordinal} lists {count} members"), PATIENCE, || async {
+                let listed = Broker::new(api, api).listed().await?;
+                let is_whole = listed.len() == count as usize && listed.values().all(|runs| *runs);
+                is_whole.then_some(()).ok_or(format!("{listed:?}"))
+            })
+            .await;
+        }
+    }
+}
+
+#[rstest]
+#[case::with_the_operator(true, 3000)]
+#[case::with_kubectl_scale(false, 2000)]
+#[tokio::test]
+async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: bool, #[case] expected: usize) {
+    let brokers = Brokers::start(3, "noauth").await;
+    let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
+    let messages: Vec<_> = (0..10).map(|number| number.to_string()).collect();
+    for session in 0..3 * SESSIONS {
+        let (broker, client) = (brokers.address(session % 3), format!("client-{session}"));
+        let connection = patiently(&client, PATIENCE, || clients::subscribe(broker, &client)).await;
+        connection.disconnect().await.unwrap();
+        clients::publish(broker, &client, &messages).await.unwrap();
+    }
+
+    // After `kubectl scale`, the operator only makes the others forget the broker, so that they serve clients again.
+    if !drains {
+        cluster.give_rights_to_the_cluster().await;
+        env.scale_by_hand("StatefulSet", "broker", 2).await;
+        cluster.wait_pods(2).await;
+    }
+    let _operator = env.operator().await;
+    cluster.autoscale(200.0).await;
+    brokers.wait_members(2).await;
+    cluster.wait_rest().await;
+
+    let mut delivered = 0;
+    for session in 0..3 * SESSIONS {
+        let fetched = clients::fetch(brokers.address(session % 2), &format!("client-{session}")).await;
+        delivered += fetched.unwrap().len();
+    }
+    println!(
+        "with a drain: {drains}: {delivered} of {} queued messages",
+        30 * SESSIONS
+    );
+    assert_eq!(delivered, expected);
+    assert_eq!(env.events("broker", reason::UNDRAINED_REMOVAL).await.is_empty(), drains);
+}
+
+/// Only the first broker is given the key. The new one gets it from the cluster.
+#[tokio::test]
+async fn m22_a_broker_joins_a_cluster_that_has_an_api_key() {
+    let brokers = Brokers::start(1, "apikey").await;
+    let cluster = &brokers.cluster;
+    let first = format!("VerneMQ@broker-0.broker.{}.svc.cluster.local", cluster.env.namespace);
+    let (hosts, add) = (
+        cluster.kubelet.directory().join("hosts"),
+        format!("api-key add key={KEY} scope=mgmt"),
+    );
+    brokers.release.admin(&first, &hosts, &add).await.unwrap();
+    cluster.joins_with_the_key("vernemq", 2).await;
+    brokers.wait_members(2).await;
+}
