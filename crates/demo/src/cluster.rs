@@ -106,6 +106,13 @@ fn speed_up(object: &mut Value) {
         if let Some(cooldown) = spec.get_mut("cooldown") {
             *cooldown = json!({"scaleUpSeconds": 2, "scaleDownSeconds": 20});
         }
-        spec.as_object_mut().and_then(|spec| spec.remove("membership"));
+        if spec["scaleTargetRef"]["name"] == "etcd" {
+            spec["metrics"][0]["target"]["averageValue"] = json!("100k");
+            spec["maxReplicas"] = json!(5);
+            spec["behavior"]["scaleDown"]["stabilizationWindowSeconds"] = json!(4);
+            spec["cooldown"] = Value::Null;
+        } else {
+            spec.as_object_mut().and_then(|spec| spec.remove("membership"));
+        }
     }
 }

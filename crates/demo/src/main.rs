@@ -1,10 +1,11 @@
-//! `make demo`: a StatefulSet and a Deployment follow PromQL on a real control plane, before one's eyes. It runs in the repository's root.
+//! `make demo`: on a real control plane, two workloads and a real etcd cluster follow PromQL. It runs in the repository's root.
 //!
-//! It checks for itself that both have grown and shrunk, and ends with 0 only then. With `KEEP=1` it stays up afterwards.
+//! It checks for itself that all have scaled up and down, and ends with 0 only then. With `KEEP=1` it stays up afterwards.
 //! However it ends, nothing of it is left: no process, no file.
 
 mod cluster;
 mod load;
+mod members;
 mod replay;
 mod screen;
 mod story;
@@ -54,8 +55,11 @@ async fn demo(is_staying: &mut bool) -> Result<()> {
     story::introduce();
     let cluster = Box::pin(cluster::Cluster::start()).await?;
     let operator = &cluster.operator.process;
+    let start = Box::pin(members::Members::start(&cluster));
+    let etcd = screen::step("an etcd cluster with its autoscaler, for the second part", start).await?;
     let show = async {
         story::play(&cluster).await?;
+        etcd.play().await?;
         *is_staying = std::env::var_os("KEEP").is_some_and(|keep| !keep.is_empty() && keep != "0");
         if *is_staying {
             story::invite(&cluster)?;
@@ -68,6 +72,7 @@ async fn demo(is_staying: &mut bool) -> Result<()> {
     let outcome = tokio::select! {
         outcome = Box::pin(show) => outcome,
         failure = Box::pin(load::export(&cluster)) => failure,
+        failure = etcd.discover() => failure,
         Some(status) = operator.wait_exit(Duration::from_hours(24)) => Err(anyhow!("the operator has ended ({status})")),
     };
     outcome.with_context(|| format!("the operator's last lines:\n{}", operator.log_tail(12)))

@@ -36,20 +36,21 @@ METRIC/TARGET is the metric against its target, both per replica (avg); 60m is 0
 decides, REPLICAS what the workload has: # is ready, . is starting or stopping. REASON is from the status, shortened.\n";
 
 pub(crate) fn introduce() {
-    let title = "MetricAutoscaler demo: two workloads grow and shrink with what Prometheus says";
+    let title = "MetricAutoscaler demo: workloads scale up and down with what Prometheus says";
     let text = "
-  vernemq      StatefulSet  an MQTT broker: one replica for each 0.06 messages a second   examples/vernemq-publish-rate
-  metrics-app  Deployment   each pod shows a number: more of them above 20, fewer below   examples/fake-load
+  part 1  vernemq      StatefulSet  one replica for each 0.06 MQTT messages a second    examples/vernemq-publish-rate
+          metrics-app  Deployment   each pod shows a number: more above 20, fewer below examples/fake-load
+  part 2  etcd         StatefulSet  a cluster whose members leave before their pods go  examples/etcd
 
-Real: etcd, kube-apiserver and its controllers, Prometheus, and the operator with exactly the rights of config/rbac.
-Simulated: the containers. Pods become Ready on a node that does not exist (kwok), and two exporters show Prometheus
-what the pods would show. Everything runs on this machine, reachable from nowhere else, and is removed at the end.
+Real: kube-apiserver and its controllers, Prometheus, the operator with the RBAC permissions of config/rbac, and the
+etcd cluster of part 2. Simulated: the containers of part 1. Their pods become Ready on a node that does not exist
+(kwok), and two exporters show Prometheus what the pods would show. No broker runs there, so vernemq has no membership.
+Everything runs on this machine, reachable from nowhere else, and is removed at the end.
 
-Time runs 15 times as fast: each duration in the examples is divided by 15. A query is asked every 1 s instead of
-every 15 s and looks back [4s] instead of [1m]. A shrink waits for 20 s of lower load (vernemq; by default 300 s) or
-4 s (metrics-app; set to 60 s). vernemq has cooldowns too: 2 s for growing (set to 30 s), 20 s for shrinking (300 s).
-Nothing else differs, but two things are left out: nginx, the second Deployment of fake-load, and membership: no broker
-runs in these pods that could leave before its pod goes.
+Time runs 15 times as fast: each duration in the examples is divided by 15. A query is sent every 1 s instead of every
+15 s and looks back [4s] instead of [1m]. A scale-down waits for 20 s of lower load (vernemq; by default 300 s) or 4 s
+(the others). vernemq has cooldowns too: 2 s for scaling up (set to 30 s), 20 s for scaling down (300 s). The second
+Deployment of fake-load is left out.
 ";
     say(Tone::Title, title);
     say(Tone::Plain, text);
@@ -63,7 +64,7 @@ pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
     let wide = "The same, with why it is Ready and what limits the size";
     let one = "Everything about one: what was measured, what was wanted, what limited it, and the last decisions";
     let commands = ["get mas -A", "get mas -A -o wide", "describe mas vernemq"];
-    for (about, command) in ["Both autoscalers at a glance", wide, one].into_iter().zip(commands) {
+    for (about, command) in ["The autoscalers at a glance", wide, one].into_iter().zip(commands) {
         say(Tone::Title, &format!("\n{about}"));
         say(Tone::Load, &format!("$ kubectl {command}"));
         say(Tone::Plain, kubectl(&cluster.plane, command).await?.trim_end());
@@ -95,7 +96,7 @@ async fn install(cluster: &Cluster) -> Result<()> {
     });
     step("kubectl wait --for=condition=Ready mas --all", ready).await?;
     let query = format!(
-        "sum(metric_autoscaler_current_replicas offset 1s) == {}",
+        "sum(metric_autoscaler_current_replicas{{name!='etcd'}} offset 1s) == {}",
         BROKERS.sizes.0 + APP.sizes.0
     );
     let recorded = retry(|| cluster.prometheus.value(&query));

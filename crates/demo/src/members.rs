@@ -1,0 +1,192 @@
+//! The second part of the demo: a real etcd cluster scales up and down under writes, and each member leaves before its pod goes.
+
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use anyhow::{Error, Result, ensure};
+use autoscaler_testkit::binaries::{Program, Versions};
+use autoscaler_testkit::etcd::Writer;
+use autoscaler_testkit::kubelet::Kubelet;
+use autoscaler_testkit::kubelet::sets::{self, SetOptions};
+use k8s_openapi::jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, kubectl, retry};
+use crate::screen::{Tone, say, step};
+use crate::table;
+use crate::workload::{Seen, Workload};
+
+const ETCD: Workload = Workload {
+    name: "etcd",
+    kind: "StatefulSet",
+    sizes: (3, 5),
+};
+/// The port on which the process of a member listens.
+const PORT: u16 = 12_379;
+/// When the demo gives up. On an idle machine this part takes a minute.
+const LIMIT: Duration = Duration::from_mins(4);
+/// A key that the reader asks for again and again. Its value has 100 kB.
+const LARGE: &str = "large000";
+
+const INTRODUCTION: &str = "
+Nothing is simulated here but the kubelet, which runs each pod as a process. The members are real etcd servers, and
+Prometheus scrapes them. A client writes 20 keys a second throughout. The autoscaler is that of examples/etcd, with
+spec.membership: members join and leave one at a time, and a pod is removed only after the others confirm that its
+member has left. Its target is 100 kB a second for each member instead of 10 MB, and it stops at 5 members.
+";
+const HEADING: &str = "TIME  REPLICAS  MEMBERS, AS ETCD LISTS THEM  KEYS  OPERATION";
+
+/// The etcd cluster. Dropping it stops the members.
+pub(crate) struct Members<'a> {
+    cluster: &'a Cluster,
+    kubelet: Kubelet,
+}
+
+impl<'a> Members<'a> {
+    /// Starts the first member, and has the autoscaler add the others while the first part of the demo runs.
+    pub(crate) async fn start(cluster: &'a Cluster) -> Result<Self> {
+        let kubelet = Kubelet::start(&cluster.plane, "processes").await?;
+        let mut options = SetOptions::new(ETCD.name, "default", kubelet.node(), 1);
+        options.when_scaled = "Delete";
+        let program = Versions::Supported.locate(Program::Etcd)?;
+        let set = sets::etcd(&options, &kubelet.directory().join("files"), &program, None)?;
+        cluster.plane.apply(&set.to_string()).await?;
+        let binding = "create rolebinding membership --clusterrole=metric-autoscaler-membership \
+            --serviceaccount=metric-autoscaler:metric-autoscaler";
+        kubectl(&cluster.plane, binding).await?;
+        cluster.apply("etcd/autoscaler.yaml").await?;
+        Ok(Self { cluster, kubelet })
+    }
+
+    /// Keeps Prometheus' scrape targets equal to the running pods, until it is dropped. Returns only an error.
+    pub(crate) async fn discover(&self) -> Result<()> {
+        let mut scraped = [None; ETCD.sizes.1 as usize];
+        loop {
+            for (ordinal, known) in scraped.iter_mut().enumerate() {
+                let pod = format!("etcd-{ordinal}");
+                let (prometheus, address) = (&self.cluster.prometheus, self.address(&pod));
+                match (std::mem::replace(known, address), address) {
+                    (None, Some(new)) => {
+                        prometheus.add_target("etcd", new, &[("namespace", "default"), ("pod", &pod)])?;
+                    }
+                    (Some(old), None) => prometheus.remove_target("etcd", old)?,
+                    _ => {}
+                }
+            }
+            tokio::time::sleep(Duration::from_millis(250)).await;
+        }
+    }
+
+    fn address(&self, pod: &str) -> Option<SocketAddr> {
+        Some((self.kubelet.address("default", pod)?, PORT).into())
+    }
+
+    fn client(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
+        Writer::new(ETCD.name, ETCD.sizes.1, async |pod: &str| self.address(pod))
+    }
+
+    /// Fails unless the cluster scales up and down again, and every remaining member has every acknowledged key.
+    pub(crate) async fn play(&self) -> Result<()> {
+        say(
+            Tone::Title,
+            "\nA real etcd cluster scales from 3 to 5 to 3 members under writes",
+        );
+        say(Tone::Plain, INTRODUCTION);
+        let (writer, reader) = (self.client(), self.client());
+        step("etcd has 3 members", retry(|| reader.agree(3))).await?;
+        let large = json!({"key": LARGE, "value": "0".repeat(133_332)});
+        retry(|| reader.ask("etcd-0", "kv/put", &large)).await?;
+        let sizes = tokio::select! {
+            never = writer.write() => match never {},
+            sizes = Box::pin(self.follow(&reader)) => sizes?,
+        };
+        let log = writer.into_write_log();
+        for pod in ["etcd-0", "etcd-1", "etcd-2"] {
+            let lost = reader.lost(pod, &log).await.map_err(Error::msg)?;
+            ensure!(lost.is_empty(), "{pod} lacks {} acknowledged keys", lost.len());
+        }
+        let count = log.written.len();
+        say(
+            Tone::Growth,
+            &format!("\netcd went {sizes}. Each remaining member has all {count} acknowledged keys."),
+        );
+        Ok(())
+    }
+
+    /// Prints a row for each change, reads until the cluster is at its peak, and returns the replica counts that it had.
+    async fn follow(&self, reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>) -> Result<String> {
+        let (client, began, zero) = (self.cluster.plane.client_as_admin(), Instant::now(), Timestamp::now());
+        let now = || table::clock(zero, Timestamp::now());
+        let (mut looks, mut last, mut is_reading) = (Vec::new(), String::new(), true);
+        let (mut pace, large) = (tokio::time::interval(Duration::from_millis(200)), json!({"key": LARGE}));
+        say(Tone::Title, HEADING);
+        say(Tone::Load, &format!("{:>4}  a client reads 500 kB a second", now()));
+        loop {
+            pace.tick().await;
+            if is_reading {
+                // A read may fail while a member joins.
+                let _ = reader.ask("etcd-0", "kv/range", &large).await;
+            }
+            let seen = retry(|| ETCD.get(&client)).await?;
+            let (is_at_rest, (tone, operation)) = (seen.status["operation"].is_null(), operation(&seen));
+            let (members, keys) = retry(|| census(reader)).await?;
+            let columns = format!("{:<8}  {members:27}", seen.replicas);
+            if std::mem::replace(&mut last, format!("{columns}{operation}")) != last {
+                say(tone, &format!("{:>4}  {columns}  {keys:>4}  {operation}", now()));
+            }
+            if is_reading && is_at_rest && seen.ready == ETCD.sizes.1 {
+                is_reading = false;
+                say(Tone::Load, &format!("{:>4}  the client stops reading", now()));
+            }
+            ensure!(
+                began.elapsed() < LIMIT,
+                "etcd did not scale up and down: {}",
+                seen.status["summary"]
+            );
+            looks.push(seen);
+            if is_at_rest && ETCD.has_returned(&looks) {
+                return Ok(table::path(looks.iter().map(|seen| seen.replicas)));
+            }
+        }
+    }
+}
+
+/// Describes the operation in `status.operation`.
+fn operation(seen: &Seen) -> (Tone, String) {
+    let field = |name: &str| seen.status["operation"][name].as_str().unwrap_or_default();
+    let (tone, verb) = match field("kind") {
+        "Join" => (Tone::Growth, "joins"),
+        "Leave" => (Tone::Shrinking, "leaves"),
+        _ => return (Tone::Plain, "none".to_owned()),
+    };
+    let stage = match (verb, field("phase")) {
+        (_, "Gating") => "checking that the cluster is healthy",
+        ("joins", "Patched") => "its pod is added",
+        (_, "Draining" | "Drained") => "etcd is told to remove the member",
+        (_, "Patched" | "Gone") => "the others confirm it, so its pod is removed",
+        (_, "Settling" | "Verifying") => "all members agree; watching them for 10 s",
+        (_, other) => other,
+    };
+    (tone, format!("{} {verb}: {stage}", field("member")))
+}
+
+/// Returns the ordinals of the members and the number of written keys, as the first member has them.
+async fn census(reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>) -> Result<(String, String), String> {
+    let listed = reader.ask("etcd-0", "cluster/member/list", &json!({})).await?;
+    // A member that was added and has not started has no name.
+    let ordinal = |member: &Value| member["name"].as_str().unwrap_or("new").replace("etcd-", "");
+    let mut members: Vec<_> = listed["members"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(ordinal)
+        .collect();
+    members.sort();
+    // The writer's keys are the digits from 00000000 on, read as base64.
+    let written = json!({"key": "00000000", "range_end": "99999999", "count_only": true, "serializable": true});
+    let count = reader.ask("etcd-0", "kv/range", &written).await?;
+    Ok((
+        format!("etcd-{{{}}}", members.join(",")),
+        count["count"].as_str().unwrap_or("0").to_owned(),
+    ))
+}
