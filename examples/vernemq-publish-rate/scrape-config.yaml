@@ -6,9 +6,9 @@ scrape_configs:
   kubernetes_sd_configs:
   - role: pod
   relabel_configs:
-  # VerneMQ exports its own metrics, on port 8888 of each pod.
+  # VerneMQ exports its own metrics, on port 8888 of each pod. Its Helm chart names that port `api`.
   - source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_name, __meta_kubernetes_pod_container_port_name]
-    regex: vernemq;metrics
+    regex: vernemq;(metrics|api)
     action: keep
   - source_labels: [__meta_kubernetes_pod_phase]
     regex: Failed|Succeeded

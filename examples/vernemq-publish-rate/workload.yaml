@@ -89,6 +89,16 @@ spec:
         matchLabels:
           app.kubernetes.io/name: vernemq
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: vernemq
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: vernemq
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -154,7 +164,8 @@ spec:
         - name: epmd
           containerPort: 4369
         # A member that has left is started again in its pod. It must not serve clients on its own before the pod is removed, which
-        # takes a moment, or half a minute if the operator has just crashed.
+        # takes a moment, or half a minute if the operator has just crashed. The delay must also exceed the start of a broker:
+        # /health succeeds before it has joined, and a broker that has had a client can no longer join.
         readinessProbe:
           initialDelaySeconds: 90
           httpGet:
