@@ -20,6 +20,7 @@ pub(crate) mod profiles;
 mod rabbitmq;
 mod rights;
 mod status;
+mod traps;
 mod upgraded;
 mod vernemq;
 mod walk;

@@ -11,8 +11,6 @@ use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::certificates::Authority;
 use autoscaler_testkit::etcd::Writer;
 use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
-use autoscaler_testkit::process::Signal;
-use autoscaler_testkit::recorder::Side;
 use autoscaler_testkit::revisions::{Revision, Revisions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::json;
@@ -28,7 +26,7 @@ const PORT: u16 = 12_379;
 
 impl MemberCluster {
     /// The same with real etcd, whose clients show certificates of an authority if there is one.
-    async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
+    pub(super) async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
         let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
         let set = |options: &SetOptions<'_>, files: &Path| etcd(options, files, &program, authority).unwrap();
         let cluster = Box::pin(Self::raise(name, 1, when_scaled, set)).await;
@@ -40,7 +38,7 @@ impl MemberCluster {
         cluster
     }
 
-    fn writer(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
+    pub(super) fn writer(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
         Writer::new("broker", 5, async move |pod: &str| {
             let address = self.kubelet.address(&self.env.namespace, pod)?;
             Some((address, PORT).into())
@@ -48,7 +46,7 @@ impl MemberCluster {
     }
 
     /// From three members to five and back to three while somebody writes.
-    async fn comes_and_goes(&self) -> Vec<Revision> {
+    pub(super) async fn comes_and_goes(&self) -> Vec<Revision> {
         let revisions = Revisions::watch(self.env.plane, &self.env.namespace, "broker")
             .await
             .unwrap();
@@ -146,68 +144,6 @@ async fn real_etcd_that_wants_certificates_does_the_same_once_the_operator_has_t
     assert_contains(&told, &format!("there is no file {}", file("tls.key").display()));
     fs::write(file("tls.key"), own.key).unwrap();
     cluster.comes_and_goes().await;
-}
-
-/// The traps of `write-a-profile.md`. Every member has all data, so a new one cannot cure a full database, and a write is
-/// acknowledged only when a majority has it.
-#[tokio::test]
-async fn real_etcd_gets_no_member_during_an_alarm_and_keeps_every_write_when_its_leader_leaves() {
-    let cluster = MemberCluster::etcd("etcd-traps", 3, "Delete", None).await;
-    let client = cluster.writer();
-    let ask = async |pod: &str, what: &str, body| eventually(what, PATIENCE, || client.ask(pod, what, &body)).await;
-    let id = async |pod: &str| ask(pod, "maintenance/status", json!({})).await["header"]["member_id"].clone();
-    let first = id("broker-0").await;
-    let alarm = |action: &str| json!({"action": action, "memberID": first, "alarm": "NOSPACE"});
-    ask("broker-0", "maintenance/alarm", alarm("ACTIVATE")).await;
-    let _operator = cluster.env.operator().await;
-    cluster.autoscale_by("etcd", 500.0).await;
-    assert_contains(
-        &cluster.wait_stable("False", reason::MEMBERS_DISAGREE).await,
-        "HTTP 503",
-    );
-    assert_eq!(cluster.env.replicas("StatefulSet", "broker").await, 3);
-    ask("broker-0", "maintenance/alarm", alarm("DEACTIVATE")).await;
-
-    let mut removal = cluster
-        .kubelet
-        .log()
-        .hold(Side::Before, |call| call.path.ends_with("/member/remove"));
-    let lead = async {
-        removal.reached(PATIENCE).await.unwrap();
-        let target = json!({"targetID": id("broker-4").await});
-        // Only the leader accepts it.
-        for ordinal in 0..4 {
-            let _ = client
-                .ask(&format!("broker-{ordinal}"), "maintenance/transfer-leadership", &target)
-                .await;
-        }
-        assert_eq!(
-            ask("broker-4", "maintenance/status", json!({})).await["leader"],
-            target["targetID"]
-        );
-        removal.release();
-    };
-    tokio::join!(Box::pin(cluster.comes_and_goes()), lead);
-}
-
-/// For comparison: the removed members still count for the quorum.
-#[tokio::test]
-async fn real_etcd_that_is_scaled_from_five_to_three_by_hand_stops_at_the_next_failure() {
-    let cluster = MemberCluster::etcd("etcd-plain", 5, "Delete", None).await;
-    cluster.env.scale_by_hand("StatefulSet", "broker", 3).await;
-    cluster.wait_pods(3).await;
-    let (client, write) = (cluster.writer(), json!({"key": "0000", "value": "0000"}));
-    let put = || client.ask("broker-0", "kv/put", &write);
-    eventually("a write succeeds", PATIENCE, put).await;
-    cluster
-        .kubelet
-        .signal(&cluster.env.namespace, "broker-2", Signal::STOP)
-        .unwrap();
-    eventually("a write fails", PATIENCE, || async { put().await.is_err() }).await;
-    // Longer than an election.
-    for _ in 0..4 {
-        assert!(put().await.is_err());
-    }
 }
 
 /// One of five tells nothing, and neither do two: only with three is there a majority.

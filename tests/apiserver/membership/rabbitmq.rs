@@ -79,7 +79,7 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
     let contents = Contents::new(&cluster);
     contents.fill(5).await;
     let queues = contents.spread("drained", 5).await;
-    let operator = cluster.operator_with_credential("rabbitmq-sidecar", CREDENTIAL).await;
+    let _operator = cluster.operator_with_credential("rabbitmq-sidecar", CREDENTIAL).await;
     let revisions = Revisions::watch(cluster.env.plane, &cluster.env.namespace, "broker")
         .await
         .unwrap();
@@ -110,15 +110,19 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
     );
     assert_eq!(cluster.finalizers().await, Vec::<String>::new());
     assert_eq!(contents.readable(&queues).await, 200);
+}
 
-    // For comparison.
-    drop(operator);
+#[tokio::test]
+async fn queues_become_unreadable_after_a_scale_down_by_hand() {
+    let cluster = MemberCluster::rabbitmq("rabbitmq-plain", 5).await;
+    cluster.wait_nodes(5).await;
+    let contents = Contents::new(&cluster);
     let queues = contents.spread("undrained", 5).await;
     cluster.env.scale_by_hand("StatefulSet", "broker", 3).await;
     cluster.wait_pods(3).await;
     let readable = contents.readable(&queues).await;
     println!("RabbitMQ, kubectl scale from 5 to 3: {readable} of 200 messages can be read");
-    assert!(readable < 200);
+    assert!((1..200).contains(&readable));
 }
 
 /// The member that an answer is about, as long as there is something on it.

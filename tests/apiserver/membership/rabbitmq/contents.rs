@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use autoscaler_testkit::http::answer;
 use autoscaler_testkit::mqtt::Client;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{eventually, within};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
@@ -107,16 +108,26 @@ impl<'a> Contents<'a> {
         names
     }
 
-    /// Counts the messages that these queues deliver. A queue without a majority never responds.
+    /// Counts the messages that these queues deliver within two minutes, which is time enough to elect a new leader.
     pub(super) async fn readable(&self, queues: &[String]) -> usize {
         let read = async |queue: &String| {
-            let url = format!("http://{}:15672/api/queues/%2f/{queue}/get", self.address(0).unwrap());
+            let url = format!("http://{}:15672/api/queues/%2f/{queue}/get", self.address(0)?);
             let all = json!({"count": 100, "ackmode": "ack_requeue_false", "encoding": "auto"});
             let request = self.client.post(url).basic_auth("guest", Some("guest")).json(&all);
-            let response = request.timeout(Duration::from_mins(1)).send().await.ok()?;
-            Some(response.json::<Vec<Value>>().await.ok()?.len())
+            let body = answer(request.timeout(Duration::from_mins(1))).await?;
+            serde_json::from_str::<Vec<Value>>(&body).map_err(|error| error.to_string())
         };
-        join_all(queues.iter().map(read)).await.into_iter().flatten().sum()
+        let reads = queues
+            .iter()
+            .map(|queue| within(Duration::from_mins(2), || read(queue)));
+        let mut count = 0;
+        for (queue, read) in queues.iter().zip(join_all(reads).await) {
+            match read {
+                Ok(messages) => count += messages.len(),
+                Err(error) => println!("{queue} cannot be read: {error:.200}"),
+            }
+        }
+        count
     }
 
     /// Waits until the cluster reports a resource alarm.
