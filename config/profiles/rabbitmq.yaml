@@ -13,7 +13,8 @@
 #     Queues of stopped nodes count too, and streams count as quorum queues.
 #   POST /grow?without=N  rabbitmq-queues grow NODE all, for each running node except N, until `short` is 0
 #   POST /drain, /revive  rabbitmq-upgrade drain, rabbitmq-upgrade revive
-#   POST /shrink?node=N   the same as /grow, then rabbitmq-queues shrink N; it answers once no queue has a member on N
+#   POST /shrink?node=N   if `short` is not 0, restart N's queue replicas, which the drain stopped, and do the same as /grow;
+#                         then rabbitmq-queues shrink N. It answers once no queue has a member on N
 #   POST /forget?node=N   rabbitmqctl decommission_mqtt_node N, then forget_cluster_node N; it succeeds if N is no member, too
 #   GET /ready            the readiness probe of the pod, without the credential: 503 while the broker starts or is drained
 #

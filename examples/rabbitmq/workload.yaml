@@ -195,9 +195,13 @@ data:
        || Other <- Running -- [Node], element(3, queues(Node)) > 0],
       {200, "{}"};
     act(<<"/shrink">>, [{<<"node">>, Name}]) ->
-      %% A queue that was declared since the step `grow` may have its only replica there.
-      act(<<"/grow">>, [{<<"without">>, Name}]),
+      %% A queue that was declared since the step `grow` may have its only replica on the leaving node. The drain stopped that
+      %% replica, and the queue cannot add members until the replica runs again.
       Node = member(Name),
+      [evaluate("[rpc:call(Node, rabbit_quorum_queue, restart_server, [{element(1, amqqueue:get_pid(Queue)), Node}])
+                  || Queue <- rabbit_amqqueue:list(), amqqueue:get_type(Queue) =:= rabbit_quorum_queue]", [{'Node', Node}])
+       || element(3, queues(Node)) > 0],
+      act(<<"/grow">>, [{<<"without">>, Name}]),
       evaluate("rabbit_quorum_queue:shrink_all(Node)", [{'Node', Node}]),
       {_, 0, _} = queues(Node),
       {200, "{}"};
