@@ -186,7 +186,7 @@ else
 endif
 
 # Namespaces, mounts and cgroups are made anew for the run, and are gone after it:
-# crates/testkit/src/isolation.rs. One test after the other: there is one operator, and what happens to it happens to all.
+# tools/testkit/src/isolation.rs. One test after the other: there is one operator, and what happens to it happens to all.
 .PHONY: test-nodes
 test-nodes: node-packages previous image native-release node-binaries tool-cosign
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
@@ -386,7 +386,7 @@ sbom: toolchain ## Write what is in the image to dist/sbom.cdx.json (CycloneDX)
 		--format json --spec-version 1.5 --target $(RUST_TARGET) --no-build-deps --override-filename sbom.cdx
 	@# It writes one beside every crate, with the path where it was run.
 	@sed 's|file://$(CURDIR)|file://|g' crates/operator/sbom.cdx.json >dist/sbom.cdx.json
-	@find crates tests -name sbom.cdx.json -delete
+	@find crates tools tests -name sbom.cdx.json -delete
 
 include $(dir $(firstword $(MAKEFILE_LIST))).ci/release.mk
 
@@ -403,7 +403,7 @@ fmt-check: toolchain ## Check the format
 .PHONY: lint
 lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, shellcheck on the scripts, and clippy; warnings are errors
 	@$(WITH_TOOLS) actionlint
-	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin crates/testkit/tools/{elasticsearch,vernemq}/*.sh
+	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin tools/testkit/tools/{elasticsearch,vernemq}/*.sh
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc

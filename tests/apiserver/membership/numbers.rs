@@ -3,7 +3,7 @@
 //! from 5 members to 3 and back, the crash walk (`walk.rs`), and operations that are taken back (`midway.rs`).
 //!
 //! Nothing is what the operator says of itself. Proxies in front of the members and of the API server record the calls
-//! (`crates/testkit/src/recorder.rs`), watches record revisions and ends of pods (`crates/testkit/src/revisions.rs`).
+//! (`tools/testkit/src/recorder.rs`), watches record revisions and ends of pods (`tools/testkit/src/revisions.rs`).
 //! The members are doubles of `VerneMQ`'s management API, a process for each pod; everything else is real.
 //!
 //! - A removal has a proof if the last answer of every survivor before the revision that lowers `spec.replicas` is

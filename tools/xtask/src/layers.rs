@@ -57,7 +57,7 @@ pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
         let path = file.strip_prefix(&folder)?.to_string_lossy();
         if !path.contains("tests") && path != "fixtures.rs" {
             let source = sources::read(&file)?;
-            let told = |other| format!("{OPERATOR}/{path} may not import `{other}`: see crates/xtask/src/layers.rs");
+            let told = |other| format!("{OPERATOR}/{path} may not import `{other}`: see tools/xtask/src/layers.rs");
             found.extend(forbidden(&path, &source).into_iter().map(told));
         }
     }

@@ -135,7 +135,7 @@ impl Broker {
         self.get(&format!("/api/v1/cluster/leave?node={name}&{flags}")).await
     }
 
-    /// Turns knobs: see `Knobs` in `crates/vernemq-double`.
+    /// Turns knobs: see `Knobs` in `tools/vernemq-double`.
     pub async fn turn(&self, knobs: Value) -> Result<Value, String> {
         self.ask("knobs", &knobs).await
     }

@@ -11,8 +11,9 @@ use crate::sources::{files, read, tests};
 const PAGE: &str = "docs/reference/rules.md";
 
 /// What has to be read: tests, comments, and pages that name a rule.
-const PLACES: [&str; 6] = [
+const PLACES: [&str; 7] = [
     "crates",
+    "tools",
     "tests",
     "docs",
     "README.md",

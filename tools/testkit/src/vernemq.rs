@@ -1,4 +1,4 @@
-//! VerneMQ from outside: starts nodes of `crates/vernemq-double`, talks to them, and reads the calls that were recorded.
+//! VerneMQ from outside: starts nodes of `tools/vernemq-double`, talks to them, and reads the calls that were recorded.
 
 mod broker;
 pub mod clients;
