@@ -28,6 +28,7 @@ mod rights;
 mod scaling;
 mod series;
 mod shared;
+mod side_by_side;
 mod sleep;
 mod sources;
 mod targets;

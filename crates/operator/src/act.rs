@@ -15,11 +15,11 @@ use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::observe::Blocked;
-use crate::metrics::ScaleWriteOutcome;
+use crate::own_metrics::ScaleWriteOutcome;
 use crate::queueing;
 use crate::status_store::store;
-use crate::workload::rivals::{Contender, Rivalry};
-use crate::workload::target::{ScaleOutcome, TargetError, TargetView};
+use crate::workload::conflicts::{Conflict, Contender};
+use crate::workload::scale_target::{ScaleOutcome, TargetError, TargetView};
 
 /// What was done.
 #[derive(Debug)]
@@ -161,7 +161,10 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVi
 async fn has_a_rival(context: &Context, snapshot: &Snapshot) -> bool {
     let spec = snapshot.spec().expect("what is decided was parsed");
     let me = Contender::of(snapshot, &spec.scale_target_ref);
-    matches!(context.rivals.of(&snapshot.namespace, &me).await, Rivalry::Rival(_))
+    matches!(
+        context.conflicts.of(&snapshot.namespace, &me).await,
+        Conflict::Writer(_)
+    )
 }
 
 fn priority(autoscaler: &Autoscaler, &ScaleAttempt { from, to, .. }: &ScaleAttempt) -> Priority {

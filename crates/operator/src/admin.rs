@@ -97,7 +97,7 @@ mod tests {
 
     use super::*;
     use crate::clock::Clock;
-    use crate::metrics::Metrics;
+    use crate::own_metrics::Metrics;
 
     async fn ask(router: &Router, path: &str) -> (StatusCode, Option<String>, String) {
         let request = Request::get(path).body(Body::empty()).unwrap();

@@ -5,10 +5,10 @@ pub(crate) mod membership;
 pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
+pub(crate) mod queue_entry;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
 pub(crate) mod status;
-pub(crate) mod ticket;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -21,12 +21,12 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
 use self::membership::MembershipState;
-use self::membership_parts::{LookOutcome, MembershipParts};
+use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
+use self::queue_entry::QueueEntry;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
-use self::ticket::Ticket;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{Clock, Correction};
@@ -54,7 +54,7 @@ pub(crate) struct Autoscaler {
     /// What has happened and when, until the API server has time for events.
     pub events: VecDeque<(EventNote, Timestamp)>,
     /// Waiting for the API server changes it.
-    pub ticket: Ticket,
+    pub ticket: QueueEntry,
     min_interval: Duration,
     newest: watch::Receiver<Arc<Snapshot>>,
     correction: Correction,
@@ -104,7 +104,7 @@ impl Autoscaler {
             membership,
             status: StoredStatus::found(status, snapshot.resource_version.clone(), owed),
             events: VecDeque::new(),
-            ticket: Ticket::default(),
+            ticket: QueueEntry::default(),
             min_interval,
             newest,
             snapshot,
@@ -199,12 +199,12 @@ impl Autoscaler {
             memory: &self.memory,
             membership: &mut self.membership,
             status: &mut self.status,
-            outcome: LookOutcome::default(),
+            outcome: CheckOutcome::default(),
         }
     }
 
     /// What a look at the members means for the memory.
-    pub(crate) fn note_look(&mut self, outcome: LookOutcome) {
+    pub(crate) fn note_look(&mut self, outcome: CheckOutcome) {
         if outcome.is_overwritten {
             self.remember_anew(Continuity::Broken, self.latest);
         }

@@ -11,14 +11,14 @@ use crate::api_server::guard::ApiGuard;
 use crate::args::MaxMode;
 use crate::clock::Clock;
 use crate::member_client::MemberClient;
-use crate::metrics::Metrics;
 use crate::metrics_api::MetricsApi;
+use crate::own_metrics::Metrics;
 use crate::profiles::Profiles;
 use crate::sources::Sources;
 use crate::throttle::Throttle;
+use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
-use crate::workload::rivals::Rivals;
-use crate::workload::target::Targets;
+use crate::workload::scale_target::Targets;
 
 /// What the operator was told by its flags.
 #[derive(Debug, Clone)]
@@ -59,7 +59,7 @@ pub(crate) struct Context {
     /// Their pods.
     pub pods: Arc<Pods>,
     /// Who else scales them.
-    pub rivals: Arc<Rivals>,
+    pub conflicts: Arc<Conflicts>,
     /// Our own metrics.
     pub metrics: Arc<Metrics>,
     /// Kubernetes events.

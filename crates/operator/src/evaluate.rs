@@ -2,6 +2,6 @@
 
 pub(crate) mod decide;
 pub(crate) mod observe;
-mod patience;
 pub(crate) mod probe;
+mod query_deadline;
 pub(crate) mod read;

@@ -19,13 +19,13 @@ use crate::autoscaler::Autoscaler;
 use crate::clock::Clock;
 use crate::context::{Context, Settings};
 use crate::member_client::MemberClient;
-use crate::metrics::Metrics;
 use crate::metrics_api::MetricsApi;
+use crate::own_metrics::Metrics;
 use crate::profiles::Profiles;
 use crate::sources::Sources;
+use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
-use crate::workload::rivals::Rivals;
-use crate::workload::target::Targets;
+use crate::workload::scale_target::Targets;
 
 impl ScriptedServer {
     /// What one replica of the operator has that leads. It must be called within a runtime.
@@ -65,7 +65,7 @@ impl ScriptedServer {
             metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
             targets: Arc::new(targets),
             pods: Arc::new(pods),
-            rivals: Rivals::watch(&client, &guard, None, &watches),
+            conflicts: Conflicts::watch(&client, &guard, None, &watches),
             metrics: Arc::new(Metrics::new(&clock).0),
             members,
             profiles: Profiles::only_built_in(),

@@ -7,32 +7,28 @@ pub mod args;
 mod autoscaler;
 mod clock;
 mod context;
+mod controller;
 mod evaluate;
 #[cfg(test)]
 mod fixtures;
 mod health;
 mod leader;
-mod leading;
-mod liveness;
 mod member_client;
 mod membership;
-mod metrics;
 mod metrics_api;
+mod own_metrics;
 mod profiles;
 mod queueing;
 mod reconcile;
 mod report;
-mod run;
 mod sources;
 mod status_store;
-mod supervisor;
 pub mod telemetry;
 mod throttle;
-mod worker;
 mod workload;
 
-pub use metrics::reference::{
+pub use controller::run::{RunError, run};
+pub use own_metrics::reference::{
     METRIC_LABELS, MetricFamily, SERIES_OF_A_METRIC, SERIES_OF_AN_AUTOSCALER, SERIES_WITH_MEMBERSHIP, metric_families,
     outcomes,
 };
-pub use run::{RunError, run};

@@ -12,12 +12,12 @@ mod driver;
 mod execute;
 mod finalizer;
 mod live_target;
-mod look;
+mod member_check;
 mod queries;
 mod takeover;
 mod waits;
 
-pub(crate) use driver::{follow, look_after, resume};
+pub(crate) use driver::{follow, reconcile_members, resume};
 
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio_util::sync::CancellationToken;
 
 use self::answers::{Answer, Answers};
-use crate::api_server::cache::{Cache, Listing, Trouble};
+use crate::api_server::cache::{Cache, Listing, WatchFailure};
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::rbac::MissingRight;
 use crate::api_server::resources::dynamic;
@@ -59,7 +59,7 @@ pub(crate) enum ProfileError {
     },
     /// It is not known whether there is an object of this name.
     #[error("it is not known which MembershipProfiles there are{}", .0.as_ref().map_or(String::new(), |trouble| format!("; {trouble}")))]
-    Unknown(Option<Trouble>),
+    Unknown(Option<WatchFailure>),
 }
 
 impl CheckedProfile {

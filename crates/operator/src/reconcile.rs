@@ -18,7 +18,7 @@ use crate::evaluate::observe::{Input, observe};
 use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::read_metrics;
 use crate::membership;
-use crate::metrics::EvaluationOutcome;
+use crate::own_metrics::EvaluationOutcome;
 use crate::report::{report, report_look};
 use crate::throttle::Permit;
 
@@ -62,7 +62,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         let permit = permit(context, autoscaler).await;
         autoscaler.catch_up();
         let evaluation = Box::pin(evaluate(context, autoscaler, attempt > 1, stop));
-        let Some(plan) = permit.hold(evaluation, context.rivals.completed()).await else {
+        let Some(plan) = permit.hold(evaluation, context.conflicts.completed()).await else {
             return EvaluationOutcome::Abandoned;
         };
         autoscaler
@@ -74,7 +74,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         }
         let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
-        Box::pin(look_after(context, autoscaler)).await;
+        Box::pin(reconcile_members(context, autoscaler)).await;
         return report(context, autoscaler, acted).await;
     }
     unreachable!("the last attempt is reported whatever came of it")
@@ -125,7 +125,7 @@ async fn evaluate(
         }
     };
 
-    let (read, resized) = beside_members(context, autoscaler, stop, read_metrics(context, &seen)).await?;
+    let (read, resized) = poll_members_while(context, autoscaler, stop, read_metrics(context, &seen)).await?;
     (seen.observation.readings, seen.details) = read;
     let seen = seen.resized(resized);
     let found = seen.observation.replicas;
@@ -136,7 +136,7 @@ async fn evaluate(
     let has_goal = autoscaler.membership.goal().is_some();
     let mut decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
     if decided.needs_probe() {
-        let (probed, resized) = beside_members(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
+        let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
         let seen = decided.probed(probed).resized(resized);
         decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
     }
@@ -147,7 +147,7 @@ async fn evaluate(
 /// left from being removed (M2, M19). Also returns the new size and the time, if that has changed the size.
 ///
 /// None if the term ends first. A look that has begun may be writing, and is not broken off for that (M15).
-pub(crate) async fn beside_members<T>(
+pub(crate) async fn poll_members_while<T>(
     context: &Context,
     autoscaler: &mut Autoscaler,
     stop: &CancellationToken,
@@ -186,13 +186,13 @@ pub(crate) async fn beside_members<T>(
 
 /// Between two evaluations, or while one waits: a look at the members, and the report of it.
 pub(crate) async fn look_between(context: &Context, autoscaler: &mut Autoscaler) {
-    look_after(context, autoscaler).await;
+    reconcile_members(context, autoscaler).await;
     report_look(context, autoscaler).await;
 }
 
-async fn look_after(context: &Context, autoscaler: &mut Autoscaler) {
+async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
     let mut parts = autoscaler.membership_parts(&context.clock);
-    Box::pin(membership::look_after(context, &mut parts)).await;
+    Box::pin(membership::reconcile_members(context, &mut parts)).await;
     let outcome = parts.outcome;
     autoscaler.note_look(outcome);
 }

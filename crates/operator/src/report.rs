@@ -20,7 +20,7 @@ use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
-use crate::metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
+use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use status::ConditionChange;
 
 /// Reports. Thousands may wait for the API server at once, so what was done is dropped before.
@@ -228,7 +228,7 @@ mod tests {
 
     use super::*;
     use crate::api_server::scripted::ScriptedServer;
-    use crate::metrics::Metrics;
+    use crate::own_metrics::Metrics;
 
     #[tokio::test(start_paused = true)]
     async fn a_look_between_two_evaluations_shows_the_conditions_that_it_writes() {

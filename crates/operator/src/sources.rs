@@ -15,7 +15,7 @@ use autoscaler_promql::{Prometheus, SourceConfig, SourceError};
 use tokio::task::spawn_blocking;
 
 use crate::args::Args;
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 pub(crate) use chosen::Chosen;
 use file::{Entry, Namespaces};
 

@@ -1,7 +1,7 @@
 //! Other people's HPAs as they saved them, from `../shared/corpus/hpa`, with `apiVersion` and `kind` changed.
 //!
 //! Each that is taken then decides once under a high load and once under a low one, and so does the HPA controller for the same pods
-//! and readings. For that both get a target of ours and windows of 0; windows are `tests/side_by_side`'s.
+//! and readings. For that both get a target of ours and windows of 0; windows are `tests/apiserver/side_by_side`'s.
 #![expect(clippy::print_stdout, reason = "the table is what one wants to know")]
 
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Answers the probes of the operator's data checks from the series of a scenario.
 //!
-//! `tests/scenarios_against_prometheus.rs` checks that a real Prometheus leads the checks to the same results.
+//! `tests/scenarios_against_prometheus/main.rs` checks that a real Prometheus leads the checks to the same results.
 
 use std::collections::{BTreeMap, BTreeSet};
 

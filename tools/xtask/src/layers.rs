@@ -10,31 +10,27 @@ const OPERATOR: &str = "crates/operator/src";
 
 /// From the top down: each module, and those below it that it may import.
 const LAYERS: &str = "
-    run: leading sources leader admin api_server health metrics args clock
-    leading: supervisor context profiles sources metrics_api workload liveness leader api_server health metrics args clock
-    supervisor: worker autoscaler context workload liveness leader api_server
-    worker: reconcile report act evaluate autoscaler context liveness api_server metrics clock
-    reconcile: report act evaluate membership autoscaler context throttle metrics
-    report: act evaluate queueing status_store autoscaler context workload api_server metrics
-    act: evaluate queueing status_store autoscaler context workload api_server metrics
+    controller: reconcile report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
+    reconcile: report act evaluate membership autoscaler context throttle own_metrics
+    report: act evaluate queueing status_store autoscaler context workload api_server own_metrics
+    act: evaluate queueing status_store autoscaler context workload api_server own_metrics
     evaluate: autoscaler context sources metrics_api workload api_server args
-    membership: status_store autoscaler context profiles workload api_server metrics clock
+    membership: status_store autoscaler context profiles workload api_server own_metrics clock
     queueing: autoscaler context api_server
     status_store: autoscaler context api_server
     autoscaler: profiles sources metrics_api workload api_server args clock
-    context: throttle profiles member_client sources metrics_api workload api_server metrics args clock
+    context: throttle profiles member_client sources metrics_api workload api_server own_metrics args clock
     throttle:
     profiles: api_server clock
     member_client:
-    sources: metrics args
+    sources: own_metrics args
     metrics_api: workload api_server
     workload: api_server clock
-    liveness: api_server clock
-    leader: api_server health metrics clock
+    leader: api_server health own_metrics clock
     admin: health
-    api_server: metrics clock
+    api_server: own_metrics clock
     health: clock
-    metrics: clock
+    own_metrics: clock
     telemetry: args
     args:
     clock:
@@ -106,8 +102,8 @@ mod tests {
 
     #[test]
     fn r10_modules_that_write_may_not_use_the_pods_of_metrics() {
-        let source = "use crate::workload::pods::OwnPod;\nuse crate::workload::target::Shape;";
-        assert_eq!(forbidden("membership/look.rs", source), [PODS]);
+        let source = "use crate::workload::pods::OwnPod;\nuse crate::workload::scale_target::Shape;";
+        assert_eq!(forbidden("membership/member_check.rs", source), [PODS]);
         assert_eq!(forbidden("act.rs", source), [PODS]);
         assert_eq!(forbidden("evaluate/read.rs", source), [""; 0]);
     }

@@ -105,7 +105,7 @@ const TESTED_THERE: [(&str, &str, &[&str]); 19] = [
         &["J29", "J31"],
     ),
     (
-        "crates/operator/src/workload/rivals/tests.rs",
+        "crates/operator/src/workload/conflicts/tests.rs",
         "r22_e78_a_writer_of_another_target_is_no_rival",
         &["E78"],
     ),
@@ -125,12 +125,12 @@ const TESTED_THERE: [(&str, &str, &[&str]); 19] = [
         &["E96"],
     ),
     (
-        "crates/operator/src/metrics/tests.rs",
+        "crates/operator/src/own_metrics/tests.rs",
         "e97_e98_the_duration_of_an_evaluation_is_recorded_whatever_came_of_it",
         &["E97", "E98"],
     ),
     (
-        "crates/operator/src/metrics/tests.rs",
+        "crates/operator/src/own_metrics/tests.rs",
         "e100_all_series_of_an_object_vanish_with_it",
         &["E100"],
     ),

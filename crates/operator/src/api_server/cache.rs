@@ -1,6 +1,6 @@
 //! A local copy of what some kind of object says, kept current by a watch and reduced to what is needed of it.
 
-mod trouble;
+mod failure;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -13,7 +13,7 @@ use kube::runtime::watcher::{self, Event};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub(crate) use trouble::Trouble;
+pub(crate) use failure::WatchFailure;
 
 use crate::api_server::guard::{answer, said};
 use crate::api_server::watcher::ResilientWatcher;
@@ -25,11 +25,11 @@ type Projection<V> = Box<dyn Fn(&DynamicObject) -> Option<V> + Send + Sync>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Listing {
     /// The first list has not arrived, and why, if that is known.
-    Pending(Option<Trouble>),
+    Pending(Option<WatchFailure>),
     /// The copy can be relied on.
     Done,
     /// The watch has been failing for so long that the copy may be old.
-    Stale(Trouble),
+    Stale(WatchFailure),
     /// The API server has denied the list or the watch for longer than it does while it starts.
     Forbidden,
 }
@@ -46,7 +46,7 @@ enum First {
 pub(crate) struct Cache<V> {
     project: Projection<V>,
     first: watch::Sender<First>,
-    trouble: Mutex<Option<Trouble>>,
+    trouble: Mutex<Option<WatchFailure>>,
     objects: RwLock<ByNamespace<V>>,
 }
 
@@ -83,7 +83,7 @@ impl<V: Clone> Cache<V> {
     }
 
     /// What the watch has been failing with, unless it works.
-    pub(crate) fn trouble(&self) -> Option<Trouble> {
+    pub(crate) fn trouble(&self) -> Option<WatchFailure> {
         let now = Instant::now();
         self.latest_trouble().clone().filter(|trouble| !trouble.is_over(now))
     }
@@ -229,7 +229,12 @@ impl<V: Clone> Cache<V> {
 
     fn note_trouble(&self, words: String, is_forbidden: bool) {
         let mut trouble = self.latest_trouble();
-        *trouble = Some(Trouble::after(trouble.as_ref(), words, is_forbidden, Instant::now()));
+        *trouble = Some(WatchFailure::after(
+            trouble.as_ref(),
+            words,
+            is_forbidden,
+            Instant::now(),
+        ));
     }
 
     fn keep(&self, objects: &mut ByNamespace<V>, object: &DynamicObject) {
@@ -260,7 +265,7 @@ impl<V: Clone> Cache<V> {
         }
     }
 
-    fn latest_trouble(&self) -> MutexGuard<'_, Option<Trouble>> {
+    fn latest_trouble(&self) -> MutexGuard<'_, Option<WatchFailure>> {
         self.trouble.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

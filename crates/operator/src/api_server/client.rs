@@ -23,7 +23,7 @@ use tower::{BoxError, ServiceBuilder};
 use self::observe::ObserveLayer;
 use super::queue::Queue;
 use crate::clock::Clock;
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 
 /// How we name ourselves in the audit log.
 const AGENT: &str = concat!("metric-autoscaler/", env!("CARGO_PKG_VERSION"));

@@ -22,7 +22,7 @@ use kube::{Api, Client};
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{BootTime, Clock};
-use crate::metrics::{EventOutcome, Metrics};
+use crate::own_metrics::{EventOutcome, Metrics};
 
 /// Events an object may have at once.
 pub(crate) const BURST: u32 = 25;

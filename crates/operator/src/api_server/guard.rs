@@ -351,7 +351,7 @@ mod tests {
 
     use super::*;
     use crate::api_server::client;
-    use crate::metrics::Metrics;
+    use crate::own_metrics::Metrics;
 
     async fn never() -> Result<(), kube::Error> {
         std::future::pending().await

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::queue::{Backlog, Priority, Queue};
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 
 const PACE: Duration = Duration::from_secs(1);
 

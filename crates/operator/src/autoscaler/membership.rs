@@ -47,7 +47,7 @@ pub(crate) enum CurrentOperation {
 
 /// What was found the last time, as far as it says when to look again.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LastLook {
+pub(crate) struct LastCheck {
     pub at: BootTime,
     pub replicas: Replicas,
     pub is_well: bool,
@@ -72,7 +72,7 @@ pub(crate) struct MembershipState {
     pub reference: Option<ScaleTargetRef>,
     /// When to look next, apart from evaluations.
     pub due: Option<BootTime>,
-    pub looked: Option<LastLook>,
+    pub looked: Option<LastCheck>,
     pub leftovers: Leftovers,
     pub settled: Settled,
     /// An act that was sent, and has not been answered.

@@ -18,7 +18,7 @@ pub(crate) struct MembershipParts<'a> {
     pub memory: &'a Memory,
     pub membership: &'a mut MembershipState,
     pub status: &'a mut StoredStatus,
-    pub outcome: LookOutcome,
+    pub outcome: CheckOutcome,
     /// The time that the look decides at.
     pub began: Timestamp,
     pub(super) correction: Correction,
@@ -27,7 +27,7 @@ pub(crate) struct MembershipParts<'a> {
 /// What the evaluations have to remember of a look.
 #[derive(Default)]
 #[must_use]
-pub(crate) struct LookOutcome {
+pub(crate) struct CheckOutcome {
     /// It has changed the size.
     pub change: Option<Change>,
     /// It may have.

@@ -17,10 +17,10 @@ use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::context::Context;
 use crate::sources::Chosen;
+use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::pods::{OwnPod, PodsError, TargetPods};
-use crate::workload::rivals::{Contender, Rivalry};
+use crate::workload::scale_target::{KindError, TargetError, TargetView, deadline_of, last_progress};
 use crate::workload::shortage;
-use crate::workload::target::{KindError, TargetError, TargetView, deadline_of, last_progress};
 
 pub(super) use sole_writer::contended;
 use sole_writer::sole_writer;
@@ -278,9 +278,10 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
         return;
     }
     let me = input.contender();
-    let (rivals, namespace) = (&input.context.rivals, &input.snapshot.namespace);
-    let is_a_rivals =
-        async { matches!(rivals.of(namespace, &me).await, Rivalry::Rival(_)) && rivals.may_write_zero(namespace, &me) };
+    let (conflicts, namespace) = (&input.context.conflicts, &input.snapshot.namespace);
+    let is_a_rivals = async {
+        matches!(conflicts.of(namespace, &me).await, Conflict::Writer(_)) && conflicts.may_write_zero(namespace, &me)
+    };
     if history.last_replicas.is_none() || is_a_rivals.await {
         history.sleep = Sleep::beginning(input.now);
     }

@@ -8,16 +8,16 @@ use tokio::time::Instant;
 
 use super::decide::{Decided, Probed};
 use super::observe::Seen;
-use super::patience::Patience;
+use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, QueryMetric};
 use crate::context::Context;
 use crate::workload::pods::OwnPod;
-use crate::workload::target::Shape;
+use crate::workload::scale_target::Shape;
 
 /// Probes every query whose result has not been probed, and checks whether the target could wake.
 pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probed {
     let Decided { seen, decision, .. } = decided;
-    let patience = Patience::begin(context, seen.spec.interval);
+    let patience = QueryDeadline::begin(context, seen.spec.interval);
     let metrics = seen.spec.metrics.iter().zip(&seen.observation.readings);
     let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, patience));
     let (results, (would_wake, mut findings)) =
@@ -36,7 +36,7 @@ async fn probe(
     decision: &Decision,
     metric: &CompiledMetric,
     read: &MetricReading,
-    patience: Patience,
+    patience: QueryDeadline,
 ) -> (MetricReading, Vec<Finding>) {
     let query = metric.as_query().filter(|_| read.reading.is_unprobed());
     let Some((metric, Ok(prometheus))) = query.map(|metric| (metric, seen.sources.client(&metric.source))) else {

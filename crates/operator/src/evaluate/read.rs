@@ -6,8 +6,8 @@ use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Re
 use futures::future::join_all;
 
 use super::observe::Seen;
-use super::patience::Patience;
 use super::probe::{probe_context, to_reading};
+use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
 use crate::metrics_api::{ApiMetric, Scope, When};
@@ -16,7 +16,7 @@ use crate::workload::pods::OwnPod;
 /// What all metrics say now, and what the pods request where a target is in percent of that.
 pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
     let (spec, target, pods) = (&seen.spec, &seen.target, &seen.pods);
-    let patience = Patience::begin(context, spec.interval);
+    let patience = QueryDeadline::begin(context, spec.interval);
     let when = When {
         now: seen.now,
         interval: spec.interval,

@@ -9,7 +9,7 @@ use futures::FutureExt;
 use tokio_util::sync::CancellationToken;
 
 use crate::leader::{Elector, LONGEST_RELEASE, Lost, Term};
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 
 /// How long work may take to end.
 const GRACE: Duration = Duration::from_secs(15);

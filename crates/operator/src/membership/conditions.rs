@@ -7,7 +7,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Operation, PodState, Quorum, Retry, Work, World};
 
-use super::look::Look;
+use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
@@ -92,8 +92,8 @@ fn ignored(written: Option<&str>, annotation: &str, id: Option<&str>) -> String 
 }
 
 /// The condition `MembershipHealthy` after a look.
-pub(super) fn healthy(look: &Look, operation: Option<&Operation>) -> Finding {
-    let Look { world, trouble, .. } = look;
+pub(super) fn healthy(look: &MemberCheck, operation: Option<&Operation>) -> Finding {
+    let MemberCheck { world, trouble, .. } = look;
     let unhealthy = |reason, message| (Status::False, reason, message);
     if let Some(message) = undrained(look, operation) {
         return unhealthy(reason::UNDRAINED_REMOVAL, message);
@@ -155,7 +155,7 @@ pub(super) fn healthy(look: &Look, operation: Option<&Operation>) -> Finding {
 }
 
 /// Describes a member that was removed without a drain, with advice only if its data may still exist (M10).
-fn undrained(look: &Look, operation: Option<&Operation>) -> Option<String> {
+fn undrained(look: &MemberCheck, operation: Option<&Operation>) -> Option<String> {
     let name = look.undrained.as_ref()?;
     let own = operation.filter(|operation| operation.member.name == *name);
     let is_checked_member = operation.is_none() || own.is_some();

@@ -8,12 +8,12 @@ use autoscaler_core::membership::{Event, Leave, Work, step};
 use jiff::Timestamp;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::look::{Look, Obstacle};
-use super::{conditions, deletion, execute, finalizer, look, takeover};
+use super::member_check::{MemberCheck, Obstacle};
+use super::{conditions, deletion, execute, finalizer, member_check, takeover};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::leftovers::Leftovers;
-use crate::autoscaler::membership::{CurrentOperation, LastLook, MembershipReport, MembershipState};
+use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
@@ -62,7 +62,7 @@ fn wish_for(snapshot: &Snapshot, membership: &mut MembershipState, intent: Inten
 }
 
 /// A look, if one is due. The wish is that of the last evaluation.
-pub(crate) async fn look_after(context: &Context, parts: &mut MembershipParts<'_>) {
+pub(crate) async fn reconcile_members(context: &Context, parts: &mut MembershipParts<'_>) {
     let membership = &mut *parts.membership;
     membership.due = None;
     if let Some(report) = &mut membership.report {
@@ -149,7 +149,7 @@ async fn turn(context: &Context, parts: &mut MembershipParts<'_>) -> MembershipR
         Err(obstacle) => return hindered(parts.snapshot, parts.membership, &obstacle),
     };
     let must_wait = takeover::must_wait(context, parts.membership, &profile, parts.began);
-    let looked = look::look(context, parts, &reference, profile, &intent).await;
+    let looked = member_check::check_members(context, parts, &reference, profile, &intent).await;
     let look = match looked {
         Ok(look) => look,
         // While the autoscaler stays, a missing target is waited for: one that is replaced (`--cascade=orphan`) is missing for a moment.
@@ -218,7 +218,7 @@ fn hindered(snapshot: &Snapshot, membership: &mut MembershipState, obstacle: &Ob
     report
 }
 
-fn note(context: &Context, membership: &mut MembershipState, look: &Look, report: &MembershipReport) {
+fn note(context: &Context, membership: &mut MembershipState, look: &MemberCheck, report: &MembershipReport) {
     if !membership.is_busy() && look.world.is_whole() && look.world.is_agreed().is_yes() {
         membership.past.agreed = Some(look.world.target.replicas);
     }
@@ -226,7 +226,7 @@ fn note(context: &Context, membership: &mut MembershipState, look: &Look, report
     membership
         .newcomers
         .record(&look.live.cluster.pods, &look.world, leaving, look.now);
-    membership.looked = Some(LastLook {
+    membership.looked = Some(LastCheck {
         at: look.at,
         replicas: look.world.target.replicas,
         is_well: report.healthy.0 == autoscaler_api::conditions::Status::True,

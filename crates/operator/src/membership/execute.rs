@@ -22,7 +22,7 @@ use serde_json::Value;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::live_target::{ApiError, LiveTarget, Reader};
-use super::look::{Look, reader};
+use super::member_check::{MemberCheck, reader};
 use super::{conditions, finalizer, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
@@ -32,9 +32,9 @@ use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::clock::BootTime;
 use crate::context::Context;
-use crate::metrics::ScaleWriteOutcome;
+use crate::own_metrics::ScaleWriteOutcome;
 use crate::status_store::{store, store_as_asked};
-use crate::workload::target::{compare_and_swap, only_at_version, patch_scale, replicas_of};
+use crate::workload::scale_target::{compare_and_swap, only_at_version, patch_scale, replicas_of};
 
 /// Where the next look only confirms what this one found.
 const SOON: Duration = Duration::from_millis(100);
@@ -43,7 +43,7 @@ const SOON: Duration = Duration::from_millis(100);
 pub(super) fn begin(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    look: &Look,
+    look: &MemberCheck,
     intent: &Intent,
 ) -> MembershipReport {
     let (now, requests, membership) = (look.now, &parts.snapshot.requests, &mut *parts.membership);
@@ -101,7 +101,7 @@ fn id_of(replicas: Replicas, now: Timestamp) -> String {
 pub(super) async fn advance(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    look: &Look,
+    look: &MemberCheck,
     before: Operation,
 ) -> MembershipReport {
     let machine = look.profile.compiled.machine();
@@ -151,14 +151,14 @@ pub(super) async fn advance(
 
 /// What is to be done on the strength of a look.
 pub(super) struct Act<'a> {
-    look: &'a Look,
+    look: &'a MemberCheck,
     /// As it is once this is intended.
     operation: Operation,
     effect: Effect,
 }
 
 impl<'a> Act<'a> {
-    pub(super) fn new(look: &'a Look, operation: Operation, effect: Effect) -> Self {
+    pub(super) fn new(look: &'a MemberCheck, operation: Operation, effect: Effect) -> Self {
         Self {
             look,
             operation,
@@ -448,12 +448,12 @@ async fn lower(context: &Context, Act { look, operation, .. }: &Act<'_>, from: R
 }
 
 /// Raises the replicas by one, if nothing of the target has changed since it was read.
-async fn raise(context: &Context, look: &Look, to: Replicas) -> ScaleWrite {
+async fn raise(context: &Context, look: &MemberCheck, to: Replicas) -> ScaleWrite {
     write(context, look, only_at_version(&look.live.resource_version, to), None).await
 }
 
 /// Writes the size, if that can be sent until then.
-async fn write(context: &Context, look: &Look, patch: Patch<Value>, last: Option<BootTime>) -> ScaleWrite {
+async fn write(context: &Context, look: &MemberCheck, patch: Patch<Value>, last: Option<BootTime>) -> ScaleWrite {
     let cluster = &look.live.cluster;
     let api: Api<StatefulSet> = Api::namespaced(context.client.clone(), &cluster.namespace);
     let written = patch_scale(&context.guard, &api, &cluster.target, &patch, last).await;

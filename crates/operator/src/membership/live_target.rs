@@ -18,7 +18,7 @@ use kube::{Api, Client, ResourceExt};
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::newcomers::PodTimes;
-use crate::workload::target::rolls;
+use crate::workload::scale_target::rolls;
 
 /// The taint by which a person says that a node is down for good (KEP-2268).
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";

@@ -15,7 +15,7 @@ use jiff::Timestamp;
 
 use super::conditions;
 use super::execute::{Act, look_soon, store_and_act};
-use super::look::Look;
+use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
@@ -48,7 +48,7 @@ pub(super) fn must_wait(
 pub(super) async fn look_ahead(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    look: &Look,
+    look: &MemberCheck,
     current: &Operation,
 ) -> MembershipReport {
     let mut report = waiting(parts.snapshot, current);

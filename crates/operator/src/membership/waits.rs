@@ -6,7 +6,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Listed, Operation, Wait, Work};
 
-use super::look::Look;
+use super::member_check::MemberCheck;
 
 /// A wait, as the status shows it.
 pub(super) struct Described {
@@ -15,7 +15,7 @@ pub(super) struct Described {
     pub sentence: String,
 }
 
-pub(super) fn describe(operation: &Operation, wait: &Wait, look: &Look) -> Described {
+pub(super) fn describe(operation: &Operation, wait: &Wait, look: &MemberCheck) -> Described {
     let (member, world) = (&operation.member, &look.world);
     let name = &member.name;
     // Only a member that is known to be outside the cluster may be stopped or deleted.
@@ -54,7 +54,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, look: &Look) -> Descr
 }
 
 /// Says why the pod of a drained member is kept, in a system that lists the member until its pod is gone.
-fn still_in_use(name: &str, look: &Look) -> String {
+fn still_in_use(name: &str, look: &MemberCheck) -> String {
     let subject = look.profile.compiled.spec().subject.as_ref();
     match subject.and_then(|subject| subject.idle.as_ref()) {
         Some(idle) if !look.world.subject.is_idle.is_yes() => {
@@ -83,7 +83,7 @@ fn unreachable(nodes: &[String]) -> String {
 }
 
 /// Lists the conditions of a join that do not hold yet.
-fn not_joined(operation: &Operation, look: &Look) -> Vec<String> {
+fn not_joined(operation: &Operation, look: &MemberCheck) -> Vec<String> {
     let (member, world) = (&operation.member, &look.world);
     let Some(pod) = world.pod(member.ordinal) else {
         return vec!["its pod does not exist".to_owned()];

@@ -13,11 +13,11 @@ use crate::act::Acted;
 use crate::api_server::events::{BURST, EventNote};
 use crate::api_server::queue::Priority;
 use crate::autoscaler::Autoscaler;
+use crate::autoscaler::queue_entry::QueueEntry;
 use crate::autoscaler::status::StoredStatus;
-use crate::autoscaler::ticket::Ticket;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
-use crate::metrics::EventOutcome;
+use crate::own_metrics::EventOutcome;
 use crate::queueing;
 use crate::status_store;
 
@@ -34,7 +34,7 @@ pub(crate) async fn flush(context: &Context, autoscaler: &mut Autoscaler) {
         let placed = context.through(context.guard.with_place(Priority::Read, Instant::now()).await);
         Box::pin(send_last(&placed, autoscaler)).await;
     }
-    autoscaler.ticket = Ticket::default();
+    autoscaler.ticket = QueueEntry::default();
     autoscaler.ticket.renew(context.clock.boot().plus(LAST_EVENTS));
     send_events(context, autoscaler).await;
 }

@@ -28,8 +28,8 @@ use self::namespace::{Follower, Namespace};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::requests::Container;
 use self::selector::SelectorError;
-use super::target::Shape;
-use crate::api_server::cache::Trouble;
+use super::scale_target::Shape;
+use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::{ApiGuard, CallError, shown};
 use crate::api_server::rbac::MissingRight;
 use crate::api_server::resources::dynamic;
@@ -56,10 +56,10 @@ pub(crate) enum PodsError {
     },
     /// The first list has not arrived, and why, if that is known.
     #[error("waiting for the first list of pods{}", .0.as_ref().map_or(String::new(), |trouble| format!("; {trouble}")))]
-    NotListed(Option<Trouble>),
+    NotListed(Option<WatchFailure>),
     /// The watch keeps failing.
     #[error("it is not known any more which pods there are: the watch of them is broken; {0}")]
-    Stale(Trouble),
+    Stale(WatchFailure),
     /// The operator has no right to them.
     #[error("{0}")]
     Forbidden(MissingRight),

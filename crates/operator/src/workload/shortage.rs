@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Event, Pod};
 use kube::Api;
 use kube::api::ListParams;
 
-use super::target::{TargetView, Targets};
+use super::scale_target::{TargetView, Targets};
 use crate::clock::BootTime;
 
 /// So long a replica may take to become Ready before anything is said.

@@ -11,7 +11,7 @@ pub(super) fn markdown() -> Result<String> {
     let labels: String = METRIC_LABELS.iter().map(label).collect();
     let outcomes: String = outcomes().iter().map(ends).collect();
     Ok(format!(
-        "<!-- Generated from crates/operator/src/metrics.rs by `make generate`. Do not edit. -->
+        "<!-- Generated from crates/operator/src/own_metrics.rs by `make generate`. Do not edit. -->
 # Metrics of the operator
 
 Every replica of the operator serves these metrics on port 8080, path `/metrics`. Only the leader has series about

@@ -14,7 +14,7 @@ use tower::{Layer, Service};
 use super::request::RequestName;
 use crate::api_server::queue::Queue;
 use crate::clock::Clock;
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 
 /// A `Date` on an answer that took longer is too old to compare a clock with.
 const PROMPT: Duration = Duration::from_secs(1);

@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use super::{Input, Obstacle};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
-use crate::workload::rivals::Rivalry;
-use crate::workload::target::TargetView;
+use crate::workload::conflicts::Conflict;
+use crate::workload::scale_target::TargetView;
 
 /// Nobody else does.
 pub(super) async fn sole_writer(
@@ -20,8 +20,8 @@ pub(super) async fn sole_writer(
     target: &TargetView,
 ) -> Result<(), Obstacle> {
     let (me, reference) = (input.contender(), &input.parsed().scale_target_ref);
-    let rivalry = input.context.rivals.of(&input.snapshot.namespace, &me).await;
-    let alone = no_rival(rivalry, reference).and_then(|kept| {
+    let conflict = input.context.conflicts.of(&input.snapshot.namespace, &me).await;
+    let alone = no_rival(conflict, reference).and_then(|kept| {
         free(reference, target)?;
         kept.map_or(Ok(()), |(hpa, bounds)| keep_within(&hpa, bounds, spec))
     });
@@ -47,34 +47,34 @@ impl Obstacle {
 
 /// No other autoscaler has precedence; but an HPA may keep the count within these bounds.
 fn no_rival(
-    rivalry: Rivalry,
+    conflict: Conflict,
     ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
 ) -> Result<Option<(String, Bounds)>, Obstacle> {
-    let (reason, message) = match rivalry {
-        Rivalry::None => return Ok(None),
-        Rivalry::KeptWithin(hpa, bounds) => return Ok(Some((hpa, bounds))),
-        Rivalry::Rival(rival) => (
+    let (reason, message) = match conflict {
+        Conflict::None => return Ok(None),
+        Conflict::KeptWithin(hpa, bounds) => return Ok(Some((hpa, bounds))),
+        Conflict::Writer(rival) => (
             reason::TARGET_CONFLICT,
             format!(
                 "{kind} {name} is scaled by {}: this MetricAutoscaler writes nothing until one of the two autoscalers is deleted",
                 rival.describe()
             ),
         ),
-        Rivalry::Pending(rivals, trouble) => (
+        Conflict::Pending(conflicts, trouble) => (
             reason::WAITING_FOR_CACHE,
             format!(
-                "waiting for the first list of {rivals}, to learn whether another autoscaler scales {kind} {name}{}",
+                "waiting for the first list of {conflicts}, to learn whether another autoscaler scales {kind} {name}{}",
                 trouble.map_or(String::new(), |trouble| format!("; {trouble}"))
             ),
         ),
-        Rivalry::Stale(rivals, trouble) => (
+        Conflict::Stale(conflicts, trouble) => (
             reason::RIVALS_UNKNOWN,
             format!(
-                "it is not known any more whether another autoscaler scales {kind} {name}: the watch of {rivals} is \
+                "it is not known any more whether another autoscaler scales {kind} {name}: the watch of {conflicts} is \
                  broken; {trouble}"
             ),
         ),
-        Rivalry::Forbidden(right) => (
+        Conflict::Forbidden(right) => (
             reason::FORBIDDEN,
             format!("it is not known whether another autoscaler scales {kind} {name}: {right}"),
         ),
@@ -154,8 +154,8 @@ mod tests {
 
     use super::*;
     use crate::api_server::scripted::{ScriptedServer, Watch};
-    use crate::workload::rivals::Contender;
-    use crate::workload::rivals::{Rivals, TargetKey};
+    use crate::workload::conflicts::Contender;
+    use crate::workload::conflicts::{Conflicts, TargetKey};
 
     const HPAS: &str = "/apis/autoscaling/v2/horizontalpodautoscalers";
 
@@ -168,8 +168,8 @@ mod tests {
             None => server.serve_list(HPAS, &[]),
         }
         let (_, guard) = ScriptedServer::clock_and_guard();
-        let rivals = Rivals::watch(&server.client(), &guard, None, &stop);
-        rivals.complete();
+        let conflicts = Conflicts::watch(&server.client(), &guard, None, &stop);
+        conflicts.complete();
         tokio::time::sleep(Duration::from_secs(seconds)).await;
         let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
         let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
@@ -178,7 +178,7 @@ mod tests {
             created: Timestamp::UNIX_EPOCH,
             uid: "u-1".to_owned(),
         };
-        let Err(obstacle) = no_rival(rivals.of("default", &me).await, &reference) else {
+        let Err(obstacle) = no_rival(conflicts.of("default", &me).await, &reference) else {
             panic!("nothing stands in the way");
         };
         (obstacle.reason, obstacle.message)

@@ -3,7 +3,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 use crate::api_server::scripted::ScriptedServer;
-use crate::workload::target::Targets;
+use crate::workload::scale_target::Targets;
 
 const BROKER: &str = "/apis/example.com/v1/namespaces/default/brokers/web";
 

@@ -17,7 +17,7 @@ use crate::clock::Clock;
 use crate::health::Checks;
 use crate::leader::terms::{self, Stopped};
 use crate::leader::{Elector, Settings, Term, Timing};
-use crate::metrics::Metrics;
+use crate::own_metrics::Metrics;
 
 pub(super) const LEASE: Duration = Duration::from_secs(30);
 pub(super) const LONGEST_WRITE: Duration = Duration::from_secs(5);

@@ -23,7 +23,7 @@ use crate::autoscaler::membership::CurrentOperation;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::profiles::Profiles;
-use crate::reconcile::{Turn, beside_members, look_between, take_turn};
+use crate::reconcile::{Turn, look_between, poll_members_while, take_turn};
 use crate::report::report;
 
 /// See the module.
@@ -144,7 +144,7 @@ impl TestCluster {
         stop: &CancellationToken,
         answer: impl Future<Output = T>,
     ) -> Option<T> {
-        let answered = beside_members(&self.context, &mut self.autoscaler, stop, answer).await;
+        let answered = poll_members_while(&self.context, &mut self.autoscaler, stop, answer).await;
         answered.map(|(answer, _)| answer)
     }
 

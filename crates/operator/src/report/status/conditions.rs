@@ -17,7 +17,7 @@ use crate::autoscaler::spec::EffectiveMode;
 use crate::autoscaler::status::{Finding, StoredStatus};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
-use crate::workload::target::TargetError;
+use crate::workload::scale_target::TargetError;
 
 /// A condition that has another status or reason than before.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use super::*;
 use crate::api_server::scripted::ScriptedServer;
 use crate::args::MaxMode;
 use crate::clock::Clock;
-use crate::workload::target::{Shape, TargetView};
+use crate::workload::scale_target::{Shape, TargetView};
 
 mod fixtures;
 mod late_scrape;

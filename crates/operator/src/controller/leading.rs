@@ -1,0 +1,129 @@
+//! One term of leadership: everything it needs is made anew and dropped with it, so nothing of an old term can act.
+
+use std::sync::Arc;
+
+use autoscaler_member_client::Members;
+use kube::Client;
+use tokio_util::sync::CancellationToken;
+
+use crate::api_server::events::Events;
+use crate::api_server::guard::ApiGuard;
+use crate::args::Args;
+use crate::clock::Clock;
+use crate::context::{Context, Settings};
+use crate::controller::liveness::Progress;
+use crate::controller::supervisor::Supervisor;
+use crate::health::Checks;
+use crate::leader::Term;
+use crate::leader::terms::Stopped;
+use crate::metrics_api::MetricsApi;
+use crate::own_metrics::Metrics;
+use crate::profiles::Profiles;
+use crate::sources::Sources;
+use crate::workload::conflicts::Conflicts;
+use crate::workload::pods::Pods;
+use crate::workload::scale_target::Targets;
+
+/// What lasts as long as the process, for whoever leads.
+#[derive(Clone)]
+pub(crate) struct Process {
+    /// Flags.
+    pub args: Arc<Args>,
+    /// For everything but the lease.
+    pub client: Client,
+    /// See [`Clock`].
+    pub clock: Clock,
+    /// What every call to the API server passes.
+    pub guard: ApiGuard,
+    /// See [`Metrics`].
+    pub metrics: Metrics,
+    /// Where queries go.
+    pub sources: Arc<Sources>,
+    /// For the members of clusters.
+    pub members: Arc<Members>,
+    /// Behind `/healthz`.
+    pub health: Checks,
+    /// Behind `/readyz`.
+    pub ready: Checks,
+}
+
+impl std::fmt::Debug for Process {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter
+            .debug_struct("Process")
+            .field("args", &self.args)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Leads until `stop`. Dropping the future ends everything as well.
+pub(crate) async fn lead(process: Process, term: Term, stop: CancellationToken) -> Stopped {
+    // Watches run in tasks of their own; the guard ends them however this future ends.
+    let watches = CancellationToken::new();
+    let _end_watches = watches.clone().drop_guard();
+    let progress = Arc::new(Progress::new(process.clock.clone()));
+    let (readiness, health) = (progress.clone(), progress.clone());
+    let _ready = process.ready.add("autoscalers", move || readiness.readiness());
+    let _healthy = process.health.add("evaluations", move || health.health());
+    let context = context(process, &term, &watches);
+    let flushed = Supervisor::new(context, term.handover, progress, stop).run().await;
+    Stopped { flushed }
+}
+
+fn context(process: Process, term: &Term, watches: &CancellationToken) -> Context {
+    let Process {
+        args,
+        client,
+        clock,
+        guard,
+        metrics,
+        sources,
+        members,
+        ..
+    } = process;
+    let namespace = args.namespace.clone();
+    let conflicts = Conflicts::watch(&client, &guard, namespace.as_deref(), watches);
+    let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), namespace, watches.clone());
+    let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
+    let events = Events::new(client.clone(), metrics.clone(), clock.clone(), instance(&args));
+    let profiles = if args.built_in_profiles_only {
+        Profiles::only_built_in()
+    } else {
+        Profiles::watch(&client, &guard, &clock, watches)
+    };
+    Context {
+        settings: Arc::new(settings(&args)),
+        sources,
+        throttle: Arc::default(),
+        metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
+        targets: Arc::new(targets),
+        pods: Arc::new(pods),
+        conflicts,
+        events: Arc::new(events),
+        members,
+        profiles,
+        epoch: u64::try_from(term.epoch).unwrap_or(0),
+        metrics: Arc::new(metrics),
+        client,
+        guard,
+        clock,
+    }
+}
+
+fn settings(args: &Args) -> Settings {
+    Settings {
+        min_interval: args.min_interval,
+        query_timeout: args.query_timeout,
+        max_mode: args.max_mode,
+        namespace: args.namespace.clone(),
+        credentials_dir: args.credentials_dir.clone(),
+        cluster_domain: args.cluster_domain.clone(),
+    }
+}
+
+/// The name of this replica, for events.
+fn instance(args: &Args) -> String {
+    args.identity
+        .clone()
+        .unwrap_or_else(|| env!("CARGO_PKG_NAME").to_owned())
+}

@@ -1,0 +1,329 @@
+//! One look at a target and the members of its cluster, or what stands in the way of one. Changes nothing.
+
+use std::sync::Arc;
+
+use autoscaler_api::ScaleTargetRef;
+use autoscaler_api::conditions::{Status, reason};
+use autoscaler_core::Replicas;
+use autoscaler_core::membership::{
+    Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
+};
+use autoscaler_member_client::{Found, LookRequest, Members};
+use jiff::Timestamp;
+
+use super::credentials;
+use super::credentials::CredentialError;
+use super::live_target::{ApiError, LiveTarget, Reader};
+use super::queries::ProfileQueries;
+use crate::api_server::rbac::MissingBinding;
+use crate::autoscaler::membership::intent::Intent;
+use crate::autoscaler::membership::leftovers::disregard;
+use crate::autoscaler::membership::{MembershipReport, MembershipState};
+use crate::autoscaler::membership_parts::MembershipParts;
+use crate::clock::BootTime;
+use crate::context::Context;
+use crate::profiles::{CheckedProfile, ProfileError};
+
+/// What was found.
+#[derive(Debug)]
+pub(super) struct MemberCheck {
+    /// When it began: the age of what it proves.
+    pub at: BootTime,
+    /// The time that is decided at.
+    pub now: Timestamp,
+    pub live: LiveTarget,
+    pub profile: Arc<CheckedProfile>,
+    pub world: World,
+    /// The pod that it is about.
+    pub about: u32,
+    /// A member that nobody drained.
+    pub undrained: Option<String>,
+    /// What could not be answered, for people.
+    pub trouble: Vec<String>,
+    /// The sentence about a member that rejected the credential.
+    pub rejection: Option<String>,
+    /// A right that is missing.
+    pub lacks: Option<MissingBinding>,
+    /// The nodes on which a member that is to be forgotten may still run.
+    pub unreachable_nodes: Vec<String>,
+}
+
+impl MemberCheck {
+    /// What follows from it for an operation.
+    pub(super) fn step(&self, operation: &Operation) -> Step {
+        let (profile, looked) = (&self.profile.compiled, Event::Looked(Box::new(self.world.clone())));
+        step_with(operation, &looked, profile.machine(), &profile.outliving(), self.now)
+    }
+}
+
+/// Why nothing was found.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Obstacle {
+    /// The profile cannot be used.
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
+    /// The credential is missing.
+    #[error(transparent)]
+    Credential(#[from] CredentialError),
+    /// The API server did not answer, or refused.
+    #[error(transparent)]
+    LiveTarget(#[from] ApiError),
+    /// There is no target.
+    #[error("StatefulSet {0} does not exist")]
+    NoTarget(String),
+    /// The spec cannot be read, and was never read before.
+    #[error("the spec cannot be read, so it is not known whose members these are")]
+    NoReference,
+    /// The target was stopped by a person (M11).
+    #[error("the target has spec.replicas 0, and nothing is done until all members are back")]
+    Stopped,
+}
+
+impl Obstacle {
+    /// The conditions.
+    pub(super) fn report(&self) -> MembershipReport {
+        let message = self.to_string();
+        let reason = match self {
+            Self::Profile(ProfileError::NotFound { .. }) => reason::PROFILE_NOT_FOUND,
+            Self::Profile(ProfileError::NotAccepted { .. }) => reason::PROFILE_NOT_ACCEPTED,
+            Self::Credential(_) => reason::CREDENTIAL_MISSING,
+            Self::LiveTarget(ApiError::Forbidden(_)) => reason::FORBIDDEN,
+            Self::Profile(ProfileError::Unknown(_))
+            | Self::LiveTarget(ApiError::Call(_))
+            | Self::NoTarget(_)
+            | Self::NoReference
+            | Self::Stopped => return MembershipReport::unknown(&message),
+        };
+        let stable = (Status::Unknown, reason::NOT_PROBED, message.clone());
+        MembershipReport::new((Status::False, reason, message), stable)
+    }
+}
+
+/// Looks: about the member of the operation under way, or else about one after the other, and then the highest.
+pub(super) async fn check_members(
+    context: &Context,
+    parts: &MembershipParts<'_>,
+    reference: &ScaleTargetRef,
+    profile: Arc<CheckedProfile>,
+    intent: &Intent,
+) -> Result<MemberCheck, Obstacle> {
+    let at = context.clock.boot();
+    let namespace = &parts.snapshot.namespace;
+    let reader = reader(context, namespace, &reference.name);
+    let live = read_target(context, &reader, parts, &profile).await?;
+    let operation = parts.membership.operation();
+    let about = match operation {
+        Some(operation) => operation.member.ordinal,
+        None => (parts.membership.leftovers.next(&live.target.ordinals())).ok_or(Obstacle::Stopped)?,
+    };
+    let questions = ProfileQueries::of(context, parts.memory.sources.first(), namespace);
+    let request = LookRequest {
+        profile: &profile.compiled,
+        cluster: &live.cluster,
+        about: Some(about),
+        operation,
+    };
+    let asked = context.members.look(request, &questions);
+    let (found, extra) = tokio::join!(asked, extra(&reader, parts, &live, about));
+    let (trouble, rejection, mut extra) = (found.trouble.clone(), found.rejection.clone(), extra?);
+    let (lacks, unreachable_nodes) = (extra.lacks.take(), extra.unreachable_nodes.clone().unwrap_or_default());
+    let in_flight = profile.compiled.machine().times.in_flight;
+    extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
+    extra.epoch = context.epoch;
+    let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas);
+    let mut seen = world(&request, &live, found, extra, wish);
+    if operation.is_none() && !parts.membership.settled.is_new(about, &seen.target) {
+        disregard(
+            &mut seen.residue,
+            profile.compiled.outliving().places(&profile.compiled.machine().drain),
+        );
+    }
+    // Who has left without a drain is known only now; what is left of it says whether it may be forgotten (M10).
+    let left = undrained(&seen, |ordinal| {
+        Members::name(&profile.compiled, &live.cluster, ordinal)
+    });
+    if operation.is_none()
+        && let Some((ordinal, _)) = &left
+    {
+        seen.subject.has_stale_claim = reader.data(&live, *ordinal).await?;
+    }
+    if let Some(operation) = operation.filter(|operation| matches!(operation.work, Work::Join(_))) {
+        let missing = missing(parts.membership, operation, &seen, &request);
+        seen.views.extend(missing);
+    }
+    Ok(MemberCheck {
+        at,
+        now: parts.began,
+        undrained: left.map(|(_, name)| name),
+        live,
+        profile,
+        world: seen,
+        about,
+        trouble,
+        rejection,
+        lacks,
+        unreachable_nodes,
+    })
+}
+
+/// Reads the target and the credential, and withholds the credential from new pods (M22).
+async fn read_target(
+    context: &Context,
+    reader: &Reader<'_>,
+    parts: &MembershipParts<'_>,
+    profile: &CheckedProfile,
+) -> Result<LiveTarget, Obstacle> {
+    let (settings, profile) = (&context.settings, &profile.compiled);
+    let directory = settings.credentials_dir.as_deref();
+    let credential = credentials::read(directory, reader.namespace, profile).await?;
+    let tls = credentials::read_tls(directory, reader.namespace, profile).await?;
+    let has_credential = credential.is_some();
+    let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
+    let mut live = live.ok_or_else(|| Obstacle::NoTarget(reader.name.to_owned()))?;
+    let (newcomers, leaving) = (&parts.membership.newcomers, parts.membership.leaving());
+    for pod in &mut live.cluster.pods {
+        let times = live.times.get(&pod.uid).copied().unwrap_or_default();
+        pod.is_credential_withheld = has_credential
+            && leaving.is_none_or(|member| member.uid.as_ref() != Some(&pod.uid))
+            && newcomers.is_new(&pod.uid, times, &profile.machine().times, parts.began);
+    }
+    Ok(live)
+}
+
+/// What members believe that are to come back: that they belong to the cluster, for nobody has drained them.
+fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &LookRequest<'_>) -> Vec<View> {
+    let first = seen.target.first_ordinal;
+    let agreed = membership.past.agreed.map_or(0, Replicas::get);
+    let members = first..first.saturating_add(agreed);
+    let names = members
+        .clone()
+        .map(|ordinal| Members::name(request.profile, request.cluster, ordinal));
+    let names: Vec<String> = names.collect();
+    let missing = members.filter(|ordinal| *ordinal >= operation.member.ordinal && seen.pod(*ordinal).is_none());
+    let view = |ordinal| View {
+        ordinal,
+        lists: Some(names.clone()),
+        is_healthy: Fact::Unknown,
+    };
+    missing.map(view).collect()
+}
+
+/// What only some operations need.
+async fn extra(
+    reader: &Reader<'_>,
+    parts: &MembershipParts<'_>,
+    live: &LiveTarget,
+    about: u32,
+) -> Result<Extra, ApiError> {
+    let work = parts.membership.operation().map(|operation| operation.work);
+    let mut extra = Extra {
+        uid: reader.pod(live, about).await?,
+        ..Extra::default()
+    };
+    match work {
+        Some(Work::Join(_)) => extra.claim = Some(reader.claim(live, about).await?),
+        Some(Work::Forget) => {
+            extra.claim = Some(reader.data(live, about).await?);
+            // Without the right it is not known, and the operation can still end otherwise.
+            match reader.unreachable_nodes().await {
+                Ok(nodes) => extra.unreachable_nodes = Some(nodes),
+                Err(ApiError::Forbidden(right)) => extra.lacks = Some(right),
+                Err(error) => return Err(error),
+            }
+        }
+        Some(Work::Leave(Leave::Gating)) => extra.budgets = reader.budgets(live).await?,
+        Some(Work::Leave(Leave::Gone)) => extra.claim = Some(reader.data(live, about).await?),
+        Some(Work::Leave(_)) | None => {}
+    }
+    if parts.snapshot.terminating && work.is_some() {
+        extra.is_namespace_going = reader.is_namespace_going().await?;
+    }
+    Ok(extra)
+}
+
+/// Reads a target and what belongs to it.
+pub(super) fn reader<'a>(context: &'a Context, namespace: &'a str, name: &'a str) -> Reader<'a> {
+    Reader {
+        client: &context.client,
+        guard: &context.guard,
+        namespace,
+        name,
+        is_namespaced: context.settings.namespace.is_some(),
+    }
+}
+
+/// What neither the target nor the members tell.
+#[derive(Debug, Clone, Default)]
+struct Extra {
+    /// The number of this term.
+    pub epoch: u64,
+    /// UID of the pod that the look is about.
+    pub uid: Option<String>,
+    /// Whether a claim is there for its ordinal.
+    pub claim: Option<Fact>,
+    /// Disruption budgets.
+    pub budgets: Vec<Gate>,
+    /// The nodes on which a deleted pod may still run, if the nodes were listed.
+    pub unreachable_nodes: Option<Vec<String>>,
+    /// What was sent before the status was lost may still arrive.
+    pub is_record_lost: bool,
+    /// The namespace is being deleted.
+    pub is_namespace_going: bool,
+    /// A right without which something of this is not known.
+    pub lacks: Option<MissingBinding>,
+}
+
+/// Puts everything together.
+fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extra, wish: Wish) -> World {
+    let pods: Vec<PodState> = pods(request);
+    let is_ready = pods
+        .iter()
+        .any(|pod| Some(pod.ordinal) == request.about && pod.is_ready);
+    let is_ready = is_ready && !may_be_removed_while_ready(request, &found);
+    let mut target = live.target.clone();
+    target.is_going |= extra.is_namespace_going;
+    World {
+        epoch: extra.epoch,
+        target,
+        pods,
+        views: found.views,
+        subject: SubjectState {
+            uid: extra.uid,
+            is_ready,
+            is_stopped: found.subject.is_stopped,
+            is_leaving: found.subject.is_leaving,
+            is_idle: found.subject.is_idle,
+            is_node_lost: extra.unreachable_nodes.is_some_and(|nodes| nodes.is_empty()),
+            has_stale_claim: extra.claim.unwrap_or(Fact::Unknown),
+        },
+        gates: found.gates.into_iter().chain(extra.budgets).collect(),
+        done: found.done,
+        residue: found.residue,
+        drained: found.drained,
+        progress: found.progress,
+        is_record_lost: extra.is_record_lost,
+        wish,
+    }
+}
+
+/// Returns whether `mayStayReady` applies: the leaving member is idle, and every step of its drain is still in effect (M2).
+///
+/// It ends with `Verifying`, where a pod that stays must count as Ready again, or the operation could not end.
+fn may_be_removed_while_ready(request: &LookRequest<'_>, found: &Found) -> bool {
+    let work = request.operation.map(|operation| operation.work);
+    request.profile.may_stay_ready()
+        && matches!(work, Some(Work::Leave(at)) if at != Leave::Verifying)
+        && found.subject.is_idle.is_yes()
+        && found.done.iter().all(|done| done.is_yes())
+}
+
+fn pods(request: &LookRequest<'_>) -> Vec<PodState> {
+    let state = |pod: &autoscaler_member_client::Pod| PodState {
+        ordinal: pod.ordinal,
+        uid: pod.uid.clone(),
+        member: Members::name(request.profile, request.cluster, pod.ordinal),
+        is_ready: pod.is_ready,
+        is_terminating: pod.is_terminating,
+    };
+    request.cluster.pods.iter().map(state).collect()
+}

@@ -1,0 +1,319 @@
+//! What a user sees: our operator with a real Prometheus beside the HPA controller, on two Deployments with the same
+//! specification and the same load.
+//!
+//! While a load changes the two are apart by as much as a scrape and a look, so what is compared is where each has come to
+//! once nothing moves any more.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use autoscaler_testkit::metrics_api::{Answer, MetricsApi};
+use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::Api;
+use kube::api::ListParams;
+use serde_json::{Value, json};
+use tokio::sync::OnceCell;
+use tokio::time::{Instant, sleep};
+
+use crate::shared::install;
+use crate::side_by_side::random::Random;
+use crate::test_env::TestEnv;
+
+const MAX: i64 = 12;
+const PHASES: usize = 6;
+
+/// Sizes have settled when each side has looked so often since the last change of any: longer than any window or period.
+const LOOKS: usize = 8;
+
+/// How long a phase may take: generous, since the machine may be busy.
+const PHASE: Duration = Duration::from_mins(3);
+
+const POLL: Duration = Duration::from_millis(250);
+
+/// One specification for two Deployments.
+struct Pair {
+    name: &'static str,
+    value: bool,
+    behavior: &'static str,
+}
+
+static PAIRS: [Pair; 7] = [
+    Pair {
+        name: "free",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "policies": [{"type": "Pods", "value": 100, "periodSeconds": 1}]},
+            "scaleUp": {"policies": [{"type": "Pods", "value": 100, "periodSeconds": 1}]}}"#,
+    },
+    Pair {
+        name: "windows",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 4, "policies": [{"type": "Percent", "value": 100, "periodSeconds": 1}]},
+            "scaleUp": {"stabilizationWindowSeconds": 2, "policies": [{"type": "Pods", "value": 100, "periodSeconds": 1}]}}"#,
+    },
+    Pair {
+        name: "pods",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "policies": [{"type": "Pods", "value": 2, "periodSeconds": 2}]},
+            "scaleUp": {"policies": [{"type": "Pods", "value": 3, "periodSeconds": 3}]}}"#,
+    },
+    Pair {
+        name: "percent",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 2, "policies": [{"type": "Percent", "value": 50, "periodSeconds": 2}]},
+            "scaleUp": {"policies": [{"type": "Percent", "value": 100, "periodSeconds": 3}, {"type": "Pods", "value": 2, "periodSeconds": 3}]}}"#,
+    },
+    Pair {
+        name: "least",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "selectPolicy": "Min", "policies": [{"type": "Percent", "value": 50, "periodSeconds": 2}, {"type": "Pods", "value": 3, "periodSeconds": 2}]},
+            "scaleUp": {"selectPolicy": "Min", "policies": [{"type": "Percent", "value": 50, "periodSeconds": 2}, {"type": "Pods", "value": 3, "periodSeconds": 2}]}}"#,
+    },
+    Pair {
+        name: "tolerant",
+        value: false,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 0, "tolerance": "0.30", "policies": [{"type": "Percent", "value": 100, "periodSeconds": 1}]},
+            "scaleUp": {"tolerance": "0.05", "policies": [{"type": "Pods", "value": 100, "periodSeconds": 1}]}}"#,
+    },
+    Pair {
+        name: "ratio",
+        value: true,
+        behavior: r#"{"scaleDown": {"stabilizationWindowSeconds": 2, "policies": [{"type": "Percent", "value": 100, "periodSeconds": 1}]},
+            "scaleUp": {"policies": [{"type": "Pods", "value": 4, "periodSeconds": 2}]}}"#,
+    },
+];
+
+impl Pair {
+    fn series(&self) -> String {
+        format!("twin_{}", self.name)
+    }
+
+    /// The Deployment of one side, `hpa` or `ours`.
+    fn deployment(&self, side: &str) -> String {
+        format!("{}-{side}", self.name)
+    }
+
+    fn query(&self, env: &TestEnv) -> String {
+        format!("sum({}{{namespace=\"{}\"}})", self.series(), env.namespace)
+    }
+
+    /// The load of a phase; a ratio is near the target more often than a total is.
+    fn load(&self, random: &mut Random) -> i64 {
+        if self.value {
+            random.pick(&[40, 60, 95, 105, 150, 220])
+        } else {
+            random.between(0, MAX * 105)
+        }
+    }
+
+    fn hpa(&self, env: &TestEnv) -> Value {
+        let (name, amount) = if self.value {
+            ("Value", "value")
+        } else {
+            ("AverageValue", "averageValue")
+        };
+        json!({
+            "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
+            "metadata": {"name": self.name, "namespace": env.namespace},
+            "spec": {
+                "scaleTargetRef": target(&self.deployment("hpa")), "minReplicas": 1, "maxReplicas": MAX,
+                "behavior": self.behavior(),
+                "metrics": [{"type": "External", "external": {
+                    "metric": {"name": self.series()}, "target": {"type": name, amount: 100},
+                }}],
+            },
+        })
+    }
+
+    fn autoscaler(&self, env: &TestEnv) -> Value {
+        let amount = if self.value { "value" } else { "averageValue" };
+        json!({
+            "apiVersion": "metricautoscaler.dev/v1alpha1", "kind": "MetricAutoscaler",
+            "metadata": {"name": self.name, "namespace": env.namespace},
+            "spec": {
+                "scaleTargetRef": target(&self.deployment("ours")), "minReplicas": 1, "maxReplicas": MAX,
+                "intervalSeconds": 1, "behavior": self.behavior(),
+                "metrics": [{"name": "load", "prometheus": {"query": self.query(env)}, "target": {amount: 100}}],
+            },
+        })
+    }
+
+    /// In percent.
+    fn tolerance(&self, direction: &str) -> i64 {
+        let behavior = self.behavior();
+        let hundredths = behavior[direction]["tolerance"]
+            .as_str()
+            .unwrap_or("0.10")
+            .strip_prefix("0.");
+        hundredths.unwrap().parse().unwrap()
+    }
+
+    fn behavior(&self) -> Value {
+        serde_json::from_str(self.behavior).expect("the behavior is JSON")
+    }
+}
+
+fn target(name: &str) -> Value {
+    json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": name})
+}
+
+/// A plane whose pods become ready and whose HPA controller looks every second.
+async fn plane() -> &'static ControlPlane {
+    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
+    let start = || async {
+        let options = PlaneOptions::default()
+            .with_ready_pods()
+            .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=1s");
+        let plane = ControlPlane::start(options).await.unwrap();
+        install(&plane).await;
+        plane
+    };
+    PLANE.get_or_init(start).await
+}
+
+/// Both sides under way.
+struct LivePairs {
+    env: TestEnv,
+    metrics: MetricsApi,
+    deployments: Api<Deployment>,
+}
+
+impl LivePairs {
+    async fn start() -> Self {
+        let plane = plane().await;
+        let env = TestEnv::on(plane, "twins").await;
+        let exporter = Arc::clone(&env.exporter);
+        let metrics = MetricsApi::start(plane, move |asked| match exporter.value(&asked.metric) {
+            Some(value) => Answer::value(format!("{value}")),
+            None => Answer::Values(Vec::new()),
+        });
+        let live = Self {
+            metrics: metrics.await.unwrap(),
+            deployments: Api::namespaced(env.client.clone(), &env.namespace),
+            env,
+        };
+        for pair in &PAIRS {
+            live.env.exporter.set(&pair.series(), 100.0);
+            live.env.workload("Deployment", &pair.deployment("hpa"), 1).await;
+            live.env.workload("Deployment", &pair.deployment("ours"), 1).await;
+        }
+        live
+    }
+
+    /// Sizes by Deployment, once all of their pods are ready.
+    async fn sizes(&self) -> Option<BTreeMap<String, i32>> {
+        let deployments = self.deployments.list(&ListParams::default()).await.unwrap();
+        let sizes = deployments.items.into_iter().map(|deployment| {
+            let size = deployment.spec?.replicas?;
+            let ready = deployment.status?.ready_replicas.unwrap_or(0);
+            (size == ready).then_some((deployment.metadata.name?, size))
+        });
+        sizes.collect()
+    }
+
+    /// How often each side has looked at each load.
+    fn looks(&self) -> Vec<usize> {
+        let queries = self.env.proxy.queries();
+        let looks = PAIRS.iter().flat_map(|pair| {
+            let (series, query) = (pair.series(), pair.query(&self.env));
+            let hpa = self.metrics.count(|served| served.asked.metric == series);
+            let ours = queries.iter().filter(|asked| **asked == query).count();
+            [hpa, ours]
+        });
+        looks.collect()
+    }
+
+    /// The sizes once nothing moves any more.
+    async fn settled(&self) -> BTreeMap<String, i32> {
+        let deadline = Instant::now() + PHASE;
+        let (mut last, mut since) = (None, self.looks());
+        loop {
+            assert!(Instant::now() < deadline, "sizes never settled: {last:?}");
+            let sizes = self.sizes().await;
+            let looks = self.looks();
+            if sizes.is_none() || sizes != last {
+                (last, since) = (sizes, looks);
+            } else if looks.iter().zip(&since).all(|(now, then)| now - then >= LOOKS)
+                && let Some(sizes) = sizes
+            {
+                return sizes;
+            }
+            sleep(POLL).await;
+        }
+    }
+}
+
+/// Where a pair has come to at the end of a phase.
+pub(crate) struct End {
+    pair: &'static Pair,
+    phase: usize,
+    load: i64,
+    hpa: i32,
+    ours: i32,
+}
+
+impl End {
+    /// The HPA reckons by `status.replicas` (R7). Where that lags on a busy machine, it may go past a size that is close enough
+    /// to the load, and then both rest.
+    pub(crate) fn is_apart(&self) -> bool {
+        self.hpa != self.ours && !(self.rests_at(self.hpa) && self.rests_at(self.ours))
+    }
+
+    /// Whether the load asks for so many replicas, or is within the pair's tolerances of what they are for.
+    fn rests_at(&self, replicas: i32) -> bool {
+        let (pair, replicas) = (self.pair, i64::from(replicas));
+        let (least, most) = (100 - pair.tolerance("scaleDown"), 100 + pair.tolerance("scaleUp"));
+        let is_asked_for = replicas == ((self.load + 99) / 100).clamp(1, MAX);
+        !pair.value && (is_asked_for || (least * replicas..=most * replicas).contains(&self.load))
+    }
+}
+
+impl fmt::Display for End {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            pair,
+            phase,
+            load,
+            hpa,
+            ours,
+        } = self;
+        let pair = pair.name;
+        write!(
+            formatter,
+            "phase {phase}, {pair:>8} at {load:>4}: HPA {hpa:>2}, ours {ours:>2}"
+        )
+    }
+}
+
+/// Runs all phases.
+pub(crate) async fn run(seed: u64) -> Vec<End> {
+    let live = LivePairs::start().await;
+    let _operator = live.env.operator().await;
+    for pair in &PAIRS {
+        live.env.create(&pair.hpa(&live.env).to_string()).await;
+        live.env.create(&pair.autoscaler(&live.env).to_string()).await;
+    }
+    let mut random = Random::new(seed);
+    let mut ends = Vec::new();
+    for phase in 0..PHASES {
+        let loads = PAIRS.each_ref().map(|pair| pair.load(&mut random));
+        for (pair, load) in PAIRS.iter().zip(loads) {
+            let load = f64::from(i32::try_from(load).expect("a small load"));
+            live.env.exporter.set(&pair.series(), load);
+            // Looks at the old load would pass for rest.
+            let scraped = format!("{} == {load}", pair.query(&live.env));
+            live.env.prometheus.wait_for(&scraped, |_| true).await;
+        }
+        let sizes = live.settled().await;
+        ends.extend(PAIRS.iter().zip(loads).map(|(pair, load)| End {
+            pair,
+            phase,
+            load,
+            hpa: sizes[&pair.deployment("hpa")],
+            ours: sizes[&pair.deployment("ours")],
+        }));
+    }
+    ends
+}

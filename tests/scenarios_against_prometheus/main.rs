@@ -1,0 +1,214 @@
+//! The series of every scenario, loaded into a real Prometheus: what `autoscaler-promql` reads there is what the
+//! scenarios compute from their notation. So the numbers in the scenario files are those of a real server.
+
+#![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
+
+mod remote_write;
+mod time_machine;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+use std::{env, fs};
+
+use autoscaler_core::{Cause, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_promql::{Checked, ProbeContext, Prometheus, SourceConfig, Workload};
+use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
+use futures::{StreamExt, stream};
+use jiff::SignedDuration;
+use scenario::scenario::{Entry, Metric, Scenario};
+use scenario::{Probes, time};
+use tokio::time::Instant;
+
+use time_machine::TimeMachine;
+
+/// Scenarios are loaded so far apart that none sees the samples of another: probes look back up to six hours, and the
+/// longest scenario takes a few. Whole days, because subqueries take their steps at multiples of their length.
+const APART: SignedDuration = SignedDuration::from_hours(24);
+
+/// Off the beat of the samples, for the arithmetic between them.
+const OFF_BEAT: SignedDuration = SignedDuration::from_secs(7);
+
+/// A scenario with where it is loaded.
+struct Loaded {
+    name: String,
+    scenario: Scenario,
+    zero: SignedDuration,
+}
+
+/// One question: a metric of a scenario at a time.
+struct Question<'a> {
+    loaded: &'a Loaded,
+    metric: &'a Metric,
+    at: SignedDuration,
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_real_prometheus_reads_what_the_scenarios_read() {
+    let scenarios = scenarios();
+    let server = server().await;
+    for loaded in &scenarios {
+        remote_write::load(&server.url(), &loaded.scenario.series, loaded.zero).await;
+    }
+    let machine = TimeMachine::start(server.address()).await;
+    let questions: Vec<_> = scenarios.iter().flat_map(questions).collect();
+    let answers = stream::iter(&questions)
+        .map(|question| question.compare(&machine))
+        .buffer_unordered(4);
+    let answers: Vec<(Vec<Reading>, Vec<String>)> = answers.collect().await;
+
+    let differences: Vec<&String> = answers.iter().flat_map(|(_, differences)| differences).collect();
+    assert!(
+        differences.is_empty(),
+        "{} differences: {differences:#?}",
+        differences.len()
+    );
+    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    for reading in answers.iter().flat_map(|(readings, _)| readings) {
+        *seen.entry(reading.class().as_str()).or_default() += 1;
+    }
+    // Every class that an answer of a source that answers can have.
+    let classes: Vec<&str> = seen.keys().copied().collect();
+    assert_eq!(
+        classes,
+        [
+            "Failed",
+            "Fresh",
+            "Missing",
+            "NotANumber",
+            "Partial",
+            "Stale",
+            "TooMany"
+        ],
+        "{seen:?}"
+    );
+    assert!(seen.values().sum::<usize>() > 1000, "{seen:?}");
+}
+
+/// A server that takes samples of any time, and keeps them all in its head.
+async fn server() -> Server {
+    let options = PrometheusOptions::default()
+        .with_arg("--web.enable-remote-write-receiver")
+        .with_arg("--storage.tsdb.min-block-duration=1000d")
+        .with_arg("--storage.tsdb.max-block-duration=1000d");
+    Server::start(options).await.unwrap()
+}
+
+/// The scenarios of all files that load anything.
+fn scenarios() -> Vec<Loaded> {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
+    let mut files = Vec::new();
+    for topic in fs::read_dir(&directory).unwrap() {
+        let topic = topic.unwrap().path();
+        if topic.is_dir() {
+            files.extend(fs::read_dir(topic).unwrap().map(|file| file.unwrap().path()));
+        }
+    }
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "scale"));
+    files.sort();
+    let mut all: Vec<Loaded> = Vec::new();
+    for file in files {
+        let scenarios = scenario::parse(&fs::read_to_string(&file).unwrap()).unwrap();
+        for scenario in scenarios.into_iter().filter(|scenario| !scenario.series.is_empty()) {
+            let days = i32::try_from(all.len()).unwrap();
+            all.push(Loaded {
+                name: format!("{}: {}", file.file_name().unwrap().display(), scenario.title),
+                scenario,
+                zero: APART * days,
+            });
+        }
+    }
+    all
+}
+
+/// Each metric at each `at`, and a few seconds later.
+fn questions(loaded: &Loaded) -> impl Iterator<Item = Question<'_>> {
+    let ats = loaded.scenario.timeline.iter().filter_map(|entry| match entry {
+        Entry::At(at) => Some(at.time),
+        Entry::Event(_) => None,
+    });
+    let instants = ats.flat_map(|at| [at, at + OFF_BEAT]);
+    let metrics = &loaded.scenario.spec.metrics;
+    instants.flat_map(move |at| metrics.iter().map(move |metric| Question { loaded, metric, at }))
+}
+
+/// Three replicas that are all Ready; and one replica after a scale-down, of a kind that does not report readiness.
+fn contexts(metric: &Metric) -> [ProbeContext; 2] {
+    [(3, 3, 3), (1, 0, 4)].map(|(replicas, ready, before)| ProbeContext {
+        // A new client has not responded for a look-back, so it would prove no absence.
+        when_missing: Some(WhenMissing::Hold),
+        when_nan: WhenNan::Hold,
+        ..metric.context(Workload {
+            replicas: Replicas::new(replicas),
+            ready: Replicas::new(ready),
+            replicas_before: Replicas::new(before),
+            has_scaled_down: before > replicas,
+            ..Workload::default()
+        })
+    })
+}
+
+/// Removes what only a message shows, and a scenario does not compute.
+fn comparable(mut checked: Checked) -> Checked {
+    if let Reading::Failed(failure) = &mut checked.reading {
+        failure.detail = None;
+    }
+    for cause in &mut checked.causes {
+        if let Cause::TargetDown { until, .. } = cause {
+            *until = None;
+        }
+    }
+    checked
+}
+
+impl Question<'_> {
+    /// Returns the scenario's readings, before and after the checks, and where the server's differ.
+    async fn compare(&self, machine: &TimeMachine) -> (Vec<Reading>, Vec<String>) {
+        let Self { loaded, metric, at } = *self;
+        let probes = Probes {
+            metric,
+            series: &loaded.scenario.series,
+            at,
+            responded_for: None,
+        };
+        let (query, pods) = (&metric.planned, pods());
+        let client = Prometheus::new(SourceConfig::new(machine.at(loaded.zero + at))).unwrap();
+        let deadline = Instant::now() + Duration::from_secs(30);
+
+        let contexts = contexts(metric);
+        let own = probes.measure(&pods, false, &contexts[0]);
+        let pods = pods.iter().map(String::as_str).collect();
+        let theirs = client.measure(query, &pods, &contexts[0], deadline).await.checked;
+        let mut pairs = vec![(own.clone(), comparable(theirs.clone()))];
+        for context in &contexts {
+            let found = client
+                .probe(query, theirs.clone().into_result(), context, deadline)
+                .await;
+            pairs.push((probes.before_change(own.clone(), context), comparable(found)));
+        }
+        let different = pairs.iter().filter(|(own, found)| own != found);
+        let mut differences: Vec<_> = different
+            .map(|(own, found)| self.difference(&format!("{own:?}"), &format!("{found:?}")))
+            .collect();
+        if query.look_back() != metric.policy.look_back.duration() {
+            let (ours, theirs) = (metric.policy.look_back, query.look_back());
+            differences.push(self.difference(&format!("look-back {ours}"), &format!("{theirs:?}")));
+        }
+        (pairs.into_iter().map(|(own, _)| own.reading).collect(), differences)
+    }
+
+    fn difference(&self, computed: &str, found: &str) -> String {
+        let Self { loaded, metric, at } = self;
+        let (name, text) = (&loaded.name, &metric.query.text);
+        format!(
+            "{name}, {text} at {}: computed {computed}, Prometheus {found}",
+            time::text(*at)
+        )
+    }
+}
+
+/// The pods whose series a metric of every pod is read from.
+fn pods() -> BTreeSet<String> {
+    let name = |ordinal| format!("{}-{ordinal}", scenario::STATEFUL_SET);
+    (0..20).map(name).collect()
+}
