@@ -1,4 +1,4 @@
-# One static binary and its licence: no base image to pull, no shell, no package manager, no libraries.
+# One static binary and its license: no base image, no shell, no package manager, no libraries.
 #
 # `make image` builds the binary and then this with buildah. With any other builder:
 #   make image-context
@@ -12,7 +12,7 @@ LABEL org.opencontainers.image.title="metric-autoscaler" \
       org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY LICENSE metric-autoscaler /
-# A number, so that the kubelet can see that it is not root (runAsNonRoot).
+# A numeric user, so that the kubelet can verify runAsNonRoot.
 USER 65532:65532
 EXPOSE 8080
 ENTRYPOINT ["/metric-autoscaler"]

@@ -1,4 +1,4 @@
-# Everything a person or CI does here, by name. `make help` lists it.
+# All tasks for developers and CI. `make help` lists them.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
@@ -6,21 +6,21 @@ SHELL := /bin/bash
 CARGO ?= cargo
 export CARGO_TERM_COLOR ?= always
 
-# Cargo uses all cores by itself, and `make image push` means one after the other.
+# Cargo already uses all cores, and `make image push` must run in order.
 .NOTPARALLEL:
 
-# Always of the whole workspace and with one test: cargo then gives every crate the features that `cargo test` needs, and
-# nothing is compiled a second time for another set of them.
+# Builds the whole workspace and one test, so that every crate gets the same features as in `cargo test` and is compiled
+# only once.
 BUILD := $(CARGO) build --locked --workspace --test binaries
 BUILT := $(or $(CARGO_TARGET_DIR),target)
 PROGRAMS := $(BUILT)/debug
-# What is built once per machine.
+# Tools and servers that are downloaded or built once per machine.
 CACHE := $(abspath $(or $(METRICAUTOSCALER_CACHE),$(if $(XDG_CACHE_HOME),$(XDG_CACHE_HOME)/metricautoscaler),$(HOME)/.cache/metricautoscaler))
 
-# Whichever of its package managers is there.
+# Installs from conda-forge with the first available package manager.
 CONDA_FORGE = $$(command -v micromamba mamba conda | head -n 1 | grep . || echo micromamba) create --yes --quiet --override-channels --channel conda-forge
 
-# Pinned where conda-forge can be had, else those of the PATH.
+# Pinned tool versions. Without conda-forge, the tools on the PATH are used.
 PACKAGE_actionlint := actionlint=1.7.12
 PACKAGE_cosign := cosign=3.0.4
 PACKAGE_helm := kubernetes-helm=4.2.0
@@ -51,12 +51,16 @@ help: ## List the targets
 demo: export CARGO_TERM_COLOR := auto
 demo: toolchain go ## Watch two workloads and a real etcd cluster follow PromQL on a real control plane (KEEP=1 stays up)
 	@$(call packages,curl,curl)
-	@test -x $(PROGRAMS)/demo || echo "The first time this builds for up to 12 minutes on two cores, or for about 6 on Debian 12 with micromamba. The demo takes just over two minutes."
+	@test -x $(PROGRAMS)/demo || echo "The first build takes up to 12 minutes on two cores, or about 6 on Debian 12 with micromamba. The demo takes just over two minutes."
 	@$(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas
 	@$(PROGRAMS)/demo
 
 .PHONY: test
-test: test-unit test-apiserver test-side-by-side ## Run the tests: units, properties, and the suites on the real binaries (clusters: test-cluster)
+test: test-unit test-apiserver ## Run the unit tests, and the operator against real Kubernetes and Prometheus (SERVERS=newest)
+
+# `prebuilt` uses packaged servers where they are available. `newest` builds the newest Kubernetes and Prometheus from source.
+SERVERS ?= prebuilt
+test-unit test-apiserver test-shared: export TESTKIT_SERVERS = $(SERVERS)
 
 ##@ The two tiers of tests
 
@@ -67,14 +71,15 @@ EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
 .PHONY: test-ci
 test-ci: ## The checks and suites that CI runs on every push (about 40 minutes on a fresh machine)
 	@$(call packages,curl ip,curl iproute2)
-	@$(EACH); each fmt-check deny verify lint test test-membership test-oldest
+	@$(EACH); each fmt-check deny verify lint test test-extended test-shared test-side-by-side test-membership test-oldest
 
 .PHONY: test-all
+test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc test test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
+	$(EACH); each doc test test-extended test-shared test-side-by-side test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
-##@ Parts of them
+##@ Single suites
 
 .PHONY: toolchain
 toolchain:
@@ -83,7 +88,7 @@ toolchain:
 
 .PHONY: go
 go:
-	@command -v go >/dev/null || echo "Go is not installed: etcd, kwok and others must then be in KUBEBUILDER_ASSETS, on the PATH or built before"
+	@command -v go >/dev/null || echo "Go is not installed: etcd, kwok and others must then be in KUBEBUILDER_ASSETS, on the PATH or in the cache"
 
 .PHONY: programs
 programs: toolchain go ## Build the operator and the testkit, which runs a local control plane
@@ -95,42 +100,50 @@ binaries: programs ## Find or build etcd, kube-apiserver, Prometheus and the res
 	@$(PROGRAMS)/testkit binaries
 
 .PHONY: test-unit
-test-unit: binaries ## Unit, property and crate tests
-	@# Many wait for processes: more of them at once than there are cores.
-	RUST_TEST_THREADS=8 $(CARGO) test --locked --workspace --exclude acceptance --no-fail-fast
+test-unit: binaries ## Run the unit, property and crate tests
+	@# Many tests wait for processes, so more of them run at once than there are cores.
+	RUST_TEST_THREADS=8 $(CARGO) test --locked --workspace --exclude acceptance --no-fail-fast -- $(FILTER)
 
-# A part of the names of tests: only those are run.
+# Runs only the tests whose names contain this text.
 FILTER ?=
 
 .PHONY: test-apiserver
-test-apiserver: binaries ## The operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
-	@# The tests mostly wait: more of them at once than there are cores.
-	@# What is skipped here is test-membership, test-crash-walk, test-backends and the suites of real clusters.
-	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus -- --test-threads 12 \
+test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
+	@# The tests mostly wait, so more of them run at once than there are cores. The skipped modules have their own targets.
+	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 12 \
 		--skip membership:: --skip backends:: --skip side_by_side:: $(FILTER)
 
+.PHONY: test-extended
+test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
+	$(CARGO) test --locked --workspace --tests --no-fail-fast -- --ignored --test-threads 12 --skip shared_inputs
+
+.PHONY: test-shared
+test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
+	@if test -d ../shared; then $(CARGO) test --locked --workspace --test apiserver -- --ignored shared_inputs; \
+	else echo "make test-shared did NOT run: there is no directory ../shared"; fi
+
 .PHONY: test-backends
-test-backends: programs ## Late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
+test-backends: programs ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
 	@$(PROGRAMS)/testkit binaries --backends
 	BACKENDS_FILTER='$(FILTER)' $(CARGO) test --locked --workspace --test apiserver -- --nocapture backends::
 
 .PHONY: test-membership
-test-membership: binaries ## The same with clusters: members that leave and come under the real controllers (FILTER=name)
+test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
 		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
 
 .PHONY: test-crash-walk
-test-crash-walk: binaries ## The operator killed, and paused, at every effect of what is done with members, on a real API server (CRASH_WALK=short for a part)
-	@# Clusters wait for a place: not more of them at once than the machine carries.
+test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
+	@# The tests also limit how many clusters run at once, so that the machine is not overloaded.
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 membership::walk
 
 .PHONY: test-rabbitmq
-test-rabbitmq: binaries ## Real RabbitMQ, 5 to 3 to 5 nodes, with sessions and a queue in it (Debian's packages, unpacked; some minutes)
+test-rabbitmq: binaries ## Scale real RabbitMQ from 5 to 3 to 5 nodes, with sessions and queued messages (unpacks Debian's packages)
 	@# One cluster at a time: a node needs a port that is free on every address.
 	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 1 membership::rabbitmq
 
 .PHONY: test-elasticsearch
-test-elasticsearch: binaries ## Real Elasticsearch and OpenSearch, 3 to 2 to 3 nodes under writes (needs micromamba; FILTER=OpenSearch)
+test-elasticsearch: binaries ## Scale real Elasticsearch and OpenSearch from 3 to 2 to 3 nodes under writes (needs micromamba; FILTER=OpenSearch)
 	@$(call packages,mvn unzip,maven unzip)
 	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),membership::elasticsearch)
 
@@ -138,45 +151,45 @@ test-elasticsearch: binaries ## Real Elasticsearch and OpenSearch, 3 to 2 to 3 n
 VERNEMQ ?=
 
 .PHONY: test-vernemq
-test-vernemq: binaries ## Real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
+test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
 	@$(call packages,curl,curl)
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
 	VERNEMQ='$(abspath $(VERNEMQ))' $(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
 
-# With `--nocapture`, because a table is what one wants; each of its times has to be as promised, which tests do not ask.
+# Prints a table, and also checks the guaranteed times, which the ordinary tests do not.
 .PHONY: membership-numbers
-membership-numbers: binaries ## The crash walk, a 5-3-5 cycle and aborts, and what was promised of them as one table (docs/guide/stateful.md)
-	@# There is a table only if every part of it was told.
+membership-numbers: binaries ## Measure the guarantees of docs/guide/stateful.md with the crash walk, a 5-3-5 cycle and aborts
+	@# The table is printed only if every test has reported its figures.
 	MEMBERSHIP_NUMBERS=1 $(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 12 \
 		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null
 
 .PHONY: test-side-by-side
-test-side-by-side: binaries ## Ours beside the HPA controller of Kubernetes, decision by decision (SIDE_BY_SIDE_SEED=n)
-	@# Shown even when it passes: the counts are what one wants to know.
+test-side-by-side: binaries ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)
+	@# The output has the counts of differences, so it is shown even on success.
 	$(CARGO) test --locked --workspace --test apiserver -- --nocapture side_by_side::
 
-# The oldest that README names. Up to 1.33 an API server reckons otherwise with the cost of the rules in a definition.
+# The oldest supported version. Up to 1.33, the API server estimates the cost of a CRD's CEL rules differently.
 OLDEST := $(CACHE)/tools/kubernetes-1.30.3
 
 $(OLDEST):
 	@rm -rf $@.new && $(CONDA_FORGE) --prefix $@.new kubernetes-server=1.30.3 kubernetes-client=1.30.3 && mv $@.new $@
 
 .PHONY: test-oldest
-test-oldest: programs $(OLDEST) ## The demo on the oldest Kubernetes that is supported (needs micromamba, mamba or conda)
+test-oldest: programs $(OLDEST) ## Run the demo on the oldest supported Kubernetes (needs micromamba, mamba or conda)
 	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(PROGRAMS)/demo
 
-# What runs while the nodes wait.
+# Suites that run while the tests on real nodes wait.
 BESIDE ?= test-membership test-takeover test-rabbitmq
 
 .PHONY: test-cluster
-test-cluster: node-packages previous ## The image on two real nodes, with pods that really start and stop; and clusters that shrink and grow (needs root; FILTER=name)
+test-cluster: node-packages previous ## Test the image on two real nodes, and run the membership suites and the crash walk (needs root; FILTER=name)
 ifneq ($(FILTER),)
 	@$(MAKE) --no-print-directory test-nodes
 else
-	@# The nodes mostly wait: other suites run meanwhile. Ctrl-C ends both. The crash walk wants the machine for itself:
-	@# a leader that is paused for too long says nothing, and has to be paused anew.
-	@echo "the tests on nodes run meanwhile; what they say is shown at the end, and is in $(BUILT)/nodes.log until then"
+	@# The tests on nodes mostly wait, so other suites run meanwhile; Ctrl-C ends both. The crash walk runs alone, because
+	@# it must repeat a case if a busy machine pauses the leader for too long.
+	@echo "the tests on nodes run in the background; their output goes to $(BUILT)/nodes.log, and is shown at the end"
 	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
 	$(EACH); \
 	each test-nodes >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
@@ -185,8 +198,8 @@ else
 	each test-crash-walk || failed=1; test -z "$$failed"
 endif
 
-# Namespaces, mounts and cgroups are made anew for the run, and are gone after it:
-# tools/testkit/src/isolation.rs. One test after the other: there is one operator, and what happens to it happens to all.
+# Runs in its own namespaces, mounts and cgroups (tools/testkit/src/isolation.rs). The tests run one at a time, because
+# they share one operator.
 .PHONY: test-nodes
 test-nodes: node-packages previous image native-release node-binaries tool-cosign
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
@@ -195,7 +208,7 @@ test-nodes: node-packages previous image native-release node-binaries tool-cosig
 COMMAND ?=
 
 .PHONY: cluster
-cluster: node-packages native-release node-binaries ## A shell in which kubectl means two real nodes of this machine, to try the guide on (needs root; COMMAND='...')
+cluster: node-packages native-release node-binaries ## Open a shell whose kubectl points to a two-node cluster on this machine (needs root; COMMAND='...')
 	@$(WITH_TOOLS) $(PROGRAMS)/testkit isolated $(PROGRAMS)/testkit nodes --image $(INDEX) $(if $(COMMAND),bash -c '$(COMMAND)')
 
 .PHONY: node-binaries
@@ -205,18 +218,18 @@ node-binaries: programs
 NODE_PACKAGES := buildah busybox-static conntrack containerd containernetworking-plugins curl iproute2 iptables python3 runc
 
 .PHONY: node-packages
-node-packages: ## Install from Debian or Ubuntu what a real node needs and the machine has not (containerd, CNI plugins, buildah and so on)
+node-packages: ## Install the Debian or Ubuntu packages that real nodes need (containerd, CNI plugins, buildah and so on)
 	@$(call packages,buildah conntrack containerd curl iptables ip runc /bin/busybox /usr/bin/python3 /usr/lib/cni/ptp,$(NODE_PACKAGES))
 
-##@ Looking for trouble, and for time
+##@ Benchmarks, model checking and fuzzing
 
-# Such as `series:10000 hpa:200`: only those are made, and no page is written. The other names are plain, hpa-raised and keda.
+# Selects runs, such as `series:10000 hpa:200`; no page is written then. The other names are plain, hpa-raised and keda.
 RUNS ?=
 RESULTS := $(BUILT)/bench
 
-# In a network of its own, because KEDA listens on every address.
+# Runs in its own network namespace, because KEDA listens on every address.
 .PHONY: bench
-bench: binaries static ## Thousands of autoscalers beside the HPA and KEDA, into docs/benchmarks.md (Linux; 40 minutes, and the builds)
+bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; 40 minutes plus the builds)
 	@$(call packages,curl ip,curl iproute2)
 	@$(PROGRAMS)/bench programs
 	unshare --map-root-user --net sh -c 'ip link set lo up && exec $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)'
@@ -226,28 +239,28 @@ ifeq ($(RUNS),)
 endif
 
 .PHONY: replay-numbers
-replay-numbers: binaries ## What `kubectl mas replay --suggest` saves on the public traces in ../shared/traces (docs/guide/replay.md; some minutes)
+replay-numbers: binaries ## Measure how much `kubectl mas replay --suggest` saves on the public traces in ../shared/traces (docs/guide/replay.md; some minutes)
 	@$(MAKE) --no-print-directory static STATIC_PACKAGE=kubectl-mas
-	ALL_TRACES=1 TESTED_PLUGIN=$(abspath $(dir $(STATIC_BINARY)))/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture plugin::traces::
+	ALL_TRACES=1 TESTED_PLUGIN=$(abspath $(dir $(STATIC_BINARY)))/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture --include-ignored plugin::traces::
 
 .PHONY: model-check
-model-check: toolchain ## Every interleaving of a small cluster with several mishaps, and many random stories of a larger one (some minutes)
-	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture
+model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)
+	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture --include-ignored
 
 TARGET ?= quantity
 FUZZ_SECONDS ?= 60
 
 .PHONY: fuzz
-fuzz: toolchain ## Look for inputs that break a parser, guided by coverage (needs a C++ compiler; FUZZ_SECONDS=60, TARGET=quantity|query|duration|answer|history|object|profile)
+fuzz: toolchain ## Fuzz a parser (needs a C++ compiler; FUZZ_SECONDS=60, TARGET=quantity|query|duration|answer|history|object|profile)
 	@command -v cargo-fuzz >/dev/null || { echo "cargo-fuzz is missing: cargo install --locked cargo-fuzz" >&2; exit 1; }
-	@# Without a sanitizer, which would need a nightly compiler: the parsers hold no unsafe code.
+	@# No sanitizer, because it would need a nightly compiler and the parsers contain no unsafe code.
 	cargo-fuzz fuzz run --sanitizer none --fuzz-dir tests/fuzz/libfuzzer $(TARGET) tests/fuzz/libfuzzer/corpus/$(TARGET) tests/fuzz/corpus/$(TARGET) \
 		-- -max_total_time=$(FUZZ_SECONDS) -max_len=4096
 
 .PHONY: mutants
-mutants: toolchain ## Break the core in every way cargo-mutants knows, and list what no test notices (.cargo/mutants.toml)
+mutants: toolchain ## Run mutation tests on the core, and list the mutants that survive (.cargo/mutants.toml)
 	@command -v cargo-mutants >/dev/null || { echo "cargo-mutants is missing: cargo install --locked cargo-mutants" >&2; exit 1; }
-	@# Each job has a copy of the sources, and a target directory of its own in it.
+	@# Each job has its own copy of the sources, with its own target directory.
 	env -u CARGO_TARGET_DIR cargo-mutants mutants --package autoscaler-core --jobs 2 --output target
 
 # Relative to this file, because `make previous` runs it in the directory of another version.
@@ -275,10 +288,10 @@ lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflo
 doc: toolchain ## Build the documentation of the crates, warnings are errors
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps
 
-# Known vulnerabilities are not in Cargo.lock: who lists them has to be reached.
+# The RustSec advisory database, which needs network access.
 ADVISORIES := https://github.com/RustSec/advisory-db
 
-# The version that was tried: the next may judge otherwise.
+# Pinned, because another version may report different findings.
 CARGO_DENY := cargo-deny-0.19.0
 DENY := $(CACHE)/tools/$(CARGO_DENY)/bin/cargo-deny
 
@@ -289,15 +302,15 @@ $(DENY):
 		|| $(CARGO) install --locked --quiet --debug --root $$folder $(subst deny-,deny@,$(CARGO_DENY))
 
 .PHONY: deny
-deny: toolchain $(DENY) ## Check licences, banned crates and sources of the dependencies, and known vulnerabilities where their list is reached
+deny: toolchain $(DENY) ## Check the dependencies' licenses, bans and sources, and advisories if their database is reachable
 	$(DENY) --log-level error check --hide-inclusion-graph licenses bans sources
 	@if timeout 30 git ls-remote --exit-code --quiet $(ADVISORIES) HEAD >/dev/null 2>&1; then \
 		echo $(DENY) check advisories; $(DENY) --log-level error check advisories; \
-	else echo "known vulnerabilities are NOT checked: $(ADVISORIES) is not reached"; fi
+	else echo "known vulnerabilities are NOT checked: $(ADVISORIES) is not reachable"; fi
 
 .PHONY: xtask
 xtask: toolchain
-	@echo "building xtask (the first time a few minutes: with what the operator needs too)"
+	@echo "building xtask (the first build takes a few minutes)"
 	@$(BUILD) --bin xtask
 
 .PHONY: generate
@@ -305,12 +318,13 @@ generate: xtask ## Write crds/ and the generated pages of docs/reference from th
 	@$(PROGRAMS)/xtask generate
 
 .PHONY: verify
-verify: xtask tool-helm tool-kubectl ## Check that crds/ and docs/reference are current, that the chart renders config/, and that every rule has a test
+verify: xtask tool-helm tool-kubectl ## Check generated files, the chart, the operator's layers, the rules' tests, and the docs' links and test markers
 	@$(WITH_TOOLS) $(PROGRAMS)/xtask check
 
 .PHONY: presubmit
-presubmit: fmt-check lint doc verify deny test test-membership test-crash-walk ## All of it but what needs root
+presubmit: ## Run the checks and the main suites that need no root
+	@$(EACH); each fmt-check lint doc verify deny test test-extended test-side-by-side test-membership test-crash-walk
 
 .PHONY: clean
-clean: ## Remove what cargo has built; the cache of the control plane stays
+clean: ## Remove cargo's build output; the cache of servers and tools stays
 	$(CARGO) clean

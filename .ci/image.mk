@@ -1,22 +1,23 @@
 # The operator image, the previous release, and the install manifest. The Makefile includes this file.
 
-##@ The image, and what installs it
+##@ The image, and the install manifest
 
 VERSION := $(shell sed -n '/^\[workspace.package\]/,/^$$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
-# Of the commit, which `previous` names.
+# The commit's timestamp. `make previous` overrides it.
 TIMESTAMP := $(shell git log -1 --format=%ct 2>/dev/null)
 COMMIT := $(shell git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null || echo unknown)
-# With the host in it that local images have: a kubelet would look for a bare name elsewhere.
+# The name includes the host `localhost`, because a kubelet would look for a bare name on Docker Hub.
 IMG ?= localhost/metric-autoscaler:$(VERSION)
 
-# musl, because glibc's resolver wants shared libraries. The plain C compiler will do: only ring has C, which needs no libc.
+# musl, because glibc's resolver needs shared libraries. The ordinary C compiler suffices: only ring contains C, and it
+# needs no libc.
 RUST_TARGET ?= $(shell uname -m)-unknown-linux-musl
 CC_OF_TARGET = CC_$(subst -,_,$(RUST_TARGET))
-# The C compiler for another machine than this one, which links too.
+# The C compiler and linker for cross-compiling.
 CROSS_CC = $(addsuffix -linux-gnu-gcc,$(filter-out $(shell uname -m),$(firstword $(subst -, ,$(RUST_TARGET)))))
 STATIC_PACKAGE ?= metric-autoscaler
 STATIC_BINARY = $(BUILT)/$(RUST_TARGET)/release/$(STATIC_PACKAGE)
-# Where it was built must not be in the binary: one commit, one digest.
+# Keeps build paths out of the binary, so that one commit always gives the same digest.
 REMAP = --remap-path-prefix=$(abspath $(BUILT))=/target --remap-path-prefix=$(or $(CARGO_HOME),$(HOME)/.cargo)=/cargo
 
 $(BUILT)/no_randomness.so: $(CI_DIR)/no_randomness.c
@@ -24,14 +25,14 @@ $(BUILT)/no_randomness.so: $(CI_DIR)/no_randomness.c
 	@cc -shared -fPIC -o $@ $<
 
 .PHONY: static
-static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first time some minutes; STATIC_PACKAGE=kubectl-mas for the plugin)
-	@test "$$(uname -s)" = Linux || { echo "the image is built on Linux" >&2; exit 1; }
+static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first build takes minutes; STATIC_PACKAGE=kubectl-mas for the plugin)
+	@test "$$(uname -s)" = Linux || { echo "the image can be built only on Linux" >&2; exit 1; }
 	@test -d "$$(rustc --print sysroot)/lib/rustlib/$(RUST_TARGET)" || rustup target add $(RUST_TARGET)
 	LD_PRELOAD=$(abspath $(BUILT))/no_randomness.so $(CC_OF_TARGET)=$${$(CC_OF_TARGET):-$(or $(CROSS_CC),cc)} \
 		RUSTFLAGS="$(strip $(REMAP) $(addprefix -Clinker=,$(CROSS_CC)))" METRIC_AUTOSCALER_COMMIT=$(COMMIT) \
 		$(CARGO) build --locked --release --package $(STATIC_PACKAGE) --target $(RUST_TARGET) --target-dir $(BUILT)
 
-# Its storage driver needs no support from the kernel, its isolation no rights: the image is two files that are copied.
+# The vfs driver needs no kernel support, and chroot isolation needs no privileges. The build only copies two files.
 BUILDAH ?= buildah --storage-driver vfs
 BUILD_IMAGE = $(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
 	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --file Dockerfile
@@ -43,7 +44,7 @@ buildah:
 	@command -v $(firstword $(BUILDAH)) >/dev/null || { echo "buildah is missing: apt-get install buildah (Debian, Ubuntu) or dnf install buildah (Fedora)" >&2; exit 1; }
 
 .PHONY: image-context
-image-context: static ## What the Dockerfile wants, in dist/image, for a builder of your own
+image-context: static ## Write the Dockerfile's build context to dist/image, for use with another builder
 	@rm -rf $(CONTEXT) && mkdir -p $(CONTEXT)
 	@install -m 0755 $(STATIC_BINARY) $(CONTEXT)/ && install -m 0644 LICENSE $(CONTEXT)/
 	@test $$(stat -c %s $(CONTEXT)/metric-autoscaler) -le $(MAX_IMAGE_BYTES) || { echo "the image would be larger than $(MAX_IMAGE_BYTES) bytes" >&2; exit 1; }
@@ -63,13 +64,13 @@ PREVIOUS_IMG := localhost/metric-autoscaler:previous
 previous: $(CACHE)/previous/$(PREVIOUS)
 	@mkdir -p dist && rm -rf dist/previous && ln -s $< dist/previous
 
-# Of its own sources, by this Makefile's flags: so the dependencies that both versions have are compiled once.
+# Builds the previous release's sources with this Makefile's flags, so that shared dependencies are compiled once.
 $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
-	@# A shallow clone has it not.
+	@# A shallow clone lacks the commit.
 	@git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
 	@rm -rf $@.new && mkdir -p $@.new/source
 	git archive $(PREVIOUS) | tar --extract --directory $@.new/source
-	@# Of crates that have one name in both versions cargo would take those of the other one for its own.
+	@# Both versions have the same crate names, so cargo would reuse the other version's artifacts.
 	@$(CARGO) clean --quiet --workspace --release --target $(RUST_TARGET)
 	$(MAKE) --no-print-directory -C $@.new/source -f $(CURDIR)/Makefile image IMG=$(PREVIOUS_IMG) COMMIT=$(PREVIOUS) \
 		TIMESTAMP=$$(git log -1 --format=%ct $(PREVIOUS)) CARGO_TARGET_DIR=$(abspath $(BUILT))
@@ -77,19 +78,19 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 	@mv $@.new/source/dist/image.tar $@.new/ && mv $@.new $@
 
 .PHONY: test-takeover
-test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## The operator of the version before is replaced in the middle of a leave
+test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## Test an upgrade from the previous release in the middle of a leave
 	PREVIOUS_OPERATOR=$(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler \
 		$(CARGO) test --locked --workspace --test apiserver -- membership::previous
 
 .PHONY: image-reproducible
-image-reproducible: image ## Build the image once more from a clone elsewhere, and compare the digests
-	@git diff --quiet HEAD || { echo "commit first: what is compared is one commit" >&2; exit 1; }
+image-reproducible: image ## Rebuild the image in a second clone, and compare the digests
+	@git diff --quiet HEAD || { echo "commit your changes first: the second build uses a clone of HEAD" >&2; exit 1; }
 	@elsewhere=$$(mktemp -d) && trap "rm -rf $$elsewhere" EXIT && git clone --quiet . $$elsewhere \
 		&& $(MAKE) --no-print-directory -C $$elsewhere image IMG=$(IMG) CARGO_TARGET_DIR=$$elsewhere/target \
-		&& diff dist/image.digest $$elsewhere/dist/image.digest && echo "two builds, one digest"
+		&& diff dist/image.digest $$elsewhere/dist/image.digest && echo "both builds have the same digest"
 
 .PHONY: push
-push: buildah ## Push the image that was built to its registry, and tell the digest to sign (IMG=registry/name:tag)
+push: buildah ## Push the built image, and print its digest (IMG=registry/name:tag)
 	@mkdir -p dist
 	$(BUILDAH) push --digestfile dist/pushed.digest $(IMG)
 	@echo "$(IMG) is $$(cat dist/pushed.digest)"
@@ -98,22 +99,22 @@ KUBECTL ?= kubectl
 
 .PHONY: install-yaml
 install-yaml: ## Render config/default into dist/install.yaml (IMG=registry/name:tag)
-	@command -v $(KUBECTL) >/dev/null || { echo "kubectl is missing: install it, or say where it is with KUBECTL=..." >&2; exit 1; }
+	@command -v $(KUBECTL) >/dev/null || { echo "kubectl is missing: install it, or set KUBECTL to its path" >&2; exit 1; }
 	@mkdir -p dist
 	@$(KUBECTL) kustomize config/default | sed -E 's|^( +image: ).*|\1$(IMG)|' >dist/install.yaml.new
-	@test "$$(grep -c '^ *image: ' dist/install.yaml.new)" = 1 || { echo "config/default has to have one image" >&2; exit 1; }
+	@test "$$(grep -c '^ *image: ' dist/install.yaml.new)" = 1 || { echo "config/default must contain exactly one image" >&2; exit 1; }
 	@mv dist/install.yaml.new dist/install.yaml
 	@echo "dist/install.yaml installs $(IMG)"
 
 CARGO_CYCLONEDX := cargo-cyclonedx@0.5.9
 
 .PHONY: sbom
-sbom: toolchain ## Write what is in the image to dist/sbom.cdx.json (CycloneDX)
+sbom: toolchain ## Write the image's software bill of materials to dist/sbom.cdx.json (CycloneDX)
 	@command -v cargo-cyclonedx >/dev/null || { echo "cargo-cyclonedx is missing; installing it (once, some minutes)"; \
 		$(CARGO) install --locked --quiet --debug $(CARGO_CYCLONEDX); }
 	@mkdir -p dist
 	@SOURCE_DATE_EPOCH=$$(git log -1 --format=%ct) cargo-cyclonedx cyclonedx --quiet --manifest-path crates/operator/Cargo.toml \
 		--format json --spec-version 1.5 --target $(RUST_TARGET) --no-build-deps --override-filename sbom.cdx
-	@# It writes one beside every crate, with the path where it was run.
+	@# cargo-cyclonedx writes a file beside every crate, and includes the absolute path of the clone.
 	@sed 's|file://$(CURDIR)|file://|g' crates/operator/sbom.cdx.json >dist/sbom.cdx.json
 	@find crates tools tests -name sbom.cdx.json -delete

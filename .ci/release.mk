@@ -1,6 +1,7 @@
-##@ A release: each step of .github/workflows/release.yaml that is ours
+##@ Releases: the steps of .github/workflows/release.yaml
 
-# Where the image and the chart go, such as registry.example.com/team. Empty in a clone: the image is then for nodes that import it.
+# The registry for the image and the chart, such as registry.example.com/team. If empty, nodes must import the image
+# from a file.
 REGISTRY ?=
 ARCHITECTURES ?= amd64 arm64
 # The repository whose workflow signs; GitHub sets it.
@@ -9,7 +10,7 @@ HELM_FLAGS ?=
 COSIGN_FLAGS ?=
 # Empty to leave the plugin out.
 PLUGIN ?= kubectl-mas
-# A folder with the plugin as other systems have built it, such as darwin_arm64/kubectl-mas.
+# A directory with plugin binaries built on other systems, such as darwin_arm64/kubectl-mas.
 OTHER_PLUGINS ?=
 
 MACHINE_amd64 := x86_64
@@ -22,11 +23,11 @@ CHART := dist/metric-autoscaler-$(VERSION).tgz
 RELEASED := $(notdir $(INDEX) $(CHART)) install.yaml crds.yaml namespace-roles.yaml sbom.cdx.json notes.md $(if $(PLUGIN),mas.yaml kubectl-mas-*.tar.gz)
 WORK := $(abspath $(BUILT))/release-work
 DIGEST = sha256:$$(skopeo inspect --raw oci-archive:$(INDEX) | sha256sum | cut -c-64)
-# A node knows an imported image by its tag only.
+# A node finds an imported image only by its tag.
 TAG = $(VERSION)$(if $(REGISTRY),@$(DIGEST))
 
 .PHONY: release
-release: release-index release-chart release-plugin sbom tool-kubectl ## Leave in dist/ what a release page has (REGISTRY=where it will be published)
+release: release-index release-chart release-plugin sbom tool-kubectl ## Build the release files into dist/ (REGISTRY=where it will be published)
 	@$(WITH_TOOLS) $(MAKE) --no-print-directory install-yaml IMG=$(REPOSITORY):$(TAG)
 	@$(WITH_TOOLS) kubectl kustomize crds >dist/crds.yaml
 	@{ cat config/crd/user_roles.yaml; echo ---; cat config/rbac/metrics_role.yaml; } >dist/namespace-roles.yaml
@@ -38,17 +39,18 @@ release: release-index release-chart release-plugin sbom tool-kubectl ## Leave i
 	@cd dist && rm -f checksums.sigstore.json && sha256sum $(RELEASED) >checksums.txt
 	@echo "dist/ has the release $(VERSION); its index has $$(cat $(WORK)/architectures). Begin with dist/notes.md."
 
-# For nodes on this machine.
+# Builds a release for this machine's architecture only.
 .PHONY: native-release
 native-release:
 	@$(MAKE) --no-print-directory release ARCHITECTURES=$(NATIVE) PLUGIN= REGISTRY= GITHUB_REPOSITORY=
 
-# What it takes to build for an architecture.
+# Installs the compiler for an architecture.
 compiler-%:
 	@test -d "$$(rustc --print sysroot)/lib/rustlib/$(MACHINE_$*)-unknown-linux-musl" || rustup target add $(MACHINE_$*)-unknown-linux-musl
 	@test $* = $(NATIVE) || { $(call packages,$(MACHINE_$*)-linux-gnu-gcc,gcc-$(subst _,-,$(MACHINE_$*))-linux-gnu libc6-dev-$*-cross); }
 
-# In a store of its own, so that the index has nothing of an earlier one. What is to be published lacks no architecture.
+# Uses a separate image store, so that the index contains nothing from an earlier build. With REGISTRY, every
+# architecture must build.
 .PHONY: release-index
 release-index: BUILDAH += --root $(WORK)/images
 release-index:
@@ -71,7 +73,7 @@ release-chart: release-index tool-helm
 	@$(WITH_TOOLS) helm lint --quiet --strict $(WORK)/chart
 	@$(WITH_TOOLS) helm package $(WORK)/chart --version $(VERSION) --app-version $(VERSION) --destination dist >/dev/null
 
-# For each architecture that the image has.
+# Builds the plugin for each architecture of the image.
 .PHONY: release-plugin
 release-plugin: release-index
 	@rm -f dist/mas.yaml dist/kubectl-mas-*.tar.gz
@@ -84,7 +86,7 @@ ifneq ($(PLUGIN),)
 endif
 
 .PHONY: test-release
-test-release: binaries ## The main job by each operator and plugin of `make release` (under qemu-user), and by those of `cargo install --git`
+test-release: binaries ## Smoke-test each operator and plugin binary of `make release` (under qemu-user) and of `cargo install --git`
 	@test -f $(INDEX) -a -f dist/mas.yaml || { echo "run make release first" >&2; exit 1; }
 	@$(call packages,qemu-aarch64 qemu-x86_64,qemu-user)
 	@elsewhere=$$(mktemp -d) && trap "rm -rf $$elsewhere" EXIT && cd $$elsewhere; \
@@ -112,7 +114,7 @@ publish: tool-helm ## Push the image and the chart of `make release` (the same R
 	@sed -n 's/^Digest: //p' $(WORK)/pushed | grep . >$(WORK)/chart.digest
 
 .PHONY: sign
-sign: tool-cosign ## Sign what was published, and the checksums: without a key, or with COSIGN_FLAGS='--key FILE'
+sign: tool-cosign ## Sign the published artifacts and the checksums: keyless, or with COSIGN_FLAGS='--key FILE'
 	@$(WITH_TOOLS) cosign sign --yes $(COSIGN_FLAGS) $(REPOSITORY)@$$(cat $(WORK)/image.digest)
 	@$(WITH_TOOLS) cosign sign --yes $(COSIGN_FLAGS) $(REGISTRY)/charts/metric-autoscaler@$$(cat $(WORK)/chart.digest)
 	@$(WITH_TOOLS) cosign sign-blob --yes $(COSIGN_FLAGS) --bundle dist/checksums.sigstore.json dist/checksums.txt

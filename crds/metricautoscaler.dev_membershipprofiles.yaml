@@ -18,11 +18,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=='Accepted')].status
       name: Accepted
       type: string
-    - description: Time since it was created.
+    - description: Time since the profile was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: "Why the profile cannot be used: each wrong field, and what is wrong with it."
+    - description: "Why the profile cannot be used: each invalid field and its error."
       jsonPath: .status.conditions[?(@.type=='Accepted')].message
       name: Message
       priority: 1
@@ -36,29 +36,31 @@ spec:
         properties:
           spec:
             description: >-
-              How the operator asks the members of one kind of cluster, and how members leave
-              and are forgotten.
+              How the operator queries the members of one kind of cluster, and how it removes
+              a member.
             properties:
               drain:
-                description: "The steps that make a member leave, in this order. Default: none. The operator then only waits until `drained` is true."
+                description: "The steps that make a member leave, in this order. Default: none. Without steps, the operator only waits until the `drained` query returns true."
                 items:
                   properties:
                     act:
                       description: The request that carries out the step.
                       properties:
                         forEach:
-                          description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                          description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are strings. If the list is empty, nothing is sent. Default: the request is sent once."
                           properties:
                             expr:
-                              description: "An expression that gives the items: a list of at most 32 objects or texts."
+                              description: "An expression that returns the items: a list of at most 32 objects or strings."
                               maxLength: 512
                               minLength: 1
                               type: string
                             http:
-                              description: The request for the list. It goes to the same member.
+                              description: >-
+                                The request that returns the list. It goes to the member that will also get the
+                                request for each item.
                               properties:
                                 body:
-                                  description: "The body, in JSON: a template. Default: none."
+                                  description: "A template for the JSON body. Default: none."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -71,21 +73,23 @@ spec:
                                   - DELETE
                                   type: string
                                 path:
-                                  description: "The path of the URL, from the first slash to the question mark: a template."
+                                  description: A template for the URL path, without the query string.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 query:
-                                  description: The parts of the URL after the question mark. They are sent in this order.
+                                  description: The URL query parameters. They are sent in this order.
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                        description: >-
+                                          A template for the parameter's name. If `value` is not set, the name is sent
+                                          without '='.
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none."
+                                        description: "A template for the parameter's value. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -102,10 +106,10 @@ spec:
                           - http
                           type: object
                         http:
-                          description: The request.
+                          description: The HTTP request to send.
                           properties:
                             body:
-                              description: "The body, in JSON: a template. Default: none."
+                              description: "A template for the JSON body. Default: none."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -118,21 +122,23 @@ spec:
                               - DELETE
                               type: string
                             path:
-                              description: "The path of the URL, from the first slash to the question mark: a template."
+                              description: A template for the URL path, without the query string.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             query:
-                              description: The parts of the URL after the question mark. They are sent in this order.
+                              description: The URL query parameters. They are sent in this order.
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                    description: >-
+                                      A template for the parameter's name. If `value` is not set, the name is sent
+                                      without '='.
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none."
+                                    description: "A template for the parameter's value. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -145,17 +151,17 @@ spec:
                           - path
                           type: object
                         okWhen:
-                          description: "Whether the reply is as expected: an expression that reads json and status. Default: any status from 200 to 299."
+                          description: "An expression that is true if the response is as expected. It can use the variables json and status. Default: any HTTP status from 200 to 299."
                           maxLength: 512
                           minLength: 1
                           type: string
                         refusedWhen:
-                          description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
+                          description: "An expression that is true if the member has certainly not carried out the request. It can use the variables json and status. If it is true, the operation is aborted, provided that this is still possible. Default: the operator never treats a response as a rejection."
                           maxLength: 512
                           minLength: 1
                           type: string
                         timeoutSeconds:
-                          description: "How many seconds the operator waits for the reply: 1 to 60, default 10. The request can go on after that, for up to times.inFlightSeconds."
+                          description: "Seconds that the operator waits for the response: 1 to 60, default 10. The request can still take effect after that, for up to times.inFlightSeconds."
                           maximum: 60
                           minimum: 1
                           type: integer
@@ -165,7 +171,7 @@ spec:
 
                             Leaving: the member that leaves.
 
-                            AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                            AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that responds gets the request. That can happen when the leaving member has no pod, or when the forget request is repeated.
                           enum:
                           - Leaving
                           - AnySurvivor
@@ -176,29 +182,29 @@ spec:
                       type: object
                     commits:
                       description: >-
-                        Whether the step cannot be undone. The leave is final once the operator stores
-                        its intent to send this step. The only exception is proof that the member has not
-                        begun to leave. Default false.
+                        Whether the step cannot be undone. Once the operator has recorded that it will
+                        send this step, the leave can no longer be aborted, unless there is proof that
+                        the member has not begun to leave. Default false.
                       type: boolean
                     doneWhen:
                       description: >-
-                        The question that shows that the step is done. The reply to the request does
-                        not count as proof. The operator also asks before it sends the step, and skips a
-                        step that is already done.
+                        The query that shows whether the step is done. The response to the step's own
+                        request does not count as proof. The operator also runs this query before it sends
+                        the step, and skips a step that is already done.
                       properties:
                         expr:
                           description: |-
-                            The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                            The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                             Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                           maxLength: 512
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                           properties:
                             body:
-                              description: "The body, in JSON: a template. Default: none."
+                              description: "A template for the JSON body. Default: none."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -211,21 +217,23 @@ spec:
                               - DELETE
                               type: string
                             path:
-                              description: "The path of the URL, from the first slash to the question mark: a template."
+                              description: A template for the URL path, without the query string.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             query:
-                              description: The parts of the URL after the question mark. They are sent in this order.
+                              description: The URL query parameters. They are sent in this order.
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                    description: >-
+                                      A template for the parameter's name. If `value` is not set, the name is sent
+                                      without '='.
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none."
+                                    description: "A template for the parameter's value. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -239,7 +247,7 @@ spec:
                           type: object
                         of:
                           description: |-
-                            Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                            Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                             Leaving: the member that leaves.
 
@@ -252,7 +260,10 @@ spec:
                           - EachMember
                           type: string
                         promql:
-                          description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                          description: >-
+                            A template for a PromQL query that returns one number. The expression reads the
+                            number from the variable `value`. This field is allowed only in gates and
+                            progress.
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -260,9 +271,9 @@ spec:
                       - expr
                       type: object
                       x-kubernetes-validations:
-                      - message: ask by http or by promql, not by both
+                      - message: set either http or promql, not both
                         rule: "!has(self.http) || !has(self.promql)"
-                      - message: "promql is asked of Prometheus: leave out `of`"
+                      - message: "a promql query goes to Prometheus, not to members: remove `of`"
                         rule: "!has(self.of) || !has(self.promql)"
                     name:
                       description: Name of the step, unique in the list. The status and the events use it.
@@ -273,7 +284,7 @@ spec:
                       - message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     repeatable:
-                      description: "Whether the operator may send the step again while it does not know that the step is done. Default false: it sends the step once."
+                      description: "Whether the operator may repeat the step until it knows that the step is done. Default false: the operator sends the step only once."
                       type: boolean
                     undo:
                       description: "How the step is undone. Default: there is nothing to undo."
@@ -282,18 +293,20 @@ spec:
                           description: The request that undoes the step. The operator may send it several times.
                           properties:
                             forEach:
-                              description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                              description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are strings. If the list is empty, nothing is sent. Default: the request is sent once."
                               properties:
                                 expr:
-                                  description: "An expression that gives the items: a list of at most 32 objects or texts."
+                                  description: "An expression that returns the items: a list of at most 32 objects or strings."
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 http:
-                                  description: The request for the list. It goes to the same member.
+                                  description: >-
+                                    The request that returns the list. It goes to the member that will also get the
+                                    request for each item.
                                   properties:
                                     body:
-                                      description: "The body, in JSON: a template. Default: none."
+                                      description: "A template for the JSON body. Default: none."
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
@@ -306,21 +319,23 @@ spec:
                                       - DELETE
                                       type: string
                                     path:
-                                      description: "The path of the URL, from the first slash to the question mark: a template."
+                                      description: A template for the URL path, without the query string.
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
                                     query:
-                                      description: The parts of the URL after the question mark. They are sent in this order.
+                                      description: The URL query parameters. They are sent in this order.
                                       items:
                                         properties:
                                           name:
-                                            description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                            description: >-
+                                              A template for the parameter's name. If `value` is not set, the name is sent
+                                              without '='.
                                             maxLength: 1024
                                             minLength: 1
                                             type: string
                                           value:
-                                            description: "The text after the '=': a template. Default: none."
+                                            description: "A template for the parameter's value. Default: none."
                                             maxLength: 1024
                                             type: string
                                         required:
@@ -337,10 +352,10 @@ spec:
                               - http
                               type: object
                             http:
-                              description: The request.
+                              description: The HTTP request to send.
                               properties:
                                 body:
-                                  description: "The body, in JSON: a template. Default: none."
+                                  description: "A template for the JSON body. Default: none."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -353,21 +368,23 @@ spec:
                                   - DELETE
                                   type: string
                                 path:
-                                  description: "The path of the URL, from the first slash to the question mark: a template."
+                                  description: A template for the URL path, without the query string.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 query:
-                                  description: The parts of the URL after the question mark. They are sent in this order.
+                                  description: The URL query parameters. They are sent in this order.
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                        description: >-
+                                          A template for the parameter's name. If `value` is not set, the name is sent
+                                          without '='.
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none."
+                                        description: "A template for the parameter's value. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -380,17 +397,17 @@ spec:
                               - path
                               type: object
                             okWhen:
-                              description: "Whether the reply is as expected: an expression that reads json and status. Default: any status from 200 to 299."
+                              description: "An expression that is true if the response is as expected. It can use the variables json and status. Default: any HTTP status from 200 to 299."
                               maxLength: 512
                               minLength: 1
                               type: string
                             refusedWhen:
-                              description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
+                              description: "An expression that is true if the member has certainly not carried out the request. It can use the variables json and status. If it is true, the operation is aborted, provided that this is still possible. Default: the operator never treats a response as a rejection."
                               maxLength: 512
                               minLength: 1
                               type: string
                             timeoutSeconds:
-                              description: "How many seconds the operator waits for the reply: 1 to 60, default 10. The request can go on after that, for up to times.inFlightSeconds."
+                              description: "Seconds that the operator waits for the response: 1 to 60, default 10. The request can still take effect after that, for up to times.inFlightSeconds."
                               maximum: 60
                               minimum: 1
                               type: integer
@@ -400,7 +417,7 @@ spec:
 
                                 Leaving: the member that leaves.
 
-                                AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                                AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that responds gets the request. That can happen when the leaving member has no pod, or when the forget request is repeated.
                               enum:
                               - Leaving
                               - AnySurvivor
@@ -416,23 +433,23 @@ spec:
                           type: boolean
                         residue:
                           description: |-
-                            Whether something of the step is left. The operator undoes the step until it knows that nothing is left.
+                            The query that shows whether any effect of the step remains. The operator repeats the undo request until this query shows that no effect remains.
 
                             An effect can outlive the pod: for example, the member's name stays on a list of members that must not be given data. The next pod has the same name. For such a step, set `of: EachSurvivor` here, and `to: AnySurvivor` in `act`. The operator then also undoes the step after a leave, and before it adds a pod of that name.
                           properties:
                             expr:
                               description: |-
-                                The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                                The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                                 Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                               maxLength: 512
                               minLength: 1
                               type: string
                             http:
-                              description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                              description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                               properties:
                                 body:
-                                  description: "The body, in JSON: a template. Default: none."
+                                  description: "A template for the JSON body. Default: none."
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
@@ -445,21 +462,23 @@ spec:
                                   - DELETE
                                   type: string
                                 path:
-                                  description: "The path of the URL, from the first slash to the question mark: a template."
+                                  description: A template for the URL path, without the query string.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 query:
-                                  description: The parts of the URL after the question mark. They are sent in this order.
+                                  description: The URL query parameters. They are sent in this order.
                                   items:
                                     properties:
                                       name:
-                                        description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                        description: >-
+                                          A template for the parameter's name. If `value` is not set, the name is sent
+                                          without '='.
                                         maxLength: 1024
                                         minLength: 1
                                         type: string
                                       value:
-                                        description: "The text after the '=': a template. Default: none."
+                                        description: "A template for the parameter's value. Default: none."
                                         maxLength: 1024
                                         type: string
                                     required:
@@ -473,7 +492,7 @@ spec:
                               type: object
                             of:
                               description: |-
-                                Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                                Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                                 Leaving: the member that leaves.
 
@@ -486,7 +505,10 @@ spec:
                               - EachMember
                               type: string
                             promql:
-                              description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                              description: >-
+                                A template for a PromQL query that returns one number. The expression reads the
+                                number from the variable `value`. This field is allowed only in gates and
+                                progress.
                               maxLength: 4096
                               minLength: 1
                               type: string
@@ -494,9 +516,9 @@ spec:
                           - expr
                           type: object
                           x-kubernetes-validations:
-                          - message: ask by http or by promql, not by both
+                          - message: set either http or promql, not both
                             rule: "!has(self.http) || !has(self.promql)"
-                          - message: "promql is asked of Prometheus: leave out `of`"
+                          - message: "a promql query goes to Prometheus, not to members: remove `of`"
                             rule: "!has(self.of) || !has(self.promql)"
                       required:
                       - act
@@ -515,23 +537,23 @@ spec:
                 type: array
               drained:
                 description: >-
-                  The proof that the member has left the cluster. The operator asks every other
-                  member, and all must confirm it. If the expression tests a list in the answer, it
-                  must also test that the list is not empty.
+                  The query that proves that the member has left the cluster. The operator sends
+                  it to every other member, and all must confirm. If the expression tests a list in
+                  the response, it must also test that the list is not empty.
                 properties:
                   expr:
                     description: |-
-                      The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                      The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                       Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                     maxLength: 512
                     minLength: 1
                     type: string
                   http:
-                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                    description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                     properties:
                       body:
-                        description: "The body, in JSON: a template. Default: none."
+                        description: "A template for the JSON body. Default: none."
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -544,21 +566,23 @@ spec:
                         - DELETE
                         type: string
                       path:
-                        description: "The path of the URL, from the first slash to the question mark: a template."
+                        description: A template for the URL path, without the query string.
                         maxLength: 1024
                         minLength: 1
                         type: string
                       query:
-                        description: The parts of the URL after the question mark. They are sent in this order.
+                        description: The URL query parameters. They are sent in this order.
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                              description: >-
+                                A template for the parameter's name. If `value` is not set, the name is sent
+                                without '='.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none."
+                              description: "A template for the parameter's value. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -572,7 +596,7 @@ spec:
                     type: object
                   of:
                     description: |-
-                      Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                      Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                       Leaving: the member that leaves.
 
@@ -585,7 +609,10 @@ spec:
                     - EachMember
                     type: string
                   promql:
-                    description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                    description: >-
+                      A template for a PromQL query that returns one number. The expression reads the
+                      number from the variable `value`. This field is allowed only in gates and
+                      progress.
                     maxLength: 4096
                     minLength: 1
                     type: string
@@ -593,26 +620,28 @@ spec:
                 - expr
                 type: object
                 x-kubernetes-validations:
-                - message: ask by http or by promql, not by both
+                - message: set either http or promql, not both
                   rule: "!has(self.http) || !has(self.promql)"
-                - message: "promql is asked of Prometheus: leave out `of`"
+                - message: "a promql query goes to Prometheus, not to members: remove `of`"
                   rule: "!has(self.of) || !has(self.promql)"
               forget:
-                description: "The request that makes the other members forget a member whose pod is gone but which they still list. Default: none. The others then forget it by themselves, or a person must remove it."
+                description: "The request that makes the other members forget a member. It is sent if they still list a member whose pod is gone. Default: none. The other members must then forget that member by themselves, or a user must remove it."
                 properties:
                   forEach:
-                    description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent. Default: the request is sent once."
+                    description: "Sends the request once for each item of a list. The operator first gets this list from the same member. The request can use the variables item.FIELD, or item if the items are strings. If the list is empty, nothing is sent. Default: the request is sent once."
                     properties:
                       expr:
-                        description: "An expression that gives the items: a list of at most 32 objects or texts."
+                        description: "An expression that returns the items: a list of at most 32 objects or strings."
                         maxLength: 512
                         minLength: 1
                         type: string
                       http:
-                        description: The request for the list. It goes to the same member.
+                        description: >-
+                          The request that returns the list. It goes to the member that will also get the
+                          request for each item.
                         properties:
                           body:
-                            description: "The body, in JSON: a template. Default: none."
+                            description: "A template for the JSON body. Default: none."
                             maxLength: 1024
                             minLength: 1
                             type: string
@@ -625,21 +654,23 @@ spec:
                             - DELETE
                             type: string
                           path:
-                            description: "The path of the URL, from the first slash to the question mark: a template."
+                            description: A template for the URL path, without the query string.
                             maxLength: 1024
                             minLength: 1
                             type: string
                           query:
-                            description: The parts of the URL after the question mark. They are sent in this order.
+                            description: The URL query parameters. They are sent in this order.
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none."
+                                  description: "A template for the parameter's value. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -656,10 +687,10 @@ spec:
                     - http
                     type: object
                   http:
-                    description: The request.
+                    description: The HTTP request to send.
                     properties:
                       body:
-                        description: "The body, in JSON: a template. Default: none."
+                        description: "A template for the JSON body. Default: none."
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -672,21 +703,23 @@ spec:
                         - DELETE
                         type: string
                       path:
-                        description: "The path of the URL, from the first slash to the question mark: a template."
+                        description: A template for the URL path, without the query string.
                         maxLength: 1024
                         minLength: 1
                         type: string
                       query:
-                        description: The parts of the URL after the question mark. They are sent in this order.
+                        description: The URL query parameters. They are sent in this order.
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                              description: >-
+                                A template for the parameter's name. If `value` is not set, the name is sent
+                                without '='.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none."
+                              description: "A template for the parameter's value. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -699,17 +732,17 @@ spec:
                     - path
                     type: object
                   okWhen:
-                    description: "Whether the reply is as expected: an expression that reads json and status. Default: any status from 200 to 299."
+                    description: "An expression that is true if the response is as expected. It can use the variables json and status. Default: any HTTP status from 200 to 299."
                     maxLength: 512
                     minLength: 1
                     type: string
                   refusedWhen:
-                    description: "Whether the reply says that the request was certainly not carried out: an expression that reads json and status. The operation is then taken back, if that is still possible. Default: replies are never refusals."
+                    description: "An expression that is true if the member has certainly not carried out the request. It can use the variables json and status. If it is true, the operation is aborted, provided that this is still possible. Default: the operator never treats a response as a rejection."
                     maxLength: 512
                     minLength: 1
                     type: string
                   timeoutSeconds:
-                    description: "How many seconds the operator waits for the reply: 1 to 60, default 10. The request can go on after that, for up to times.inFlightSeconds."
+                    description: "Seconds that the operator waits for the response: 1 to 60, default 10. The request can still take effect after that, for up to times.inFlightSeconds."
                     maximum: 60
                     minimum: 1
                     type: integer
@@ -719,7 +752,7 @@ spec:
 
                       Leaving: the member that leaves.
 
-                      AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a second time.
+                      AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first other member that responds gets the request. That can happen when the leaving member has no pod, or when the forget request is repeated.
                     enum:
                     - Leaving
                     - AnySurvivor
@@ -729,27 +762,27 @@ spec:
                 - to
                 type: object
               gates:
-                description: "Additional conditions that must be true before a member leaves. Default: none. The operator always checks these conditions: all pods are Ready, all members agree and are healthy, a quorum remains, no rollout runs, and the PodDisruptionBudgets have room."
+                description: "Additional conditions that must be true before a member leaves. Default: none. The operator always checks that all pods are Ready, all members agree and are healthy, a quorum remains, no rollout is in progress, and the PodDisruptionBudgets allow a disruption."
                 items:
                   properties:
                     ask:
                       description: >-
-                        The question of the gate. The gate is open if the answer of everyone who is
-                        asked is true. While an answer is unknown, the gate is closed.
+                        The gate's query. The gate is open if the result is true for every member that
+                        is queried. While a result is unknown, the gate is closed.
                       properties:
                         expr:
                           description: |-
-                            The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                            The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                             Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                           maxLength: 512
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                           properties:
                             body:
-                              description: "The body, in JSON: a template. Default: none."
+                              description: "A template for the JSON body. Default: none."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -762,21 +795,23 @@ spec:
                               - DELETE
                               type: string
                             path:
-                              description: "The path of the URL, from the first slash to the question mark: a template."
+                              description: A template for the URL path, without the query string.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             query:
-                              description: The parts of the URL after the question mark. They are sent in this order.
+                              description: The URL query parameters. They are sent in this order.
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                    description: >-
+                                      A template for the parameter's name. If `value` is not set, the name is sent
+                                      without '='.
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none."
+                                    description: "A template for the parameter's value. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -790,7 +825,7 @@ spec:
                           type: object
                         of:
                           description: |-
-                            Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                            Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                             Leaving: the member that leaves.
 
@@ -803,7 +838,10 @@ spec:
                           - EachMember
                           type: string
                         promql:
-                          description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                          description: >-
+                            A template for a PromQL query that returns one number. The expression reads the
+                            number from the variable `value`. This field is allowed only in gates and
+                            progress.
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -811,9 +849,9 @@ spec:
                       - expr
                       type: object
                       x-kubernetes-validations:
-                      - message: ask by http or by promql, not by both
+                      - message: set either http or promql, not both
                         rule: "!has(self.http) || !has(self.promql)"
-                      - message: "promql is asked of Prometheus: leave out `of`"
+                      - message: "a promql query goes to Prometheus, not to members: remove `of`"
                         rule: "!has(self.of) || !has(self.promql)"
                     at:
                       description: |-
@@ -848,8 +886,7 @@ spec:
                     description: >-
                       Name of the container in which the member runs. The member counts as stopped
                       when this container is not running and the port refuses connections. If the name is
-                      left out or matches no container, the operator looks at all containers of the
-                      pod.
+                      omitted or matches no container, the operator checks all containers of the pod.
                     maxLength: 63
                     minLength: 1
                     type: string
@@ -877,7 +914,7 @@ spec:
                             and last
                           rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                       optional:
-                        description: "Whether the operator sends requests without the secret if the file does not exist. Default false: no requests."
+                        description: "Whether the operator sends requests without the secret if the file does not exist. Default false: it then sends no requests."
                         type: boolean
                     required:
                     - header
@@ -897,7 +934,7 @@ spec:
                     minimum: 1
                     type: integer
                   tls:
-                    description: "Certificates for requests by HTTPS. Default: none, so the operator uses HTTP."
+                    description: "Certificates for HTTPS requests. Default: none, so the operator uses HTTP."
                     properties:
                       name:
                         description: |-
@@ -905,7 +942,7 @@ spec:
 
                           NAMESPACE.NAME.ca.crt: the certificate authorities that the operator trusts.
 
-                          NAMESPACE.NAME.tls.crt and NAMESPACE.NAME.tls.key: the operator's own certificate and key. They are only needed if members ask for a client certificate.
+                          NAMESPACE.NAME.tls.crt and NAMESPACE.NAME.tls.key: the operator's own certificate and key. They are needed only if members require a client certificate.
                         maxLength: 63
                         minLength: 1
                         type: string
@@ -913,7 +950,7 @@ spec:
                         - message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
                           rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                       serverName:
-                        description: "The DNS name that the certificate of a member must be valid for: a template with the variables of member.name. The operator does not look the name up, because it calls the IP of the pod. Default: `$(pod).$(service).$(namespace).svc.$(domain)`"
+                        description: "The DNS name that a member's certificate must be valid for: a template with the variables of member.name. The operator does not resolve the name, because it connects to the pod's IP. Default: `$(pod).$(service).$(namespace).svc.$(domain)`"
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -926,25 +963,25 @@ spec:
                 type: object
               membership:
                 description: >-
-                  Which members belong to the cluster, and whether it is healthy. The operator
-                  asks every member, because an isolated member can give another answer than the rest.
+                  The queries for the cluster's member list and health. The operator sends them
+                  to every member, because an isolated member can respond differently from the rest.
                 properties:
                   healthy:
-                    description: Whether the cluster is healthy, as the asked member sees it.
+                    description: The query for whether a member considers the cluster healthy.
                     properties:
                       expr:
                         description: |-
-                          The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                          The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                           Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                         maxLength: 512
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                         properties:
                           body:
-                            description: "The body, in JSON: a template. Default: none."
+                            description: "A template for the JSON body. Default: none."
                             maxLength: 1024
                             minLength: 1
                             type: string
@@ -957,21 +994,23 @@ spec:
                             - DELETE
                             type: string
                           path:
-                            description: "The path of the URL, from the first slash to the question mark: a template."
+                            description: A template for the URL path, without the query string.
                             maxLength: 1024
                             minLength: 1
                             type: string
                           query:
-                            description: The parts of the URL after the question mark. They are sent in this order.
+                            description: The URL query parameters. They are sent in this order.
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none."
+                                  description: "A template for the parameter's value. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -985,7 +1024,7 @@ spec:
                         type: object
                       of:
                         description: |-
-                          Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                          Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                           Leaving: the member that leaves.
 
@@ -998,7 +1037,10 @@ spec:
                         - EachMember
                         type: string
                       promql:
-                        description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                        description: >-
+                          A template for a PromQL query that returns one number. The expression reads the
+                          number from the variable `value`. This field is allowed only in gates and
+                          progress.
                         maxLength: 4096
                         minLength: 1
                         type: string
@@ -1006,28 +1048,28 @@ spec:
                     - expr
                     type: object
                     x-kubernetes-validations:
-                    - message: ask by http or by promql, not by both
+                    - message: set either http or promql, not both
                       rule: "!has(self.http) || !has(self.promql)"
-                    - message: "promql is asked of Prometheus: leave out `of`"
+                    - message: "a promql query goes to Prometheus, not to members: remove `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                   members:
                     description: >-
-                      The members that the asked member lists. The expression gives a list of names.
-                      An empty list does not count as an answer.
+                      The query for a member's list of cluster members. The expression returns a list
+                      of names. An empty list does not count as a valid response.
                     properties:
                       expr:
                         description: |-
-                          The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                          The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                           Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                         maxLength: 512
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                         properties:
                           body:
-                            description: "The body, in JSON: a template. Default: none."
+                            description: "A template for the JSON body. Default: none."
                             maxLength: 1024
                             minLength: 1
                             type: string
@@ -1040,21 +1082,23 @@ spec:
                             - DELETE
                             type: string
                           path:
-                            description: "The path of the URL, from the first slash to the question mark: a template."
+                            description: A template for the URL path, without the query string.
                             maxLength: 1024
                             minLength: 1
                             type: string
                           query:
-                            description: The parts of the URL after the question mark. They are sent in this order.
+                            description: The URL query parameters. They are sent in this order.
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none."
+                                  description: "A template for the parameter's value. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -1068,7 +1112,7 @@ spec:
                         type: object
                       of:
                         description: |-
-                          Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                          Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                           Leaving: the member that leaves.
 
@@ -1081,7 +1125,10 @@ spec:
                         - EachMember
                         type: string
                       promql:
-                        description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                        description: >-
+                          A template for a PromQL query that returns one number. The expression reads the
+                          number from the variable `value`. This field is allowed only in gates and
+                          progress.
                         maxLength: 4096
                         minLength: 1
                         type: string
@@ -1089,30 +1136,30 @@ spec:
                     - expr
                     type: object
                     x-kubernetes-validations:
-                    - message: ask by http or by promql, not by both
+                    - message: set either http or promql, not both
                       rule: "!has(self.http) || !has(self.promql)"
-                    - message: "promql is asked of Prometheus: leave out `of`"
+                    - message: "a promql query goes to Prometheus, not to members: remove `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                 required:
                 - healthy
                 - members
                 type: object
               progress:
-                description: "A number that changes while a member leaves. The leaving member or Prometheus gives it. It must be 0 for a member without data. If it stays the same for times.stallSeconds, the member is stuck. Default: only the steps show progress."
+                description: "A query that measures the progress of a drain. It goes to the leaving member or to Prometheus, and returns a number that changes while the member leaves. The number must be 0 for a member without data. If it stays the same for times.stallSeconds, the drain counts as stuck. Default: only completed steps count as progress."
                 properties:
                   expr:
                     description: |-
-                      The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                      The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                       Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                     maxLength: 512
                     minLength: 1
                     type: string
                   http:
-                    description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                    description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                     properties:
                       body:
-                        description: "The body, in JSON: a template. Default: none."
+                        description: "A template for the JSON body. Default: none."
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -1125,21 +1172,23 @@ spec:
                         - DELETE
                         type: string
                       path:
-                        description: "The path of the URL, from the first slash to the question mark: a template."
+                        description: A template for the URL path, without the query string.
                         maxLength: 1024
                         minLength: 1
                         type: string
                       query:
-                        description: The parts of the URL after the question mark. They are sent in this order.
+                        description: The URL query parameters. They are sent in this order.
                         items:
                           properties:
                             name:
-                              description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                              description: >-
+                                A template for the parameter's name. If `value` is not set, the name is sent
+                                without '='.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             value:
-                              description: "The text after the '=': a template. Default: none."
+                              description: "A template for the parameter's value. Default: none."
                               maxLength: 1024
                               type: string
                           required:
@@ -1153,7 +1202,7 @@ spec:
                     type: object
                   of:
                     description: |-
-                      Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                      Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                       Leaving: the member that leaves.
 
@@ -1166,7 +1215,10 @@ spec:
                     - EachMember
                     type: string
                   promql:
-                    description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                    description: >-
+                      A template for a PromQL query that returns one number. The expression reads the
+                      number from the variable `value`. This field is allowed only in gates and
+                      progress.
                     maxLength: 4096
                     minLength: 1
                     type: string
@@ -1174,9 +1226,9 @@ spec:
                 - expr
                 type: object
                 x-kubernetes-validations:
-                - message: ask by http or by promql, not by both
+                - message: set either http or promql, not both
                   rule: "!has(self.http) || !has(self.promql)"
-                - message: "promql is asked of Prometheus: leave out `of`"
+                - message: "a promql query goes to Prometheus, not to members: remove `of`"
                   rule: "!has(self.of) || !has(self.promql)"
               quorum:
                 description: |-
@@ -1186,24 +1238,26 @@ spec:
 
                   Majority: the cluster needs more than half of its members. If there are only two, none can leave.
 
-                  MajorityOrOne: the same, but one of two members can leave.
+                  MajorityOrOne: like Majority, but one of two members can leave.
                 enum:
                 - One
                 - Majority
                 - MajorityOrOne
                 type: string
               sizes:
-                description: "The allowed sizes of the cluster. The operator rounds the wanted size up to an allowed one. If there is none up to maxReplicas, it rounds down. On the way, the cluster has each size in between for a short time. Default: any size."
+                description: "The allowed member counts. The operator rounds the desired replicas up to an allowed count. If that would exceed maxReplicas, it rounds down instead. During scaling, the cluster briefly passes through the counts in between. Default: any count."
                 properties:
                   allowed:
-                    description: "Which sizes are allowed: any, odd ones, or those in `list`."
+                    description: "Which member counts are allowed: Any, Odd, or List. List allows only the counts in the `list` field."
                     enum:
                     - Any
                     - Odd
                     - List
                     type: string
                   list:
-                    description: "The allowed sizes, in ascending order. Only with allowed: List."
+                    description: >-
+                      The allowed member counts, in ascending order. Set this field only if `allowed`
+                      is List.
                     items:
                       maximum: 2147483647
                       minimum: 1
@@ -1218,26 +1272,27 @@ spec:
                 - message: set list if and only if allowed is List
                   rule: (self.allowed == 'List') == has(self.list)
               subject:
-                description: "What a member says about itself while it leaves or joins. Default: nothing. The operator then knows only that a stopped member serves no clients."
+                description: "The queries for the state of a member that is leaving or joining. Default: none. Without them, the operator considers a member free of clients only once it has stopped."
                 properties:
                   idle:
                     description: >-
-                      Whether the member has no clients (or no data) left. Without this field, a
-                      member that has left keeps its pod until the member is stopped.
+                      The query that shows whether the member has no clients (or no data) left.
+                      Without this field, the operator removes the pod of a member that has left only after
+                      the member has stopped.
                     properties:
                       expr:
                         description: |-
-                          The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                          The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                           Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                         maxLength: 512
                         minLength: 1
                         type: string
                       http:
-                        description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                        description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                         properties:
                           body:
-                            description: "The body, in JSON: a template. Default: none."
+                            description: "A template for the JSON body. Default: none."
                             maxLength: 1024
                             minLength: 1
                             type: string
@@ -1250,21 +1305,23 @@ spec:
                             - DELETE
                             type: string
                           path:
-                            description: "The path of the URL, from the first slash to the question mark: a template."
+                            description: A template for the URL path, without the query string.
                             maxLength: 1024
                             minLength: 1
                             type: string
                           query:
-                            description: The parts of the URL after the question mark. They are sent in this order.
+                            description: The URL query parameters. They are sent in this order.
                             items:
                               properties:
                                 name:
-                                  description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
                                   maxLength: 1024
                                   minLength: 1
                                   type: string
                                 value:
-                                  description: "The text after the '=': a template. Default: none."
+                                  description: "A template for the parameter's value. Default: none."
                                   maxLength: 1024
                                   type: string
                               required:
@@ -1278,7 +1335,7 @@ spec:
                         type: object
                       of:
                         description: |-
-                          Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                          Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                           Leaving: the member that leaves.
 
@@ -1291,7 +1348,10 @@ spec:
                         - EachMember
                         type: string
                       promql:
-                        description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                        description: >-
+                          A template for a PromQL query that returns one number. The expression reads the
+                          number from the variable `value`. This field is allowed only in gates and
+                          progress.
                         maxLength: 4096
                         minLength: 1
                         type: string
@@ -1299,31 +1359,27 @@ spec:
                     - expr
                     type: object
                     x-kubernetes-validations:
-                    - message: ask by http or by promql, not by both
+                    - message: set either http or promql, not both
                       rule: "!has(self.http) || !has(self.promql)"
-                    - message: "promql is asked of Prometheus: leave out `of`"
+                    - message: "a promql query goes to Prometheus, not to members: remove `of`"
                       rule: "!has(self.of) || !has(self.promql)"
                   leaving:
-                    description: >-
-                      Whether the member may be leaving for good, because a step that commits has
-                      begun. It is leaving if any of these questions is true. It is not leaving if all of
-                      them are false. Without this field, the operator always assumes that such a step
-                      may have had an effect. Required if a step commits and is not repeatable.
+                    description: "The queries that show whether a commit (a step that cannot be undone) has begun to take effect on the member. The member counts as leaving if any result is true, and as not leaving if all are false. Without this field, the operator always assumes that a commit may have taken effect. Required if a step has commits: true and is not repeatable."
                     items:
                       properties:
                         expr:
                           description: |-
-                            The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+                            The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
 
                             Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
                           maxLength: 512
                           minLength: 1
                           type: string
                         http:
-                          description: "The request to the member. The expression reads the answer as json and status. Default: no request. The expression then reads `members`, the list that the asked member gives."
+                          description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
                           properties:
                             body:
-                              description: "The body, in JSON: a template. Default: none."
+                              description: "A template for the JSON body. Default: none."
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -1336,21 +1392,23 @@ spec:
                               - DELETE
                               type: string
                             path:
-                              description: "The path of the URL, from the first slash to the question mark: a template."
+                              description: A template for the URL path, without the query string.
                               maxLength: 1024
                               minLength: 1
                               type: string
                             query:
-                              description: The parts of the URL after the question mark. They are sent in this order.
+                              description: The URL query parameters. They are sent in this order.
                               items:
                                 properties:
                                   name:
-                                    description: "The text before the '=': a template. If `value` is not set, only the name is sent."
+                                    description: >-
+                                      A template for the parameter's name. If `value` is not set, the name is sent
+                                      without '='.
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
                                   value:
-                                    description: "The text after the '=': a template. Default: none."
+                                    description: "A template for the parameter's value. Default: none."
                                     maxLength: 1024
                                     type: string
                                 required:
@@ -1364,7 +1422,7 @@ spec:
                           type: object
                         of:
                           description: |-
-                            Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+                            Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
 
                             Leaving: the member that leaves.
 
@@ -1377,7 +1435,10 @@ spec:
                           - EachMember
                           type: string
                         promql:
-                          description: "A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in gates and progress."
+                          description: >-
+                            A template for a PromQL query that returns one number. The expression reads the
+                            number from the variable `value`. This field is allowed only in gates and
+                            progress.
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -1385,9 +1446,9 @@ spec:
                       - expr
                       type: object
                       x-kubernetes-validations:
-                      - message: ask by http or by promql, not by both
+                      - message: set either http or promql, not both
                         rule: "!has(self.http) || !has(self.promql)"
-                      - message: "promql is asked of Prometheus: leave out `of`"
+                      - message: "a promql query goes to Prometheus, not to members: remove `of`"
                         rule: "!has(self.of) || !has(self.promql)"
                     maxItems: 8
                     minItems: 1
@@ -1395,16 +1456,15 @@ spec:
                   mayStayReady:
                     description: >-
                       Whether the operator may remove the pod of an idle member although the pod is
-                      Ready. Set it to true only if a client loses nothing when the member that it uses
-                      stops, because the member only forwards requests. It requires `idle`. Default
-                      false.
+                      Ready. Set it to true only if the member merely forwards requests, so that its
+                      clients lose nothing when it stops. It requires the `idle` field. Default false.
                     type: boolean
                 type: object
               times:
-                description: How long things take, and how long the operator waits.
+                description: The timeouts and delays of membership operations.
                 properties:
                   confirmSeconds:
-                    description: "How many seconds the proof must hold, in every check: 0 to 86400, default 0. Keep 0 if a member restarts by itself soon after leaving."
+                    description: "How many seconds the proof that a member has left must hold without interruption: 0 to 86400, default 0. Keep 0 if a member restarts by itself soon after leaving."
                     maximum: 86400
                     minimum: 0
                     type: integer
@@ -1414,7 +1474,7 @@ spec:
                     minimum: 1
                     type: integer
                   inFlightSeconds:
-                    description: "Seconds in which a request can still have an effect, even if its sender has crashed or the reply was lost: 1 to 86400, default 90. It must be at least 5 more than the longest timeoutSeconds. Before this time is over, the operator never concludes that a request had no effect."
+                    description: "Seconds during which a request can still take effect, even if its sender has crashed or the response was lost: 1 to 86400, default 90. It must be at least 5 more than the longest timeoutSeconds. Before this time is over, the operator never concludes that a request had no effect."
                     maximum: 86400
                     minimum: 1
                     type: integer
@@ -1434,7 +1494,7 @@ spec:
                     minimum: 1
                     type: integer
                   totalSeconds:
-                    description: "Seconds after which an operation is taken back, if that is still possible: 1 to 86400, default 3600."
+                    description: "Seconds after which an operation is aborted, if that is still possible: 1 to 86400, default 3600."
                     maximum: 86400
                     minimum: 1
                     type: integer
@@ -1449,8 +1509,8 @@ spec:
             properties:
               conditions:
                 description: >-
-                  The condition Accepted. It is True if the profile can be used. If it is False,
-                  its message names each wrong field and what is wrong with it.
+                  The Accepted condition. It is True if the profile can be used. If it is False,
+                  its message lists each invalid field and its error.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1458,7 +1518,7 @@ spec:
                       format: date-time
                       type: string
                     message:
-                      description: Details of the reason, with its numbers.
+                      description: A human-readable explanation of the reason.
                       maxLength: 32768
                       type: string
                     observedGeneration:

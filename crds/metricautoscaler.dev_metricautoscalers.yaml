@@ -25,24 +25,24 @@ spec:
       name: Target
       type: string
     - description: >-
-        Each metric as value/target. (avg) means per replica or per pod. A metric that
-        could not be read shows its state, such as <Missing>.
+        The current value and the target value of each metric. (avg) means per replica
+        or per pod. A metric that could not be read shows its state, such as <Missing>.
       jsonPath: .status.targets
       name: Targets
       type: string
-    - description: Lowest number of replicas.
+    - description: Minimum number of replicas.
       jsonPath: .spec.minReplicas
       name: Min
       type: integer
-    - description: Highest number of replicas.
+    - description: Maximum number of replicas.
       jsonPath: .spec.maxReplicas
       name: Max
       type: integer
-    - description: Replicas in the spec of the target when the operator last read it.
+    - description: The replica count in the spec of the target when the operator last read it.
       jsonPath: .status.currentReplicas
       name: Replicas
       type: integer
-    - description: Replicas that the operator decided on.
+    - description: The replica count that the operator decided on.
       jsonPath: .status.desiredReplicas
       name: Desired
       type: integer
@@ -50,20 +50,20 @@ spec:
       jsonPath: .spec.mode
       name: Mode
       type: string
-    - description: Whether the autoscaler can do its work.
+    - description: Whether the autoscaler is working.
       jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
-    - description: Time since it was created.
+    - description: Time since the autoscaler was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Reason of the condition Ready.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=='Ready')].reason
       name: Reason
       priority: 1
       type: string
-    - description: "Reason of the condition ScalingLimited: why the replicas differ from what the metrics ask for."
+    - description: "Reason of the ScalingLimited condition: why the replica count differs from what the metrics recommend."
       jsonPath: .status.conditions[?(@.type=='ScalingLimited')].reason
       name: Limit
       priority: 1
@@ -71,25 +71,23 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: >-
-          Keeps the number of replicas of one workload in step with the answers of PromQL
-          queries.
+        description: Scales one workload based on the results of PromQL queries.
         properties:
           spec:
-            description: The workload to scale, the limits, and the metrics that decide.
+            description: The workload to scale, its replica limits, and the metrics to scale on.
             properties:
               behavior:
                 description: |-
-                  How fast the replicas may change. The shape, bounds and defaults are those of a HorizontalPodAutoscaler (autoscaling/v2), so you can copy this part from one. Fractions must be quoted here.
+                  Limits on how fast the replica count may change. The fields, bounds and defaults are those of a HorizontalPodAutoscaler (autoscaling/v2), so you can copy this section from one. Unlike there, a fraction must be written in quotes, such as "0.05".
 
-                  Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling down: only after the metrics have asked for it for 300 seconds.
+                  Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling down: only after the metrics have recommended fewer replicas for 300 seconds.
                 properties:
                   scaleDown:
                     description: "Rules for scaling down. Default: a stabilization window of 300 seconds, and at most 100 percent in 15 seconds."
                     properties:
                       policies:
                         description: |-
-                          How much the replicas may change within a period: 1 to 16 policies. Without this field, the default of scaleUp or scaleDown applies.
+                          Limits on how much the replica count may change within a period: 1 to 16 policies. If this field is omitted, the default policies for this direction apply.
 
                           Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
                         items:
@@ -100,7 +98,9 @@ spec:
                               minimum: 1
                               type: integer
                             type:
-                              description: "What value means: a number of pods (Pods), or a percentage of the replicas at the start of the period (Percent)."
+                              description: >-
+                                The unit of the value field. Pods means a number of pods. Percent means a
+                                percentage of the replicas at the start of the period.
                               enum:
                               - Pods
                               - Percent
@@ -122,7 +122,7 @@ spec:
                           rule: size(self) > 0
                       selectPolicy:
                         description: |-
-                          Which policy counts if there are several. Default Max.
+                          Which policy applies if there are several. Default Max.
 
                           Max: the policy that allows the largest change.
 
@@ -135,12 +135,12 @@ spec:
                         - Disabled
                         type: string
                       stabilizationWindowSeconds:
-                        description: "How long a recommendation counts, in seconds: 0 to 3600. A recommendation is the number of replicas that the metrics asked for at one evaluation. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
+                        description: "Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
                         maximum: 3600
                         minimum: 0
                         type: integer
                       tolerance:
-                        description: "How far a metric may be from its target value without a change in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
+                        description: "How far a metric may deviate from its target value before the workload scales in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
                         maxLength: 32
                         x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
@@ -152,7 +152,7 @@ spec:
                     properties:
                       policies:
                         description: |-
-                          How much the replicas may change within a period: 1 to 16 policies. Without this field, the default of scaleUp or scaleDown applies.
+                          Limits on how much the replica count may change within a period: 1 to 16 policies. If this field is omitted, the default policies for this direction apply.
 
                           Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
                         items:
@@ -163,7 +163,9 @@ spec:
                               minimum: 1
                               type: integer
                             type:
-                              description: "What value means: a number of pods (Pods), or a percentage of the replicas at the start of the period (Percent)."
+                              description: >-
+                                The unit of the value field. Pods means a number of pods. Percent means a
+                                percentage of the replicas at the start of the period.
                               enum:
                               - Pods
                               - Percent
@@ -185,7 +187,7 @@ spec:
                           rule: size(self) > 0
                       selectPolicy:
                         description: |-
-                          Which policy counts if there are several. Default Max.
+                          Which policy applies if there are several. Default Max.
 
                           Max: the policy that allows the largest change.
 
@@ -198,12 +200,12 @@ spec:
                         - Disabled
                         type: string
                       stabilizationWindowSeconds:
-                        description: "How long a recommendation counts, in seconds: 0 to 3600. A recommendation is the number of replicas that the metrics asked for at one evaluation. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
+                        description: "Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
                         maximum: 3600
                         minimum: 0
                         type: integer
                       tolerance:
-                        description: "How far a metric may be from its target value without a change in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
+                        description: "How far a metric may deviate from its target value before the workload scales in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
                         maxLength: 32
                         x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
@@ -212,26 +214,26 @@ spec:
                     type: object
                 type: object
               cooldown:
-                description: "A waiting time after each change of the replicas. Default: none."
+                description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
                   scaleDownSeconds:
-                    description: "After any change of the replicas, the target does not scale down for this many seconds: 0 to 86400, default 0. Changes by hand count too."
+                    description: "After any change of the replica count, the target does not scale down for this many seconds: 0 to 86400, default 0. Manual scaling also starts the cooldown."
                     maximum: 86400
                     minimum: 0
                     type: integer
                   scaleToZeroSeconds:
-                    description: "Only with minReplicas 0: the last replica goes when there has been no work for this many seconds: 0 to 86400. Default: 300, or the stabilization window for scaling down if that is longer."
+                    description: "Seconds without work before the target is scaled to zero: 0 to 86400. Applies only with minReplicas 0. Default: 300, or the scale-down stabilization window if that is longer."
                     maximum: 86400
                     minimum: 0
                     type: integer
                   scaleUpSeconds:
-                    description: "After a scale up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Changes by hand count too."
+                    description: "After a scale-up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Manual scaling also starts the cooldown."
                     maximum: 86400
                     minimum: 0
                     type: integer
                 type: object
               fallback:
-                description: "A minimum number of replicas that applies when no metric could be read for some time. Default: none, so the replicas are held."
+                description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
                   afterSeconds:
                     description: "Seconds without any readable metric after which the fallback applies: 1 to 86400."
@@ -239,7 +241,7 @@ spec:
                     minimum: 1
                     type: integer
                   minReplicas:
-                    description: "The lowest number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps them."
+                    description: "The minimum number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps them."
                     maximum: 2147483647
                     minimum: 1
                     type: integer
@@ -249,20 +251,20 @@ spec:
                 type: object
               intervalSeconds:
                 default: 15
-                description: "Seconds from one evaluation to the next: 1 to 3600, default 15. The operator has its own minimum (--min-interval, 5 seconds by default). It raises a shorter interval to this minimum, and the status says so. An interval shorter than the scrape interval of the metrics has no advantage."
+                description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
                 maximum: 3600
                 minimum: 1
                 type: integer
               maxReplicas:
-                description: The highest number of replicas, whatever the metrics say. At least minReplicas.
+                description: The maximum number of replicas. Must be at least minReplicas.
                 maximum: 2147483647
                 minimum: 1
                 type: integer
               membership:
                 description: |-
-                  For a StatefulSet whose pods are members of a cluster, such as brokers. The operator then changes the cluster by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replicas are changed at once.
+                  Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
 
-                  An edit of this field takes back a leave or join that is under way, if that is still possible.
+                  Editing this field aborts a leave or join that is in progress, if that is still possible.
 
                   Example: `{profileName: vernemq}`
                 properties:
@@ -283,7 +285,7 @@ spec:
                 type: object
               metrics:
                 description: |-
-                  The metrics that decide, 1 to 8 of them. Each metric proposes a number of replicas, and the largest proposal wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this.
+                  The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and whenNaN can change this.
 
                   Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`
                 items:
@@ -298,7 +300,7 @@ spec:
                       - message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     prometheus:
-                      description: The PromQL query that gives the number. A metric without it is refused.
+                      description: The PromQL query that returns the metric's value. Required.
                       properties:
                         lookBackSeconds:
                           description: "How far the query looks back, in seconds: 1 to 86400. Set it only if the query uses a recording rule, because a recording rule hides its range. Default: the longest range in the query, plus the range of a subquery around it. A selector without a range counts as 300. Offsets do not count."
@@ -306,20 +308,20 @@ spec:
                           minimum: 1
                           type: integer
                         maxSampleAgeSeconds:
-                          description: "The highest allowed age of the newest sample behind the query, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the look-back of the query (see lookBackSeconds)."
+                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds)."
                           maximum: 86400
                           minimum: 1
                           type: integer
                         perPod:
                           description: |-
-                            Set this if the query answers with one series for each pod. Two labels of the series name the pod. Without perPod, the answer must be one number.
+                            Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without perPod, the result must be one number.
 
-                            Pods of other workloads do not count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
+                            Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
                           properties:
                             namespaceLabel:
-                              description: "Label with the namespace of the pod. It is needed because the pods of a StatefulSet have the same names in every namespace. Default: namespace."
+                              description: "Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods with the same name. Default: namespace."
                               maxLength: 128
                               type: string
                               x-kubernetes-validations:
@@ -335,7 +337,7 @@ spec:
                           type: object
                         query:
                           description: |-
-                            The query, 1 to 4096 characters and at most 4096 bytes. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
 
                             Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
                           maxLength: 4096
@@ -358,11 +360,11 @@ spec:
                       - query
                       type: object
                     target:
-                      description: What the number is compared with. Set exactly one of value and averageValue.
+                      description: The target value of the metric. Set exactly one of value and averageValue.
                       properties:
                         averageValue:
                           description: |-
-                            Keeps the answer divided by the number of replicas at this amount: replicas = answer / averageValue, rounded up. Use it for totals, such as the requests per second of the whole workload or the length of a queue. With prometheus.perPod, the operator keeps the average of the pods at this amount.
+                            The target value for the query's result divided by the number of replicas: replicas = result / averageValue, rounded up. Use it for totals, such as the requests per second of the whole workload or the length of a queue. With prometheus.perPod, it is the target value for the average of the pods.
 
                             A quantity above 0: 100, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
                           maxLength: 32
@@ -372,7 +374,7 @@ spec:
                             rule: "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))"
                         value:
                           description: |-
-                            Keeps the answer of the query itself at this amount: the replicas change with the ratio of the answer to this amount. Use it for answers that fall when there are more replicas, such as a latency or a utilization. A total, such as the length of a queue, needs averageValue. With value, the replicas would multiply up to maxReplicas.
+                            The target value for the query's result itself: the replica count is multiplied by result / value. Use it for results that fall when there are more replicas, such as a latency or a utilization. Use averageValue for a total, such as the length of a queue. Otherwise the replica count would keep growing until it reaches maxReplicas.
 
                             A quantity above 0: 20, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
                           maxLength: 32
@@ -383,16 +385,16 @@ spec:
                       type: object
                       x-kubernetes-validations:
                       - message: >-
-                          set exactly one of value (the query's answer itself) and averageValue (the
-                          answer divided by the replicas)
+                          set exactly one of value (the query's result itself) and averageValue (the
+                          result divided by the replicas)
                         rule: has(self.value) != has(self.averageValue)
                     whenMissing:
                       description: |-
-                        What it means when the query answers with no series at all. Default Hold.
+                        How to treat a query result with no series. Default Hold.
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. The operator believes this only if Prometheus has answered and scraped targets (it has an up series) for one look-back of the query: see lookBackSeconds. It does not believe it while a scrape target that had the series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
+                        Zero: there is no load. This applies only if Prometheus has been responding, and has had an up series, for the query's whole lookback (see lookBackSeconds). It does not apply while a scrape target that supplied the query's series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
                         Ignore: the decision is made without this metric.
                       enum:
@@ -402,11 +404,11 @@ spec:
                       type: string
                     whenNaN:
                       description: |-
-                        What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is always work: it blocks scaling down, and keeps the last replica.
+                        How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as load: it blocks scaling down, and keeps the last replica.
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh series behind every selector are enough.
+                        Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector of the query has fresh series, no up series is needed.
                       enum:
                       - Hold
                       - Zero
@@ -466,7 +468,7 @@ spec:
                   x-kubernetes-validations:
                   - message: "a metric needs a source: set prometheus.query"
                     rule: has(self.prometheus)
-                  - message: "with perPod, set target.averageValue: what each pod should carry"
+                  - message: "with perPod, set target.averageValue: the target value for each pod"
                     rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)"
                 maxItems: 8
                 minItems: 1
@@ -476,7 +478,7 @@ spec:
                 x-kubernetes-list-type: map
               minReplicas:
                 default: 1
-                description: "The lowest number of replicas, whatever the metrics say: at least 1, default 1. If a person scales the target to 0, the autoscaler pauses and leaves the target at 0."
+                description: "The minimum number of replicas: at least 1, default 1. If a user scales the target to 0, the autoscaler pauses and leaves the target at 0."
                 maximum: 2147483647
                 minimum: 1
                 type: integer
@@ -487,9 +489,9 @@ spec:
 
                   Active: the operator scales the target.
 
-                  DryRun: the operator decides from the real replicas of the target, and reports the decision in the status. It writes nothing to the target. Use this mode to compare with another autoscaler that is active.
+                  DryRun: the operator computes the desired replicas from the target's actual replicas, and reports them in the status. It never writes to the target. Use this mode to compare with another autoscaler that is active.
 
-                  Paused: the operator measures nothing and decides nothing. The target keeps its replicas.
+                  Paused: the operator reads no metrics and makes no decisions. The target keeps its replicas.
                 enum:
                 - Active
                 - DryRun
@@ -557,11 +559,14 @@ spec:
               rule: "!has(self.membership) || (self.scaleTargetRef.kind == 'StatefulSet' && self.scaleTargetRef.apiVersion.startsWith('apps/'))"
           status:
             description: >-
-              What the operator measured and decided, what limits it, and when the replicas
-              may change next. Only the operator writes the status.
+              The latest readings and decisions, what limits scaling, and when the replica
+              count may change next. Only the operator writes the status.
             properties:
               asleepSince:
-                description: "Since when the target has no replicas because there is no work. Absent while it has replicas, and while a person has scaled it to 0: that is a pause."
+                description: >-
+                  When the operator scaled the target to zero because there was no work. Absent
+                  while the target has replicas, and if a user has scaled it to 0, which pauses the
+                  autoscaler.
                 format: date-time
                 type: string
               conditions:
@@ -573,7 +578,7 @@ spec:
                       format: date-time
                       type: string
                     message:
-                      description: Details of the reason, with its numbers.
+                      description: A human-readable explanation of the reason.
                       maxLength: 32768
                       type: string
                     observedGeneration:
@@ -621,41 +626,45 @@ spec:
                       type: string
                     proposal:
                       description: >-
-                        Replicas that this metric alone asks for. Absent if the metric could not be
+                        Replicas that this metric alone recommends. Absent if the metric could not be
                         read.
                       format: int32
                       type: integer
                     reading:
-                      description: "Fresh, or why the number cannot be trusted: Stale, Missing, NotANumber, TooMany, Partial or Failed."
+                      description: "The quality of the reading. Fresh means that the value can be trusted. Otherwise: Stale, Missing, NotANumber, TooMany, Partial or Failed."
                       maxLength: 63
                       minLength: 1
                       type: string
                     reason:
-                      description: "What is wrong with the reading or with the query. Examples: there was no answer in time, or the operator cannot check the age and coverage of the series."
+                      description: "What is wrong with the reading or with the query. Examples: the query timed out, or the operator cannot check the age and coverage of the series."
                       maxLength: 512
                       type: string
                     since:
-                      description: "Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods."
+                      description: "Since when the reading has been in this state. For a Fresh reading: since when the data of some pods has been missing."
                       format: date-time
                       type: string
                     target:
                       description: >-
-                        The target of the metric, as a quantity. Absent if this version of the operator
-                        does not know this kind of metric.
+                        The target value of the metric, as a quantity. Absent if this version of the
+                        operator does not know this kind of metric.
                       maxLength: 64
                       type: string
                     targetType:
                       description: |-
-                        Value: the answer of the query itself is compared with the target.
+                        What is compared with the metric's target value.
 
-                        AverageValue: the answer divided by the replicas is compared with the target. With perPod, it is the average of the measured pods. Utilization: what the pods use, in percent of what they request.
+                        Value: the query's result itself.
+
+                        AverageValue: the result divided by the replicas. With perPod, the average of the measured pods.
+
+                        Utilization: the pods' usage, in percent of their requests.
                       maxLength: 63
                       type: string
                     value:
                       description: >-
-                        The value that is compared with the target, as a quantity. With AverageValue it
-                        is already divided by the replicas. With perPod it is the average of the
-                        measured pods. Absent if there is no value.
+                        The metric's current value, as a quantity. With AverageValue it is already
+                        divided by the replicas. With perPod it is the average of the measured pods. Absent
+                        if there is no value.
                       maxLength: 64
                       type: string
                   required:
@@ -668,7 +677,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               currentReplicas:
-                description: Replicas in the spec of the target when the operator last read it.
+                description: The replica count in the spec of the target when the operator last read it.
                 format: int32
                 type: integer
               decisions:
@@ -682,22 +691,27 @@ spec:
                 type: array
               desiredReplicas:
                 description: >-
-                  Replicas that the operator decided on. They differ from currentReplicas while a
-                  change is being made, if a change is refused, or if mode is DryRun.
+                  The replica count that the operator decided on. It differs from currentReplicas
+                  while a change is in progress, if a change is rejected, or if mode is DryRun.
                 format: int32
                 type: integer
               history:
-                description: "What the operator must remember after a restart: past recommendations and changes, in a compact format."
+                description: >-
+                  Past recommendations and changes, in a compact format. The operator restores
+                  them after a restart.
                 maxLength: 12288
                 type: string
               idleSince:
-                description: Since when the target has replicas and no work. Only with minReplicas 0.
+                description: >-
+                  The time since which the target has had replicas but no work. Set only if
+                  minReplicas is 0.
                 format: date-time
                 type: string
               lastReplicas:
                 description: >-
                   Replicas of the target when this status was written. After a restart, the
-                  operator compares them with the target to notice a change that others made meanwhile.
+                  operator compares them with the target to detect a change that another writer made in
+                  the meantime.
                 format: int32
                 type: integer
               lastScaleTime:
@@ -706,45 +720,47 @@ spec:
                 type: string
               membership:
                 description: >-
-                  What the operator remembers of operations that have ended. In an operation, one
-                  member leaves or joins, or the others forget one whose pod is gone. Absent
-                  without spec.membership.
+                  The state that the operator keeps between membership operations. In an
+                  operation, one member leaves or joins, or the other members forget a member whose pod is
+                  gone. Absent without spec.membership.
                 properties:
                   abortedAt:
-                    description: When the last scale down was taken back.
+                    description: When the last scale-down was aborted.
                     format: date-time
                     type: string
                   abortedGeneration:
                     description: >-
-                      Generation of the spec when the last scale down was taken back. After an edit
-                      of the spec, the next scale down can begin.
+                      Generation of the spec when the last scale-down was aborted. After an edit of
+                      the spec, the next scale-down can begin.
                     format: int64
                     type: integer
                   aborts:
                     description: >-
-                      How many scale downs in a row were taken back. After three, no other begins
-                      until a person edits the spec or sets the annotation metricautoscaler.dev/retry.
+                      How many scale-downs in a row were aborted. After three, the operator starts no
+                      more until a user edits the spec or sets the annotation
+                      metricautoscaler.dev/retry.
                     maximum: 2147483647
                     minimum: 0
                     type: integer
                   agreed:
                     description: >-
-                      How many members the cluster had when they last listed each other. A member
-                      that is being removed does not count. If the target has fewer replicas than this,
+                      The member count when all members last agreed on the member list. A member that
+                      is being removed does not count. If the target has fewer replicas than this,
                       members were removed without a drain.
                     format: int32
                     type: integer
                   forgotten:
                     description: >-
-                      Names in the annotation metricautoscaler.dev/forget that have had their effect.
-                      Each name works once. To repeat it, remove the name and add it again.
+                      The member names in the annotation metricautoscaler.dev/forget that the
+                      operator has already processed. It processes each name only once. To have a member
+                      forgotten again, remove its name from the annotation and add it again.
                     items:
                       maxLength: 1024
                       type: string
                     maxItems: 32
                     type: array
                   goal:
-                    description: The number of replicas that the operator moves to, one member after the other.
+                    description: The replica count that the operator is scaling to, one member at a time.
                     format: int32
                     type: integer
                   lastId:
@@ -758,8 +774,8 @@ spec:
                   unrepaired:
                     description: >-
                       Ordinals of members that were forgotten while other members were down. The
-                      cluster may still assign data to them. So the operator makes the others forget them
-                      again when no member is down.
+                      cluster may still assign data to them, so the operator repeats the forget request
+                      once no member is down.
                     items:
                       format: int32
                       type: integer
@@ -768,19 +784,20 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no
-                  change waits, or if the end of the wait is unknown.
+                  The earliest time at which a delayed change can be made. Absent if no change is
+                  delayed, or if the end of the delay is unknown.
                 format: date-time
                 type: string
               notReadySince:
                 description: >-
-                  Since when the count of Ready replicas has been too low and not rising. The
-                  summary says why. Absent for the first two minutes.
+                  The time since which too few replicas have been Ready, without their number
+                  rising. status.summary gives the cause. This field is absent for the first two
+                  minutes.
                 format: date-time
                 type: string
               observedAt:
                 description: >-
-                  When the operator observed what this status says. It writes the status when
+                  When the operator observed the state in this status. It writes the status when
                   something changes, not at every evaluation.
                 format: date-time
                 type: string
@@ -789,14 +806,14 @@ spec:
                 format: int64
                 type: integer
               operation:
-                description: "The operation that is under way: one member leaves, joins or is forgotten. Absent if there is none."
+                description: "The membership operation in progress: one member is leaving, joining or being forgotten. Absent if there is none."
                 properties:
                   began:
                     description: When the operation began.
                     format: date-time
                     type: string
                   doing:
-                    description: What the operator does and what it waits for, in one sentence.
+                    description: What the operator is doing and what it is waiting for, in one sentence.
                     maxLength: 1024
                     type: string
                   id:
@@ -808,7 +825,7 @@ spec:
                     maxLength: 63
                     type: string
                   member:
-                    description: The member, by its name in the cluster.
+                    description: The member's name in the cluster.
                     maxLength: 1024
                     type: string
                   phase:
@@ -840,9 +857,9 @@ spec:
                 type: object
               readiness:
                 description: >-
-                  The peak number of Ready replicas, and since when there have been fewer. With
-                  it the operator tells broken replicas from new ones, also after a restart. In a
-                  compact format, and only with a value target.
+                  The peak number of Ready replicas, and since when there have been fewer, in a
+                  compact format. The operator uses it to distinguish broken replicas from new ones,
+                  even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
                 type: string
               sources:
@@ -856,19 +873,19 @@ spec:
                 maxItems: 8
                 type: array
               summary:
-                description: The state in one sentence.
+                description: The state of the autoscaler in one sentence.
                 maxLength: 1024
                 type: string
               targetUID:
                 description: >-
                   UID of the target that the history belongs to. If the target is deleted and
-                  created again, a new history begins.
+                  recreated, a new history begins.
                 maxLength: 128
                 type: string
               targets:
                 description: >-
-                  Each metric as value/target, such as 173/100 (avg). kubectl get shows it as a
-                  column.
+                  The current value and the target value of each metric, such as 173/100 (avg).
+                  kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
             type: object
@@ -890,24 +907,24 @@ spec:
       name: Target
       type: string
     - description: >-
-        Each metric as value/target. (avg) means per replica or per pod. A metric that
-        could not be read shows its state, such as <Missing>.
+        The current value and the target value of each metric. (avg) means per replica
+        or per pod. A metric that could not be read shows its state, such as <Missing>.
       jsonPath: .status.targets
       name: Targets
       type: string
-    - description: Lowest number of replicas.
+    - description: Minimum number of replicas.
       jsonPath: .spec.minReplicas
       name: Min
       type: integer
-    - description: Highest number of replicas.
+    - description: Maximum number of replicas.
       jsonPath: .spec.maxReplicas
       name: Max
       type: integer
-    - description: Replicas in the spec of the target when the operator last read it.
+    - description: The replica count in the spec of the target when the operator last read it.
       jsonPath: .status.currentReplicas
       name: Replicas
       type: integer
-    - description: Replicas that the operator decided on.
+    - description: The replica count that the operator decided on.
       jsonPath: .status.desiredReplicas
       name: Desired
       type: integer
@@ -915,20 +932,20 @@ spec:
       jsonPath: .spec.mode
       name: Mode
       type: string
-    - description: Whether the autoscaler can do its work.
+    - description: Whether the autoscaler is working.
       jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
-    - description: Time since it was created.
+    - description: Time since the autoscaler was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Reason of the condition Ready.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=='Ready')].reason
       name: Reason
       priority: 1
       type: string
-    - description: "Reason of the condition ScalingLimited: why the replicas differ from what the metrics ask for."
+    - description: "Reason of the ScalingLimited condition: why the replica count differs from what the metrics recommend."
       jsonPath: .status.conditions[?(@.type=='ScalingLimited')].reason
       name: Limit
       priority: 1
@@ -936,23 +953,25 @@ spec:
     name: v1beta1
     schema:
       openAPIV3Schema:
-        description: "Keeps the number of replicas of one workload in step with its metrics: PromQL queries, and those of a HorizontalPodAutoscaler."
+        description: >-
+          Scales one workload based on PromQL queries, or on the metrics of a
+          HorizontalPodAutoscaler.
         properties:
           spec:
-            description: The workload to scale, the limits, and the metrics that decide.
+            description: The workload to scale, its replica limits, and the metrics to scale on.
             properties:
               behavior:
                 description: |-
-                  How fast the replicas may change. The shape, bounds and defaults are those of a HorizontalPodAutoscaler (autoscaling/v2), so you can copy this part from one. Fractions must be quoted here.
+                  Limits on how fast the replica count may change. The fields, bounds and defaults are those of a HorizontalPodAutoscaler (autoscaling/v2), so you can copy this section from one. Unlike there, a fraction must be written in quotes, such as "0.05".
 
-                  Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling down: only after the metrics have asked for it for 300 seconds.
+                  Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling down: only after the metrics have recommended fewer replicas for 300 seconds.
                 properties:
                   scaleDown:
                     description: "Rules for scaling down. Default: a stabilization window of 300 seconds, and at most 100 percent in 15 seconds."
                     properties:
                       policies:
                         description: |-
-                          How much the replicas may change within a period: 1 to 16 policies. Without this field, the default of scaleUp or scaleDown applies.
+                          Limits on how much the replica count may change within a period: 1 to 16 policies. If this field is omitted, the default policies for this direction apply.
 
                           Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
                         items:
@@ -963,7 +982,9 @@ spec:
                               minimum: 1
                               type: integer
                             type:
-                              description: "What value means: a number of pods (Pods), or a percentage of the replicas at the start of the period (Percent)."
+                              description: >-
+                                The unit of the value field. Pods means a number of pods. Percent means a
+                                percentage of the replicas at the start of the period.
                               enum:
                               - Pods
                               - Percent
@@ -985,7 +1006,7 @@ spec:
                           rule: size(self) > 0
                       selectPolicy:
                         description: |-
-                          Which policy counts if there are several. Default Max.
+                          Which policy applies if there are several. Default Max.
 
                           Max: the policy that allows the largest change.
 
@@ -998,12 +1019,12 @@ spec:
                         - Disabled
                         type: string
                       stabilizationWindowSeconds:
-                        description: "How long a recommendation counts, in seconds: 0 to 3600. A recommendation is the number of replicas that the metrics asked for at one evaluation. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
+                        description: "Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
                         maximum: 3600
                         minimum: 0
                         type: integer
                       tolerance:
-                        description: "How far a metric may be from its target value without a change in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
+                        description: "How far a metric may deviate from its target value before the workload scales in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
                         maxLength: 32
                         x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
@@ -1015,7 +1036,7 @@ spec:
                     properties:
                       policies:
                         description: |-
-                          How much the replicas may change within a period: 1 to 16 policies. Without this field, the default of scaleUp or scaleDown applies.
+                          Limits on how much the replica count may change within a period: 1 to 16 policies. If this field is omitted, the default policies for this direction apply.
 
                           Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
                         items:
@@ -1026,7 +1047,9 @@ spec:
                               minimum: 1
                               type: integer
                             type:
-                              description: "What value means: a number of pods (Pods), or a percentage of the replicas at the start of the period (Percent)."
+                              description: >-
+                                The unit of the value field. Pods means a number of pods. Percent means a
+                                percentage of the replicas at the start of the period.
                               enum:
                               - Pods
                               - Percent
@@ -1048,7 +1071,7 @@ spec:
                           rule: size(self) > 0
                       selectPolicy:
                         description: |-
-                          Which policy counts if there are several. Default Max.
+                          Which policy applies if there are several. Default Max.
 
                           Max: the policy that allows the largest change.
 
@@ -1061,12 +1084,12 @@ spec:
                         - Disabled
                         type: string
                       stabilizationWindowSeconds:
-                        description: "How long a recommendation counts, in seconds: 0 to 3600. A recommendation is the number of replicas that the metrics asked for at one evaluation. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
+                        description: "Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown."
                         maximum: 3600
                         minimum: 0
                         type: integer
                       tolerance:
-                        description: "How far a metric may be from its target value without a change in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
+                        description: "How far a metric may deviate from its target value before the workload scales in this direction, as a fraction of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: \"0.05\", or write 50m. Default 0.1."
                         maxLength: 32
                         x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
@@ -1075,26 +1098,26 @@ spec:
                     type: object
                 type: object
               cooldown:
-                description: "A waiting time after each change of the replicas. Default: none."
+                description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
                   scaleDownSeconds:
-                    description: "After any change of the replicas, the target does not scale down for this many seconds: 0 to 86400, default 0. Changes by hand count too."
+                    description: "After any change of the replica count, the target does not scale down for this many seconds: 0 to 86400, default 0. Manual scaling also starts the cooldown."
                     maximum: 86400
                     minimum: 0
                     type: integer
                   scaleToZeroSeconds:
-                    description: "Only with minReplicas 0: the last replica goes when there has been no work for this many seconds: 0 to 86400. Default: 300, or the stabilization window for scaling down if that is longer."
+                    description: "Seconds without work before the target is scaled to zero: 0 to 86400. Applies only with minReplicas 0. Default: 300, or the scale-down stabilization window if that is longer."
                     maximum: 86400
                     minimum: 0
                     type: integer
                   scaleUpSeconds:
-                    description: "After a scale up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Changes by hand count too."
+                    description: "After a scale-up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Manual scaling also starts the cooldown."
                     maximum: 86400
                     minimum: 0
                     type: integer
                 type: object
               fallback:
-                description: "A minimum number of replicas that applies when no metric could be read for some time. Default: none, so the replicas are held."
+                description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
                   afterSeconds:
                     description: "Seconds without any readable metric after which the fallback applies: 1 to 86400."
@@ -1102,7 +1125,7 @@ spec:
                     minimum: 1
                     type: integer
                   minReplicas:
-                    description: "The lowest number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps them."
+                    description: "The minimum number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps them."
                     maximum: 2147483647
                     minimum: 1
                     type: integer
@@ -1112,20 +1135,20 @@ spec:
                 type: object
               intervalSeconds:
                 default: 15
-                description: "Seconds from one evaluation to the next: 1 to 3600, default 15. The operator has its own minimum (--min-interval, 5 seconds by default). It raises a shorter interval to this minimum, and the status says so. An interval shorter than the scrape interval of the metrics has no advantage."
+                description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
                 maximum: 3600
                 minimum: 1
                 type: integer
               maxReplicas:
-                description: The highest number of replicas, whatever the metrics say. At least minReplicas.
+                description: The maximum number of replicas. Must be at least minReplicas.
                 maximum: 2147483647
                 minimum: 1
                 type: integer
               membership:
                 description: |-
-                  For a StatefulSet whose pods are members of a cluster, such as brokers. The operator then changes the cluster by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replicas are changed at once.
+                  Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
 
-                  An edit of this field takes back a leave or join that is under way, if that is still possible.
+                  Editing this field aborts a leave or join that is in progress, if that is still possible.
 
                   Example: `{profileName: vernemq}`
                 properties:
@@ -1146,7 +1169,7 @@ spec:
                 type: object
               metrics:
                 description: |-
-                  The metrics that decide, at most 8 of them. Each metric proposes a number of replicas, and the largest proposal wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default: the CPU of the pods, at 80 percent of what they request.
+                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default: the CPU of the pods, at 80 percent of what they request.
 
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
@@ -1157,7 +1180,11 @@ spec:
                   type: object
                   properties:
                     activationValue:
-                      description: "Only with minReplicas 0: the target sleeps while this metric is at or below this amount, and wakes when it is above. It is compared with the whole answer, not with an average. A quantity of 0 or above. Default 0."
+                      description: >-
+                        The threshold for scaling from zero. It applies only if minReplicas is 0. The
+                        target stays at zero while this metric is at or below the threshold, and scales up
+                        when the metric is above it. The threshold is compared with the whole result,
+                        not with an average. A quantity of 0 or above. Default 0.
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
@@ -1181,16 +1208,16 @@ spec:
                           maxLength: 253
                           minLength: 1
                         target:
-                          description: What the containers should use.
+                          description: The target usage of the containers.
                           type: object
                           properties:
                             averageUtilization:
-                              description: "Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container needs a request."
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
                               type: integer
                               maximum: 2147483647
                               minimum: 1
                             averageValue:
-                              description: "What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1198,14 +1225,14 @@ spec:
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             type:
-                              description: "Optional. It matters only if an object metric sets both value and averageValue: it then chooses one."
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
                               type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
                             value:
-                              description: "The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1218,12 +1245,16 @@ spec:
                           - required:
                             - averageValue
                         targetAverageUtilization:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: integer
                           minimum: -2147483648
                           maximum: 2147483647
                         targetAverageValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
                       required:
@@ -1241,7 +1272,7 @@ spec:
 
                         Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
 
-                        Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once, and the metric is trusted to wake the target. A failed query or a warning still blocks scaling down.
+                        Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once. The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a warning, still blocks scaling down.
                       type: string
                       enum:
                       - Enabled
@@ -1254,11 +1285,11 @@ spec:
                       type: object
                       properties:
                         metric:
-                          description: Which metric.
+                          description: The metric's name and selector.
                           type: object
                           properties:
                             name:
-                              description: Its name.
+                              description: Name of the metric.
                               type: string
                               maxLength: 253
                               minLength: 1
@@ -1266,7 +1297,7 @@ spec:
                               - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                                 message: name must not contain '/' or '%', and must not be '.' or '..'
                             selector:
-                              description: "Which of its series, by their labels. Default: all."
+                              description: "A label selector for the metric's series. Default: all series."
                               type: object
                               properties:
                                 matchExpressions:
@@ -1280,7 +1311,7 @@ spec:
                                         type: string
                                         maxLength: 253
                                       operator:
-                                        description: How its value is compared.
+                                        description: How the label's value is compared.
                                         type: string
                                         enum:
                                         - In
@@ -1308,16 +1339,16 @@ spec:
                           required:
                           - name
                         target:
-                          description: "What the sum of its values should be: value (in total) or averageValue (for each replica)."
+                          description: "The target value for the sum of the metric's values: value (in total) or averageValue (for each replica)."
                           type: object
                           properties:
                             averageUtilization:
-                              description: "Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container needs a request."
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
                               type: integer
                               maximum: 2147483647
                               minimum: 1
                             averageValue:
-                              description: "What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1325,14 +1356,14 @@ spec:
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             type:
-                              description: "Optional. It matters only if an object metric sets both value and averageValue: it then chooses one."
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
                               type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
                             value:
-                              description: "The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1345,18 +1376,26 @@ spec:
                           - required:
                             - value
                         metricName:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: string
                           maxLength: 253
                         metricSelector:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         targetAverageValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
                         targetValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
                       required: []
                       not:
@@ -1375,12 +1414,12 @@ spec:
                         messageExpression: "'write metric: {name: %s%s} and target: {averageValue: ...} or target: {value: ...}; metricName, metricSelector, targetAverageValue and targetValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.metricSelector) ? ', selector: ...' : ''])"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
                     maxSampleAgeSeconds:
-                      description: "The highest allowed age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample does not count. Default: 180 for CPU and memory, 600 for the others. A query has this field inside prometheus."
+                      description: "The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus."
                       type: integer
                       maximum: 86400
                       minimum: 1
                     name:
-                      description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: made from what is measured, such as cpu."
+                      description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: derived from the source, such as cpu."
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:
@@ -1393,7 +1432,7 @@ spec:
                       type: object
                       properties:
                         describedObject:
-                          description: The object, in the same namespace.
+                          description: The object that the metric describes, in the same namespace.
                           type: object
                           properties:
                             apiVersion:
@@ -1417,11 +1456,11 @@ spec:
                           - kind
                           - name
                         metric:
-                          description: Which metric of it.
+                          description: The metric's name and selector.
                           type: object
                           properties:
                             name:
-                              description: Its name.
+                              description: Name of the metric.
                               type: string
                               maxLength: 253
                               minLength: 1
@@ -1429,7 +1468,7 @@ spec:
                               - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                                 message: name must not contain '/' or '%', and must not be '.' or '..'
                             selector:
-                              description: "Which of its series, by their labels. Default: all."
+                              description: "A label selector for the metric's series. Default: all series."
                               type: object
                               properties:
                                 matchExpressions:
@@ -1443,7 +1482,7 @@ spec:
                                         type: string
                                         maxLength: 253
                                       operator:
-                                        description: How its value is compared.
+                                        description: How the label's value is compared.
                                         type: string
                                         enum:
                                         - In
@@ -1471,16 +1510,16 @@ spec:
                           required:
                           - name
                         target:
-                          description: "What the metric should be: value (in total) or averageValue (for each replica)."
+                          description: "The target value: value (in total) or averageValue (for each replica)."
                           type: object
                           properties:
                             averageUtilization:
-                              description: "Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container needs a request."
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
                               type: integer
                               maximum: 2147483647
                               minimum: 1
                             averageValue:
-                              description: "What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1488,14 +1527,14 @@ spec:
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             type:
-                              description: "Optional. It matters only if an object metric sets both value and averageValue: it then chooses one."
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
                               type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
                             value:
-                              description: "The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: false
                               maxLength: 32
                               minimum: 0
@@ -1503,15 +1542,21 @@ spec:
                                 ^0$|^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             apiVersion:
-                              description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
                               type: string
                               maxLength: 253
                             kind:
-                              description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
                               type: string
                               maxLength: 253
                             name:
-                              description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
                               type: string
                               maxLength: 253
                           anyOf:
@@ -1522,18 +1567,26 @@ spec:
                           - required:
                             - kind
                         metricName:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: string
                           maxLength: 253
                         selector:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         averageValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
                         targetValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
                       required: []
                       not:
@@ -1559,11 +1612,11 @@ spec:
                       type: object
                       properties:
                         metric:
-                          description: Which metric.
+                          description: The metric's name and selector.
                           type: object
                           properties:
                             name:
-                              description: Its name.
+                              description: Name of the metric.
                               type: string
                               maxLength: 253
                               minLength: 1
@@ -1571,7 +1624,7 @@ spec:
                               - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                                 message: name must not contain '/' or '%', and must not be '.' or '..'
                             selector:
-                              description: "Which of its series, by their labels. Default: all."
+                              description: "A label selector for the metric's series. Default: all series."
                               type: object
                               properties:
                                 matchExpressions:
@@ -1585,7 +1638,7 @@ spec:
                                         type: string
                                         maxLength: 253
                                       operator:
-                                        description: How its value is compared.
+                                        description: How the label's value is compared.
                                         type: string
                                         enum:
                                         - In
@@ -1613,16 +1666,16 @@ spec:
                           required:
                           - name
                         target:
-                          description: "What each pod should carry: set averageValue."
+                          description: "The target value for each pod: set averageValue."
                           type: object
                           properties:
                             averageUtilization:
-                              description: "Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container needs a request."
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
                               type: integer
                               maximum: 2147483647
                               minimum: 1
                             averageValue:
-                              description: "What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1630,14 +1683,14 @@ spec:
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             type:
-                              description: "Optional. It matters only if an object metric sets both value and averageValue: it then chooses one."
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
                               type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
                             value:
-                              description: "The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1648,15 +1701,21 @@ spec:
                           - required:
                             - averageValue
                         metricName:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: string
                           maxLength: 253
                         selector:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         targetAverageValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
                       required: []
                       not:
@@ -1682,21 +1741,21 @@ spec:
                           maximum: 86400
                           minimum: 1
                         maxSampleAgeSeconds:
-                          description: "The highest allowed age of the newest sample behind the query, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the look-back of the query (see lookBackSeconds)."
+                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds)."
                           type: integer
                           maximum: 86400
                           minimum: 1
                         perPod:
                           description: |-
-                            Set this if the query answers with one series for each pod. Two labels of the series name the pod. Without perPod, the answer must be one number.
+                            Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without perPod, the result must be one number.
 
-                            Pods of other workloads do not count. For a pod that has not started or has no series, the operator assumes the value that makes the change smaller. Before a scale down, a pod that is younger than the range of the query counts as exactly at averageValue.
+                            Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
                           type: object
                           properties:
                             namespaceLabel:
-                              description: "Label with the namespace of the pod. It is needed because the pods of a StatefulSet have the same names in every namespace. Default: namespace."
+                              description: "Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods with the same name. Default: namespace."
                               type: string
                               maxLength: 128
                               x-kubernetes-validations:
@@ -1711,7 +1770,7 @@ spec:
                                 message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
                         query:
                           description: |-
-                            The query, 1 to 4096 characters and at most 4096 bytes. The answer must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
 
                             Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
                           type: string
@@ -1719,7 +1778,7 @@ spec:
                           minLength: 1
                         series:
                           description: |-
-                            Labels that pick one series of an answer that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must answer with one series.
+                            Labels that select one series from a result that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must return one series.
 
                             Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
                           type: object
@@ -1729,7 +1788,7 @@ spec:
                             type: string
                             maxLength: 1024
                         source:
-                          description: "Name of the source to ask, such as team-a. The administrator lists the sources, and says which namespaces may use each. Without this field, the operator asks the source named default: the Prometheus that it was installed with."
+                          description: "Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use each. Without this field, the operator queries the source named default: the Prometheus that it was installed with."
                           type: string
                           maxLength: 63
                           x-kubernetes-validations:
@@ -1744,7 +1803,7 @@ spec:
                         message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
                     resource:
                       description: |-
-                        CPU or memory of the pods, from metrics-server. averageUtilization compares their use with what they request. averageValue compares their average use with an amount.
+                        CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests. averageValue compares their average usage with a quantity.
 
                         Example: `{name: cpu, target: {averageUtilization: 60}}`
                       type: object
@@ -1755,16 +1814,16 @@ spec:
                           maxLength: 253
                           minLength: 1
                         target:
-                          description: What the pods should use.
+                          description: The target usage of the pods.
                           type: object
                           properties:
                             averageUtilization:
-                              description: "Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container needs a request."
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
                               type: integer
                               maximum: 2147483647
                               minimum: 1
                             averageValue:
-                              description: "What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1772,14 +1831,14 @@ spec:
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
                             type:
-                              description: "Optional. It matters only if an object metric sets both value and averageValue: it then chooses one."
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
                               type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
                             value:
-                              description: "The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
                               maxLength: 32
                               minimum: 0
@@ -1792,12 +1851,16 @@ spec:
                           - required:
                             - averageValue
                         targetAverageUtilization:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           type: integer
                           minimum: -2147483648
                           maximum: 2147483647
                         targetAverageValue:
-                          description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
                       required:
@@ -1810,13 +1873,13 @@ spec:
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
                     target:
                       description: >-
-                        What the answer of the PromQL query is compared with. Set exactly one of value
+                        The target value for the result of the PromQL query. Set exactly one of value
                         and averageValue. Other types of metric have their own, nested target field.
                       type: object
                       properties:
                         averageValue:
                           description: |-
-                            Keeps the answer divided by the number of replicas at this amount: replicas = answer / averageValue, rounded up. Use it for totals, such as the requests per second of the whole workload or the length of a queue. With prometheus.perPod, the operator keeps the average of the pods at this amount.
+                            The target value for the query's result divided by the number of replicas: replicas = result / averageValue, rounded up. Use it for totals, such as the requests per second of the whole workload or the length of a queue. With prometheus.perPod, it is the target value for the average of the pods.
 
                             A quantity above 0: 100, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
                           maxLength: 32
@@ -1826,7 +1889,7 @@ spec:
                             message: "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")"
                         value:
                           description: |-
-                            Keeps the answer of the query itself at this amount: the replicas change with the ratio of the answer to this amount. Use it for answers that fall when there are more replicas, such as a latency or a utilization. A total, such as the length of a queue, needs averageValue. With value, the replicas would multiply up to maxReplicas.
+                            The target value for the query's result itself: the replica count is multiplied by result / value. Use it for results that fall when there are more replicas, such as a latency or a utilization. Use averageValue for a total, such as the length of a queue. Otherwise the replica count would keep growing until it reaches maxReplicas.
 
                             A quantity above 0: 20, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
                           maxLength: 32
@@ -1837,12 +1900,12 @@ spec:
                       x-kubernetes-validations:
                       - rule: has(self.value) != has(self.averageValue)
                         message: >-
-                          set exactly one of value (the query's answer itself) and averageValue (the
-                          answer divided by the replicas)
+                          set exactly one of value (the query's result itself) and averageValue (the
+                          result divided by the replicas)
                     type:
                       description: >-
-                        Optional, as a HorizontalPodAutoscaler has it. It must agree with the field
-                        that is set, such as resource.
+                        The type of the source, as in a HorizontalPodAutoscaler. Optional. It must
+                        match the field that is set, such as resource.
                       type: string
                       enum:
                       - Prometheus
@@ -1853,11 +1916,11 @@ spec:
                       - External
                     whenMissing:
                       description: |-
-                        What it means when there is no result at all: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero, and an adapter's 0 is no work.
+                        How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero, and a 0 from an adapter means that there is no work.
 
-                        Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, an adapter's 0 keeps the last replica too.
+                        Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, a 0 from an adapter also keeps the last replica.
 
-                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had the series is down, or a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
+                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that supplied the query's series is down, or while a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
                         Ignore: the decision is made without this metric.
                       type: string
@@ -1867,11 +1930,11 @@ spec:
                       - Ignore
                     whenNaN:
                       description: |-
-                        What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is always work: it blocks scaling down, and keeps the last replica.
+                        How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as load: it blocks scaling down, and keeps the last replica.
 
                         Hold: the load is unknown, so the target does not scale down.
 
-                        Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh series behind every selector are enough.
+                        Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector of the query has fresh series, no up series is needed.
                       type: string
                       enum:
                       - Hold
@@ -1889,12 +1952,12 @@ spec:
                       put target beside prometheus; for other types of metric put it inside, as in
                       resource.target
                   - rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
-                    message: "with perPod, set target.averageValue: what each pod should carry"
+                    message: "with perPod, set target.averageValue: the target value for each pod"
                   - rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"
                     message: for a query, put maxSampleAgeSeconds inside prometheus
                     fieldPath: .maxSampleAgeSeconds
                   - rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
-                    message: "a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod"
+                    message: "a per-pod metric cannot wake a target: activationValue is for external, object and queries without perPod"
                     fieldPath: .activationValue
                   - rule: "!has(self.dataChecks) || has(self.prometheus)"
                     message: dataChecks is only for a PromQL query
@@ -1906,11 +1969,11 @@ spec:
               minReplicas:
                 default: 1
                 description: |-
-                  The lowest number of replicas, whatever the metrics say. Default 1.
+                  The minimum number of replicas. Default 1.
 
-                  0: the target sleeps while there is no work, and wakes when a metric is above its activationValue. This needs a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so it is for queues and the like.
+                  0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. This needs a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.
 
-                  If a person scales the target to 0, the autoscaler pauses and leaves the target at 0.
+                  If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
                 maximum: 2147483647
                 minimum: 0
                 type: integer
@@ -1921,9 +1984,9 @@ spec:
 
                   Active: the operator scales the target.
 
-                  DryRun: the operator decides from the real replicas of the target, and reports the decision in the status. It writes nothing to the target. Use this mode to compare with another autoscaler that is active.
+                  DryRun: the operator computes the desired replicas from the target's actual replicas, and reports them in the status. It never writes to the target. Use this mode to compare with another autoscaler that is active.
 
-                  Paused: the operator measures nothing and decides nothing. The target keeps its replicas.
+                  Paused: the operator reads no metrics and makes no decisions. The target keeps its replicas.
                 enum:
                 - Active
                 - DryRun
@@ -1975,7 +2038,9 @@ spec:
                 - message: "scaleTargetRef is immutable: create a new MetricAutoscaler instead"
                   rule: self == oldSelf
               targetCPUUtilizationPercentage:
-                description: "Only in a HorizontalPodAutoscaler. An older name: refused with what to write instead."
+                description: >-
+                  Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                  message that shows what to write instead.
                 type: integer
                 minimum: -2147483648
                 maximum: 2147483647
@@ -1997,12 +2062,12 @@ spec:
               message: "membership is only for a StatefulSet: its pods have an order, and the highest one is the member that leaves"
               rule: "!has(self.membership) || (self.scaleTargetRef.kind == 'StatefulSet' && self.scaleTargetRef.apiVersion.startsWith('apps/'))"
             - rule: "!has(self.membership) || self.minReplicas > 0"
-              message: "with membership the last member stays: minReplicas must be at least 1"
+              message: "with membership the last member cannot leave: minReplicas must be at least 1"
               fieldPath: .minReplicas
             - rule: >-
                 self.minReplicas > 0 || (has(self.metrics) && self.metrics.exists(m,
                 has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))
-              message: "with minReplicas 0 a metric must be able to wake the target: external, object, or prometheus without perPod; the others tell nothing without pods"
+              message: "with minReplicas 0 a metric must be able to wake the target: external, object, or prometheus without perPod; the other types have no value without pods"
               fieldPath: .minReplicas
             - rule: >-
                 self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) ||
@@ -2012,11 +2077,14 @@ spec:
               fieldPath: .behavior.scaleUp.selectPolicy
           status:
             description: >-
-              What the operator measured and decided, what limits it, and when the replicas
-              may change next. Only the operator writes the status.
+              The latest readings and decisions, what limits scaling, and when the replica
+              count may change next. Only the operator writes the status.
             properties:
               asleepSince:
-                description: "Since when the target has no replicas because there is no work. Absent while it has replicas, and while a person has scaled it to 0: that is a pause."
+                description: >-
+                  When the operator scaled the target to zero because there was no work. Absent
+                  while the target has replicas, and if a user has scaled it to 0, which pauses the
+                  autoscaler.
                 format: date-time
                 type: string
               conditions:
@@ -2028,7 +2096,7 @@ spec:
                       format: date-time
                       type: string
                     message:
-                      description: Details of the reason, with its numbers.
+                      description: A human-readable explanation of the reason.
                       maxLength: 32768
                       type: string
                     observedGeneration:
@@ -2076,41 +2144,45 @@ spec:
                       type: string
                     proposal:
                       description: >-
-                        Replicas that this metric alone asks for. Absent if the metric could not be
+                        Replicas that this metric alone recommends. Absent if the metric could not be
                         read.
                       format: int32
                       type: integer
                     reading:
-                      description: "Fresh, or why the number cannot be trusted: Stale, Missing, NotANumber, TooMany, Partial or Failed."
+                      description: "The quality of the reading. Fresh means that the value can be trusted. Otherwise: Stale, Missing, NotANumber, TooMany, Partial or Failed."
                       maxLength: 63
                       minLength: 1
                       type: string
                     reason:
-                      description: "What is wrong with the reading or with the query. Examples: there was no answer in time, or the operator cannot check the age and coverage of the series."
+                      description: "What is wrong with the reading or with the query. Examples: the query timed out, or the operator cannot check the age and coverage of the series."
                       maxLength: 512
                       type: string
                     since:
-                      description: "Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods."
+                      description: "Since when the reading has been in this state. For a Fresh reading: since when the data of some pods has been missing."
                       format: date-time
                       type: string
                     target:
                       description: >-
-                        The target of the metric, as a quantity. Absent if this version of the operator
-                        does not know this kind of metric.
+                        The target value of the metric, as a quantity. Absent if this version of the
+                        operator does not know this kind of metric.
                       maxLength: 64
                       type: string
                     targetType:
                       description: |-
-                        Value: the answer of the query itself is compared with the target.
+                        What is compared with the metric's target value.
 
-                        AverageValue: the answer divided by the replicas is compared with the target. With perPod, it is the average of the measured pods. Utilization: what the pods use, in percent of what they request.
+                        Value: the query's result itself.
+
+                        AverageValue: the result divided by the replicas. With perPod, the average of the measured pods.
+
+                        Utilization: the pods' usage, in percent of their requests.
                       maxLength: 63
                       type: string
                     value:
                       description: >-
-                        The value that is compared with the target, as a quantity. With AverageValue it
-                        is already divided by the replicas. With perPod it is the average of the
-                        measured pods. Absent if there is no value.
+                        The metric's current value, as a quantity. With AverageValue it is already
+                        divided by the replicas. With perPod it is the average of the measured pods. Absent
+                        if there is no value.
                       maxLength: 64
                       type: string
                     type:
@@ -2139,7 +2211,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               currentReplicas:
-                description: Replicas in the spec of the target when the operator last read it.
+                description: The replica count in the spec of the target when the operator last read it.
                 format: int32
                 type: integer
               decisions:
@@ -2153,22 +2225,27 @@ spec:
                 type: array
               desiredReplicas:
                 description: >-
-                  Replicas that the operator decided on. They differ from currentReplicas while a
-                  change is being made, if a change is refused, or if mode is DryRun.
+                  The replica count that the operator decided on. It differs from currentReplicas
+                  while a change is in progress, if a change is rejected, or if mode is DryRun.
                 format: int32
                 type: integer
               history:
-                description: "What the operator must remember after a restart: past recommendations and changes, in a compact format."
+                description: >-
+                  Past recommendations and changes, in a compact format. The operator restores
+                  them after a restart.
                 maxLength: 12288
                 type: string
               idleSince:
-                description: Since when the target has replicas and no work. Only with minReplicas 0.
+                description: >-
+                  The time since which the target has had replicas but no work. Set only if
+                  minReplicas is 0.
                 format: date-time
                 type: string
               lastReplicas:
                 description: >-
                   Replicas of the target when this status was written. After a restart, the
-                  operator compares them with the target to notice a change that others made meanwhile.
+                  operator compares them with the target to detect a change that another writer made in
+                  the meantime.
                 format: int32
                 type: integer
               lastScaleTime:
@@ -2177,45 +2254,47 @@ spec:
                 type: string
               membership:
                 description: >-
-                  What the operator remembers of operations that have ended. In an operation, one
-                  member leaves or joins, or the others forget one whose pod is gone. Absent
-                  without spec.membership.
+                  The state that the operator keeps between membership operations. In an
+                  operation, one member leaves or joins, or the other members forget a member whose pod is
+                  gone. Absent without spec.membership.
                 properties:
                   abortedAt:
-                    description: When the last scale down was taken back.
+                    description: When the last scale-down was aborted.
                     format: date-time
                     type: string
                   abortedGeneration:
                     description: >-
-                      Generation of the spec when the last scale down was taken back. After an edit
-                      of the spec, the next scale down can begin.
+                      Generation of the spec when the last scale-down was aborted. After an edit of
+                      the spec, the next scale-down can begin.
                     format: int64
                     type: integer
                   aborts:
                     description: >-
-                      How many scale downs in a row were taken back. After three, no other begins
-                      until a person edits the spec or sets the annotation metricautoscaler.dev/retry.
+                      How many scale-downs in a row were aborted. After three, the operator starts no
+                      more until a user edits the spec or sets the annotation
+                      metricautoscaler.dev/retry.
                     maximum: 2147483647
                     minimum: 0
                     type: integer
                   agreed:
                     description: >-
-                      How many members the cluster had when they last listed each other. A member
-                      that is being removed does not count. If the target has fewer replicas than this,
+                      The member count when all members last agreed on the member list. A member that
+                      is being removed does not count. If the target has fewer replicas than this,
                       members were removed without a drain.
                     format: int32
                     type: integer
                   forgotten:
                     description: >-
-                      Names in the annotation metricautoscaler.dev/forget that have had their effect.
-                      Each name works once. To repeat it, remove the name and add it again.
+                      The member names in the annotation metricautoscaler.dev/forget that the
+                      operator has already processed. It processes each name only once. To have a member
+                      forgotten again, remove its name from the annotation and add it again.
                     items:
                       maxLength: 1024
                       type: string
                     maxItems: 32
                     type: array
                   goal:
-                    description: The number of replicas that the operator moves to, one member after the other.
+                    description: The replica count that the operator is scaling to, one member at a time.
                     format: int32
                     type: integer
                   lastId:
@@ -2229,8 +2308,8 @@ spec:
                   unrepaired:
                     description: >-
                       Ordinals of members that were forgotten while other members were down. The
-                      cluster may still assign data to them. So the operator makes the others forget them
-                      again when no member is down.
+                      cluster may still assign data to them, so the operator repeats the forget request
+                      once no member is down.
                     items:
                       format: int32
                       type: integer
@@ -2239,19 +2318,20 @@ spec:
                 type: object
               nextChangeTime:
                 description: >-
-                  The earliest time at which a change that now waits can be made. Absent if no
-                  change waits, or if the end of the wait is unknown.
+                  The earliest time at which a delayed change can be made. Absent if no change is
+                  delayed, or if the end of the delay is unknown.
                 format: date-time
                 type: string
               notReadySince:
                 description: >-
-                  Since when the count of Ready replicas has been too low and not rising. The
-                  summary says why. Absent for the first two minutes.
+                  The time since which too few replicas have been Ready, without their number
+                  rising. status.summary gives the cause. This field is absent for the first two
+                  minutes.
                 format: date-time
                 type: string
               observedAt:
                 description: >-
-                  When the operator observed what this status says. It writes the status when
+                  When the operator observed the state in this status. It writes the status when
                   something changes, not at every evaluation.
                 format: date-time
                 type: string
@@ -2260,14 +2340,14 @@ spec:
                 format: int64
                 type: integer
               operation:
-                description: "The operation that is under way: one member leaves, joins or is forgotten. Absent if there is none."
+                description: "The membership operation in progress: one member is leaving, joining or being forgotten. Absent if there is none."
                 properties:
                   began:
                     description: When the operation began.
                     format: date-time
                     type: string
                   doing:
-                    description: What the operator does and what it waits for, in one sentence.
+                    description: What the operator is doing and what it is waiting for, in one sentence.
                     maxLength: 1024
                     type: string
                   id:
@@ -2279,7 +2359,7 @@ spec:
                     maxLength: 63
                     type: string
                   member:
-                    description: The member, by its name in the cluster.
+                    description: The member's name in the cluster.
                     maxLength: 1024
                     type: string
                   phase:
@@ -2311,9 +2391,9 @@ spec:
                 type: object
               readiness:
                 description: >-
-                  The peak number of Ready replicas, and since when there have been fewer. With
-                  it the operator tells broken replicas from new ones, also after a restart. In a
-                  compact format, and only with a value target.
+                  The peak number of Ready replicas, and since when there have been fewer, in a
+                  compact format. The operator uses it to distinguish broken replicas from new ones,
+                  even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
                 type: string
               sources:
@@ -2327,19 +2407,19 @@ spec:
                 maxItems: 8
                 type: array
               summary:
-                description: The state in one sentence.
+                description: The state of the autoscaler in one sentence.
                 maxLength: 1024
                 type: string
               targetUID:
                 description: >-
                   UID of the target that the history belongs to. If the target is deleted and
-                  created again, a new history begins.
+                  recreated, a new history begins.
                 maxLength: 128
                 type: string
               targets:
                 description: >-
-                  Each metric as value/target, such as 173/100 (avg). kubectl get shows it as a
-                  column.
+                  The current value and the target value of each metric, such as 173/100 (avg).
+                  kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
               currentCPUUtilizationPercentage:

@@ -1,4 +1,5 @@
-//! Every scenario file below `tests/scenarios`, one test for each scenario. `tests/scenarios/README.md` has an example.
+//! Runs the scenario files in `tests/scenarios`, with one test per scenario. `tests/scenarios/README.md` has an
+//! example.
 
 use std::path::Path;
 use std::process::ExitCode;

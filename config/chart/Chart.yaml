@@ -1,6 +1,6 @@
 apiVersion: v2
 name: metric-autoscaler
-description: Scales any Kubernetes workload from PromQL, CPU or memory, and says why
+description: Scales any Kubernetes workload from PromQL, CPU or memory, and explains each decision
 version: 0.2.0
 appVersion: 0.2.0
 kubeVersion: ">=1.30.0-0"

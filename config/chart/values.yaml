@@ -9,13 +9,13 @@ prometheus:
   bearerTokenFile: ""
   # {Authorization: /etc/secrets/prometheus-login/header}
   headerFiles: {}
-  # Not needed for a certificate of a public authority.
+  # Not needed for a certificate from a public CA.
   caFile: ""
   clientCertificateFile: ""
   clientKeyFile: ""
 
 # Further sources. Each has the fields of `prometheus`, a name, and the namespaces that may use it:
-# - {name: default, namespaces: [platform]}    # who may use `prometheus`
+# - {name: default, namespaces: [platform]}    # the namespaces that may use `prometheus`
 # - {name: team-a, namespaces: [shop, blog], url: "http://prometheus.team-a:9090"}
 sources: []
 
@@ -36,7 +36,7 @@ image:
 namespaced: false
 
 strict:
-  # Limit what the operator reaches, and let people autoscale only what they may scale.
+  # Limit the operator's egress, and let users autoscale only the workloads that they may scale.
   enabled: false
   # Addresses of the API server, such as 192.0.2.10/32. Without them, ports 443 and 6443 of every address are open.
   apiServer: []
@@ -48,9 +48,9 @@ monitoring:
   namespace: monitoring
   # A ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. Needs the Prometheus Operator.
   enabled: false
-  # Labels of these three. kube-prometheus-stack wants {release: ITS-RELEASE}.
+  # Labels of these three objects. kube-prometheus-stack requires {release: ITS-RELEASE}.
   labels: {}
-  # The address at which your team reads this project, for the runbook_url of alerts.
+  # The URL of this repository, as the base of the alerts' runbook_url.
   runbooks: ""
   # The label that has an autoscaler's namespace after the scrape. On OpenShift: exported_namespace.
   namespaceLabel: namespace
@@ -59,13 +59,14 @@ monitoring:
 
 # For autoscalers with spec.membership (docs/guide/stateful.md).
 members:
-  # The namespaces that have such autoscalers. The operator gets its rights for members there.
+  # The namespaces that have such autoscalers. The membership role is bound in each.
   namespaces: []
-  # Also let it list nodes, and remove its finalizer in a namespace that is being deleted.
+  # Also let the operator list nodes, and remove its finalizer in a namespace that is being deleted.
   clusterRights: false
   # Let only the operator lower the replicas of such StatefulSets.
   guard: false
-  # `name` is what the profile asks for, `namespace` that of the autoscaler. The Secret is in the operator's namespace.
+  # `name` is the credential's name in the profile, and `namespace` is the autoscaler's. The Secret is in the operator's
+  # namespace.
   # - {namespace: messaging, name: vernemq-api-key, secret: vernemq-api, key: key}
   credentials: []
   # The same for Secrets with ca.crt, and optionally tls.crt and tls.key.
@@ -78,7 +79,7 @@ otherKinds: []
 # Any other flag, as its variable (docs/reference/flags.md): {MAX_MODE: dryrun}
 env: {}
 
-# One leads, and the others stand by.
+# One replica is the leader, and the others are standbys.
 replicas: 2
 # The limits are enough for 10,000 simple autoscalers.
 resources:

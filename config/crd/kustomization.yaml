@@ -1,4 +1,4 @@
-# What a cluster has once: the kinds, and who among its users may see and write it.
+# The cluster-wide parts: the CRDs, and the roles that let users read and write these kinds.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,6 +1,7 @@
-# For people, not for the operator: Kubernetes adds these rules to its own roles: view (which is part of edit) and edit
-# (which is part of admin). Whoever may write a MetricAutoscaler may scale its target; config/strict has a policy that asks
-# for that right too. A MembershipProfile is the admin's: it says what is sent to members of every namespace.
+# Permissions for users. Kubernetes aggregates these rules into its built-in roles view, edit and admin. A user who may
+# write a MetricAutoscaler can scale its target; config/strict has a policy that requires that permission too. Only
+# cluster administrators may write MembershipProfiles, because a profile determines the requests to members in every
+# namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -23,8 +24,8 @@ rules:
   resources: [metricautoscalers]
   verbs: [create, update, patch, delete, deletecollection]
 ---
-# Unbound as it is shipped. RBAC lets nobody give rights that they lack: what the operator of config/namespaced needs, and an
-# admin of a namespace has not. Bound there to whoever installs it (docs/guide/tenants.md, "One namespace only").
+# Not bound by default. RBAC lets users grant only permissions that they have, and a namespace admin lacks some that
+# config/namespaced needs. Bind this role to the team that installs it (docs/guide/tenants.md, "One namespace only").
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

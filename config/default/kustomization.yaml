@@ -1,4 +1,4 @@
-# All that a cluster needs: kubectl apply -k config/default
+# The complete installation: kubectl apply -k config/default
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
-# After config/default or config/namespaced: nobody but an operator lowers the replicas of a StatefulSet whose members it lets go
-# one by one, and an operator changes nothing of an autoscaler but its finalizer and its status.
+# Apply after config/default or config/namespaced. Only the operator may then lower the replicas of a StatefulSet with
+# spec.membership, and the operator may change only an autoscaler's finalizer and status.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
-# RBAC knows no fields: the right to a finalizer (config/rbac/membership_role.yaml) is a right to all of a MetricAutoscaler but
-# its status. With this policy the operator, and whoever has its token, writes its own finalizer there and nothing else.
+# RBAC cannot restrict fields: the permission to set a finalizer (config/rbac/membership_role.yaml) covers the whole
+# MetricAutoscaler except its status. This policy restricts the operator's token to its own finalizer.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -30,7 +30,7 @@ spec:
       && object.metadata.?finalizers.orValue([]).filter(name, name != 'metricautoscaler.dev/operation')
       == oldObject.metadata.?finalizers.orValue([]).filter(name, name != 'metricautoscaler.dev/operation')
     reason: Forbidden
-    message: the operator writes its own finalizer on a MetricAutoscaler, and nothing else of it but the status
+    message: the operator may change only its own finalizer and the status of a MetricAutoscaler
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

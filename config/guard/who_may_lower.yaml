@@ -1,11 +1,13 @@
-# To lower the replicas of a clustered StatefulSet by hand, or by a GitOps tool that applies a number of its own, removes
-# members that nobody drained. With this policy only the operator may do it, for StatefulSets that a MetricAutoscaler with
-# `spec.membership` names, in any mode: on the object and on its scale subresource. Raising them is everybody's.
+# Lowering the replicas of a clustered StatefulSet manually, or with a GitOps tool, removes members without a drain.
+# With this policy, only the operator may lower the replicas of a StatefulSet that a MetricAutoscaler with
+# `spec.membership` targets, in any mode. It covers the object and its scale subresource. Raising the replicas is not
+# restricted.
 #
-# The way round, which the audit log keeps: `kubectl annotate mas NAME metricautoscaler.dev/allow-lowering-to=3`, and then
-# to 3 and to nothing else. It is open until the annotation is taken off again.
+# To allow a manual scale-down to exactly 3 replicas, run `kubectl annotate mas NAME
+# metricautoscaler.dev/allow-lowering-to=3`. The audit log records it. The exception lasts until you remove the
+# annotation.
 #
-# Take this away before the CustomResourceDefinition: without its parameters the policy refuses every lowering.
+# Delete this policy before the CRD: without its parameters, the policy denies every scale-down.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -20,11 +22,11 @@ spec:
       resources: [statefulsets, statefulsets/scale]
       operations: [UPDATE]
   matchConditions:
-  # A Scale leaves a zero out.
+  # A Scale object omits a replica count of 0.
   - name: fewer-replicas
     expression: oldObject.spec.?replicas.orValue(0) > object.spec.?replicas.orValue(0)
-  # Of whatever namespace, since config/namespaced has one of its own: whoever has this name, and the right to write what
-  # operators remember, which nobody else is given but who installs one there. A name alone is free to take.
+  # The operator is a service account of this name, in any namespace (see config/namespaced), that may also write the
+  # status of autoscalers. The name alone is not enough, because any user could create such an account.
   - name: not-by-the-operator
     expression: >-
       !(request.userInfo.username.startsWith('system:serviceaccount:')
@@ -48,7 +50,7 @@ spec:
   - expression: "!variables.isGuarded || variables.allowed == variables.wanted"
     reason: Forbidden
     messageExpression: >-
-      'the members of StatefulSet ' + request.name + ' are let go one by one by MetricAutoscaler ' + params.metadata.name
+      'the members of StatefulSet ' + request.name + ' are drained one at a time by MetricAutoscaler ' + params.metadata.name
       + ': lower its minReplicas or maxReplicas instead. To remove members undrained, annotate it with '
       + 'metricautoscaler.dev/allow-lowering-to=' + variables.wanted + ' first'
   auditAnnotations:

@@ -5,7 +5,7 @@ metadata:
   namespace: metric-autoscaler
   labels: {app.kubernetes.io/name: metric-autoscaler}
 spec:
-  # One leads, the other takes over within seconds.
+  # One replica is the leader. The standby takes over within seconds.
   replicas: 2
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
@@ -19,11 +19,12 @@ spec:
       # For an image of `make image`, add kubernetes.io/arch: it has one architecture.
       nodeSelector: {kubernetes.io/os: linux}
       automountServiceAccountToken: false
-      # The user is that of the image. OpenShift gives each namespace users of its own, and refuses a pod that names another.
+      # The image sets the user. OpenShift assigns a range of users to each namespace, and rejects a pod that names
+      # another.
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
-      # SIGTERM lets what is being written finish, and gives the lease up.
+      # On SIGTERM, the operator finishes its writes and releases the Lease.
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - topologyKey: kubernetes.io/hostname
@@ -31,8 +32,8 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector: {matchLabels: {app.kubernetes.io/name: metric-autoscaler}}
         matchLabelKeys: [pod-template-hash]
-      # Zones by another means: nodes that lack one of the keys above are passed over for all of them
-      # (requireAllTopologies in kube-scheduler's podtopologyspread/scoring.go), and many clusters have no zones.
+      # Zones are spread by affinity, because many clusters have no zones, and the scheduler ignores all spread
+      # constraints for a node that lacks one of their keys (requireAllTopologies in podtopologyspread/scoring.go).
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -64,13 +65,13 @@ spec:
         resources:
           requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
           limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}
-        # Fails only where a restart would help: a loop that gets nothing done.
+        # Fails only if a restart would help: when the operator has stopped making progress.
         livenessProbe:
           httpGet: {path: /healthz, port: metrics}
           periodSeconds: 10
           timeoutSeconds: 5
           failureThreshold: 3
-        # True of the leader and of a standby that waits.
+        # Both the leader and a standby are Ready.
         readinessProbe:
           httpGet: {path: /readyz, port: metrics}
           periodSeconds: 5
@@ -80,7 +81,7 @@ spec:
           mountPath: /var/run/secrets/kubernetes.io/serviceaccount
           readOnly: true
       volumes:
-      # What Kubernetes would mount by itself, but for this container only, and for an hour.
+      # The usual service account token, but mounted only in this container, and valid for one hour.
       - name: api-access
         projected:
           defaultMode: 0444

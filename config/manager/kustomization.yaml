@@ -1,4 +1,4 @@
-# The operator itself: two replicas, of which one leads.
+# The operator's Deployment: one leader and one standby.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: metric-autoscaler
@@ -9,7 +9,7 @@ resources:
 configMapGenerator:
 - name: metric-autoscaler-source
   envs: [source.env]
-# What `make image` builds, on nodes that have it. Yours has the name of a registry.
+# The name of the image that `make image` builds. Replace it with the name in your registry.
 images:
 - name: localhost/metric-autoscaler
   newTag: 0.2.0

@@ -1,4 +1,4 @@
-# A drain of nodes leaves one replica: there is somebody to take the lease over.
+# A node drain leaves one replica running, which can take over the Lease.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,4 +1,4 @@
-# For whoever scrapes: headless, since every replica is scraped by itself.
+# For Prometheus. The Service is headless, because each replica is scraped separately.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,12 +1,12 @@
-# For clusters with the Prometheus Operator: what is scraped, the alerts, and a dashboard that Grafana's sidecar picks up.
-# After config/default, since it lives in the same namespace; beside config/namespaced, an overlay sets that namespace.
+# For clusters with the Prometheus Operator: a ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. Apply it
+# after config/default, which creates the namespace. With config/namespaced, set the namespace in an overlay.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: metric-autoscaler
 resources:
 - service_monitor.yaml
 - prometheus_rule.yaml
-# Each runbook_url begins with `docs/`: the address goes before that.
+# Prefixes each runbook_url with the URL of the repository.
 replacements:
 - source: {kind: PrometheusRule, fieldPath: 'metadata.annotations.[metricautoscaler.dev/runbooks]'}
   targets:
@@ -19,7 +19,7 @@ configMapGenerator:
   options:
     disableNameSuffixHash: true
     labels: {grafana_dashboard: "1"}
-# Yours: the label by which kube-prometheus-stack selects, and where your team reads this repository.
+# Set the label that kube-prometheus-stack selects on, and the URL of this repository:
 # labels:
 # - pairs: {release: kube-prometheus-stack}
 # commonAnnotations: {metricautoscaler.dev/runbooks: "https://git.example.com/metric-autoscaler/blob/main/"}

@@ -1,5 +1,5 @@
-# `spec` is a rule file of Prometheus: without the Prometheus Operator, have it loaded as one. The runbooks are the headings
-# of docs/guide/operate.md, which has what each alert means and what to do.
+# `spec` is a Prometheus rule file: without the Prometheus Operator, load it as one. docs/guide/operate.md has a runbook
+# for each alert.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -7,19 +7,19 @@ metadata:
   namespace: metric-autoscaler
   labels: {app.kubernetes.io/name: metric-autoscaler}
   annotations:
-    # What stands before each runbook_url: an address of this repository with a slash at its end, where your people find it.
+    # The prefix of each runbook_url: the URL of this repository, with a trailing slash.
     metricautoscaler.dev/runbooks: ""
 spec:
   groups:
   - name: metric-autoscaler
     rules:
     - alert: MetricAutoscalerNoLeader
-      # Of each operator, where there are several (config/namespaced): the label is that of the scrape.
+      # One alert for each installation (config/namespaced). Here `namespace` is the scrape target's label.
       expr: sum by (namespace) (metric_autoscaler_leader) == 0 or absent(metric_autoscaler_leader)
       for: 3m
       labels: {severity: critical}
       annotations:
-        summary: No replica of the operator{{ with $labels.namespace }} in {{ . }}{{ end }} leads, so nothing is scaled.
+        summary: No replica of the operator{{ with $labels.namespace }} in {{ . }}{{ end }} is the leader, so nothing is scaled.
         runbook_url: docs/guide/operate.md#metricautoscalernoleader
     - alert: MetricAutoscalerLate
       expr: histogram_quantile(0.99, sum by (le) (rate(metric_autoscaler_evaluation_lateness_seconds_bucket[5m]))) > 5
@@ -43,22 +43,22 @@ spec:
         summary: An evaluation panicked. The autoscaler is tried again, later each time; others are not affected.
         runbook_url: docs/guide/operate.md#metricautoscalerpanicked
     - alert: MetricAutoscalerNotReady
-      # Whatever the reason: one that changes is no recovery.
+      # Ignores the reason, because a change from one failure to another is not a recovery.
       expr: max by (namespace, name) (metric_autoscaler_condition{type="Ready", status!="True"}) == 1
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: '{{ $labels.namespace }}/{{ $labels.name }} does not scale; kubectl describe says why.'
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
     - alert: MetricAutoscalerContended
-      # It is Ready again ten minutes after each time: what comes back does so within the range.
+      # The autoscaler turns Ready ten minutes after each conflict, so the range must span several conflicts.
       expr: >-
         max by (namespace, name)
         (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[15m])) == 1
       for: 30m
       labels: {severity: warning}
       annotations:
-        summary: 'Another writer keeps changing the size of the target of {{ $labels.namespace }}/{{ $labels.name }}.'
+        summary: 'Another controller keeps changing the replica count of the target of {{ $labels.namespace }}/{{ $labels.name }}.'
         runbook_url: docs/guide/operate.md#metricautoscalercontended
     - alert: MetricAutoscalerScaleDownBlocked
       expr: >-
@@ -76,7 +76,7 @@ spec:
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: The size of the target of {{ $labels.namespace }}/{{ $labels.name }} cannot be written.
+        summary: The replica count of the target of {{ $labels.namespace }}/{{ $labels.name }} cannot be written.
         runbook_url: docs/guide/operate.md#metricautoscalercannotscale
     - alert: MetricAutoscalerAtMaximum
       expr: >-
@@ -94,14 +94,14 @@ spec:
       for: 10m
       labels: {severity: warning}
       annotations:
-        summary: More than half of the queries to the source {{ $labels.source }} fail, whatever they ask.
+        summary: More than half of the queries to the source {{ $labels.source }} fail.
         runbook_url: docs/guide/operate.md#metricautoscalersourcefailing
     - alert: MetricAutoscalerSourcesOutdated
       expr: max by (namespace) (metric_autoscaler_sources_outdated) == 1
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: The file of sources cannot be used. The last good one stays, but no new pod of the operator can start.
+        summary: The sources file is invalid. The last valid version stays in use, but no new pod of the operator can start.
         runbook_url: docs/guide/operate.md#metricautoscalersourcesoutdated
     - alert: MetricAutoscalerApiServerFailing
       expr: >-
@@ -117,7 +117,7 @@ spec:
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: The operator may not {{ $labels.verb }} {{ $labels.resource }}, for lack of a right or by an admission policy.
+        summary: The operator may not {{ $labels.verb }} {{ $labels.resource }}, because an RBAC permission is missing or an admission policy denies it.
         runbook_url: docs/guide/operate.md#metricautoscalerforbidden
     - alert: MetricAutoscalerMembersUnhealthy
       expr: >-
@@ -126,7 +126,7 @@ spec:
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: 'No member of {{ $labels.namespace }}/{{ $labels.name }} may leave; kubectl describe says why.'
+        summary: 'No member of {{ $labels.namespace }}/{{ $labels.name }} may leave; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalermembersunhealthy
     - alert: MetricAutoscalerOperationStuck
       expr: >-
@@ -136,7 +136,7 @@ spec:
       for: 10m
       labels: {severity: warning}
       annotations:
-        summary: 'A member of {{ $labels.namespace }}/{{ $labels.name }} neither leaves nor comes in; kubectl describe says why.'
+        summary: 'A member of {{ $labels.namespace }}/{{ $labels.name }} cannot leave or join; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscaleroperationstuck
     - alert: MetricAutoscalerClockSkew
       expr: max by (instance) (abs(metric_autoscaler_clock_skew_seconds)) > 5

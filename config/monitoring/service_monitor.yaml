@@ -3,12 +3,12 @@ kind: ServiceMonitor
 metadata:
   name: metric-autoscaler
   namespace: metric-autoscaler
-  # kube-prometheus-stack selects by the label `release` unless told otherwise: add yours here.
+  # By default, kube-prometheus-stack selects on the label `release`: add yours here.
   labels: {app.kubernetes.io/name: metric-autoscaler}
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: metric-autoscaler}
   endpoints:
   - port: metrics
-    # The label `namespace` is that of the autoscaler, not ours.
+    # Keeps the autoscaler's namespace in the label `namespace`, instead of the operator's.
     honorLabels: true

@@ -1,9 +1,9 @@
-# The operator in one namespace, for that namespace only, with a Role instead of a ClusterRole. What a cluster has once
-# comes first, from whoever may: kubectl apply -k config/crd. An admin of the namespace applies this one, with the role
-# metric-autoscaler-installer of that one bound to them there: docs/guide/tenants.md, "One namespace only".
+# An operator for one namespace, with Roles instead of ClusterRoles. First, a cluster administrator runs `kubectl apply
+# -k config/crd`, and binds metric-autoscaler-installer to the namespace's admin, who then applies this directory: see
+# docs/guide/tenants.md, "One namespace only".
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-# The namespace: of the operator, and of the autoscalers and targets that it looks after.
+# The namespace of the operator, its autoscalers and their targets.
 namespace: default
 resources:
 - ../rbac

@@ -1,2 +1,2 @@
-# The rules of config/rbac/membership_role.yaml as they are, and as unbound.
+# Turns config/rbac/membership_role.yaml into a Role. It is not bound by default.
 - {op: replace, path: /kind, value: Role}

@@ -1,4 +1,4 @@
-# Nodes are in no namespace.
+# Nodes are cluster-scoped.
 $patch: delete
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -1,4 +1,4 @@
-# Profiles are built in here: the objects are in no namespace.
+# MembershipProfiles are cluster-scoped, so a namespaced operator uses only the built-in profiles.
 $patch: delete
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

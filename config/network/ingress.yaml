@@ -1,5 +1,5 @@
-# Nobody reaches the operator but Prometheus; the kubelet's probes are always let in. If your Prometheus is in another
-# namespace than `monitoring`, say so here. What the operator may reach is not limited: config/strict does that.
+# Only Prometheus may connect to the operator; the kubelet's probes are always allowed. If your Prometheus is not in the
+# namespace `monitoring`, change it here. To limit egress too, use config/strict.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Who may reach the operator.
+# The NetworkPolicy for traffic to the operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: metric-autoscaler

@@ -1,4 +1,4 @@
-# Save as mine/kustomization.yaml. A Prometheus with a token and an authority of its own:
+# Save as mine/kustomization.yaml. A Prometheus with a token and a private CA:
 # kubectl -n metric-autoscaler create secret generic prometheus-credentials --from-file=token --from-file=ca.crt
 resources:
 - ../config/default

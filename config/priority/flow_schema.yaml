@@ -1,5 +1,5 @@
-# The API server queues requests by who sends them. Without this, the renewal of the lease would wait behind thousands of the
-# operator's own writes, and the lease could run out in the middle of them.
+# The API server queues requests by their sender. Without this FlowSchema, a renewal of the Lease would wait behind
+# thousands of the operator's own writes, and the Lease could expire.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:

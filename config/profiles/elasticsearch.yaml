@@ -61,7 +61,8 @@ spec:
         path: /_cluster/settings
         body: '{"persistent": {"cluster.routing.allocation.exclude._name": "$(item),$(leaving.name)"}}'
     undo:
-      # The next pod has the same name, and would never get a shard. So the others are asked, also when the pod is gone.
+      # The next pod has the same name, and would never get a shard. So the other nodes are queried, even after the pod
+      # is gone.
       residue:
         of: EachSurvivor
         http: {path: /_cluster/settings, query: [{name: flat_settings, value: "true"}]}

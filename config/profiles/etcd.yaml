@@ -1,8 +1,8 @@
 # etcd 3.4 or newer, without TLS for clients, one member per pod and named after it (--name=$(hostname)). With TLS: add
 # `tls` to `member` (docs/guide/stateful.md).
 #
-# A member must be added before it starts. That is the business of its own start: see docs/guide/write-a-profile.md. It must not
-# start with the data of a member that was removed, either: let the StatefulSet delete the claim (whenScaled: Delete).
+# A member must be added before it starts, which the pod does itself: see docs/guide/write-a-profile.md. It must not
+# start with the data of a removed member, so let the StatefulSet delete the claim (whenScaled: Delete).
 apiVersion: metricautoscaler.dev/v1alpha1
 kind: MembershipProfile
 metadata:
@@ -15,13 +15,13 @@ spec:
   membership:
     members:
       http: {method: POST, path: /v3/cluster/member/list, body: "{}"}
-      # A member that was added and has not started has no name: the list cannot be read then, and nothing else begins.
+      # A member that was added but has not started has no name. The list then cannot be read, and no operation begins.
       expr: json.members.map(listed, listed.name)
     healthy:
       http: {path: /health}
       expr: json.health == 'true'
   drain:
-  # The process exits by itself as soon as it hears of it. To remove it once more is refused with 404, and harmless.
+  # The removed member exits by itself. Removing it a second time returns 404, and is harmless.
   - name: remove
     commits: true
     repeatable: true
@@ -42,14 +42,14 @@ spec:
       http: {method: POST, path: /v3/cluster/member/list, body: "{}"}
       expr: json.members.filter(listed, has(listed.name) && listed.name == leaving.name)
     http: {method: POST, path: /v3/cluster/member/remove, body: '{"ID": "$(item.ID)"}'}
-  # From two members to one is not safe, so one is no size to go to.
+  # Going from two members to one is not safe, so 1 is not an allowed member count.
   sizes: {allowed: List, list: [3, 5, 7, 9]}
   quorum: Majority
   times:
     gossipSeconds: 5
     stallSeconds: 60
     totalSeconds: 600
-    # For the first seconds after a change the cluster calls itself unhealthy and refuses the next.
+    # For a few seconds after a membership change, etcd reports itself unhealthy and rejects the next change.
     retrySeconds: 5
     confirmSeconds: 0
     inFlightSeconds: 30

@@ -1,5 +1,4 @@
-# The profiles that are compiled into the operator, as objects: to look at, or to change. An object wins over the profile that
-# is built in under its name.
+# The built-in profiles as objects, to read or to customize. An object overrides the built-in profile of the same name.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

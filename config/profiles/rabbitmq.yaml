@@ -1,6 +1,6 @@
 # RabbitMQ 3.10 or newer. It cannot be drained over HTTP, so a sidecar on port 15680 does that, like the one in examples/rabbitmq.
 # It is not for clusters of RabbitMQ's own operator, which owns the replicas of its StatefulSet.
-# Each request does what the commands beside it do. It answers with status 200 and JSON. An error is a 500, never a guess.
+# Each request does what the commands beside it do. It returns status 200 and JSON, or 500 on any error.
 #
 #   GET /members          rabbitmqctl cluster_status
 #     members: all disk and RAM nodes, plus any node that the MQTT plugin still lists in its Raft group
@@ -14,15 +14,15 @@
 #   POST /grow?without=N  rabbitmq-queues grow NODE all, for each running node except N, until `short` is 0
 #   POST /drain, /revive  rabbitmq-upgrade drain, rabbitmq-upgrade revive
 #   POST /shrink?node=N   if `short` is not 0, restart N's queue replicas, which the drain stopped, and do the same as /grow;
-#                         then rabbitmq-queues shrink N. It answers once no queue has a member on N
-#   POST /forget?node=N   rabbitmqctl decommission_mqtt_node N, then forget_cluster_node N; it succeeds if N is no member, too
+#                         then rabbitmq-queues shrink N. It responds once no queue has a member on N
+#   POST /forget?node=N   rabbitmqctl decommission_mqtt_node N, then forget_cluster_node N; it succeeds if N is not a member
 #   GET /ready            the readiness probe of the pod, without the credential: 503 while the broker starts or is drained
 #
-# Each POST answers {}. The commands themselves are too slow for the operator's time limits: each starts its own Erlang VM.
-# The port must be closed while the broker is stopped: that is how the operator knows it.
+# Each POST returns {}. The commands themselves are too slow for the operator's time limits: each starts its own Erlang VM.
+# The port must be closed while the broker is stopped: the operator detects a stopped member that way.
 #
-# What lives on one node only is lost with it: as long as there is a classic queue on the member (a persistent session of MQTT
-# is one, unless they are quorum queues), it does not leave. Queues that go with their client do not count.
+# A classic queue exists on one node only, so a member does not leave while it has one. A persistent MQTT session is a
+# classic queue, unless sessions use quorum queues. Exclusive and auto-delete queues do not count.
 apiVersion: metricautoscaler.dev/v1alpha1
 kind: MembershipProfile
 metadata:
@@ -51,7 +51,7 @@ spec:
     - http: {path: /node}
       expr: json.draining
   gates:
-  # Once a member is drained the others are critical by themselves: this is asked before the first act only.
+  # Checked only before the first step, because the other nodes become quorum-critical once a member is drained.
   - name: quorum-critical
     at: Start
     ask:
@@ -65,7 +65,7 @@ spec:
       http: {path: /queues, query: [{name: node, value: $(leaving.name)}]}
       expr: json.classic == 0
   drain:
-  # Each quorum queue gets its members elsewhere first: one that shrinks from three members to two has a majority of two.
+  # Adds replicas on other nodes first, because a queue that went from three replicas to two would tolerate no failure.
   - name: grow
     repeatable: true
     doneWhen:
@@ -76,7 +76,7 @@ spec:
       to: AnySurvivor
       http: {method: POST, path: /grow, query: [{name: without, value: $(leaving.name)}]}
       timeoutSeconds: 60
-  # Moves leaders away, closes the listeners and cuts the clients.
+  # Transfers queue leadership, closes the listeners and disconnects the clients.
   - name: drain
     repeatable: true
     doneWhen:
@@ -112,12 +112,12 @@ spec:
   drained:
     http: {path: /queues, query: [{name: node, value: $(leaving.name)}]}
     expr: json.quorum == 0 && json.classic == 0
-  # It is a member until somebody forgets it, which is refused while it runs.
+  # A node stays a member until it is forgotten, which RabbitMQ rejects while the node runs.
   forget:
     to: AnySurvivor
     http: {method: POST, path: /forget, query: [{name: node, value: $(leaving.name)}]}
     timeoutSeconds: 60
-  # Of two members none may leave, so one is no size to go to.
+  # No member may leave a cluster of two, so 1 is not an allowed member count.
   sizes: {allowed: List, list: [3, 5, 7, 9]}
   quorum: Majority
   times:

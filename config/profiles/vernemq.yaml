@@ -1,12 +1,12 @@
-# VerneMQ, with its chart's defaults: headless service, HTTP on port 8888 of the pod's IP with the modules for management and
-# status. The API key is looked up for the namespace of the autoscaler; with auth.mode=noauth there need be none.
+# VerneMQ with its chart's defaults: a headless Service, and the management and status modules on port 8888 of the pod.
+# The API key is looked up for the autoscaler's namespace; with auth.mode=noauth, none is needed.
 #
-# Facts that shape it (files of vernemq/vernemq):
-# - cluster/leave is the one command for all of it. A node that the server of the request can ping leaves; one that it cannot
-#   is thrown out, with its messages (vmq_server_cli.erl). So the member that leaves is asked itself: it always pings itself.
-# - "Done" and HTTP 200 prove nothing, and a reply after 60 s is lost while the work goes on (vmq_ranch_config.erl).
-# - Arguments must precede flags, and only long flags are known.
-# - With --kill_sessions the node stops itself at the end, and the kubelet starts it again under the same pod UID.
+# These facts determine the design (file names are from vernemq/vernemq):
+# - cluster/leave does everything. If the broker that gets the request can ping the named node, that node leaves cleanly.
+#   Otherwise it is dropped with its messages (vmq_server_cli.erl). So the request goes to the leaving member itself.
+# - "Done" and HTTP 200 prove nothing, and a response after 60 s is lost while the work continues (vmq_ranch_config.erl).
+# - Arguments must precede flags, and only long flags are accepted.
+# - With --kill_sessions, the node stops itself at the end, and the kubelet restarts it under the same pod UID.
 apiVersion: metricautoscaler.dev/v1alpha1
 kind: MembershipProfile
 metadata:
@@ -28,7 +28,7 @@ spec:
       http: {path: /api/v1/cluster/show}
       expr: json.table.size() > 0 && json.table.all(row, row.Running)
   subject:
-    # Not num_online of /status.json, which before VerneMQ 2.1.2 leaves out who comes by WebSocket.
+    # num_online of /status.json is not used, because it omits WebSocket clients before VerneMQ 2.1.2.
     idle:
       http: {path: /api/v1/listener/show}
       expr: >-
@@ -38,12 +38,12 @@ spec:
     # With --kill_sessions the MQTT listeners are deleted, not only suspended.
     - http: {path: /api/v1/listener/show}
       expr: "!json.table.exists(row, row.type in ['mqtt', 'mqtts', 'mqttws', 'mqttwss'])"
-    # Before that it waits, without a limit, until every other member says that it is ready.
+    # Before it deletes the listeners, the broker waits indefinitely until every other member reports that it is ready.
     - http: {path: /api/v1/cluster/show}
       expr: "!json.table.all(row, row.Running)"
   gates:
-  # A plain stop of a member counts as a netsplit, and may never be resolved: only a recent one matters. Before VerneMQ 2.0
-  # metrics have no prefix.
+  # Only recent netsplits count, because a plain stop of a member also counts as one and may never be resolved. Before
+  # VerneMQ 2.0, metrics have no prefix.
   - name: netsplit
     at: Always
     ask:
@@ -51,7 +51,7 @@ spec:
         sum(increase(vernemq_netsplit_detected{namespace="$(namespace)",pod=~"$(target)-[0-9]+"}[5m])
         or increase(netsplit_detected{namespace="$(namespace)",pod=~"$(target)-[0-9]+"}[5m]))
       expr: value == 0.0
-  # Before VerneMQ 1.13 a listener does not tell its address, without which it cannot be started again, nor who is connected.
+  # Before VerneMQ 1.13, a listener reports neither its connections nor its address, which is needed to restart it.
   - name: vernemq-1-13-or-newer
     at: Start
     ask:
@@ -59,7 +59,7 @@ spec:
       http: {path: /api/v1/listener/show}
       expr: json.table.size() > 0 && json.table.all(row, has(row.address) && has(row.all_conns))
   drain:
-  # Suspends the MQTT listeners: nobody new comes, who is there stays, and it can be taken back.
+  # Suspends the MQTT listeners. Connected clients stay, and new ones are rejected. This step can be undone.
   - name: soft
     repeatable: true
     doneWhen:
@@ -93,8 +93,8 @@ spec:
           - {name: port, value: $(item.port)}
         refusedWhen: status in [400, 401, 403, 404, 405]
       endsWithPod: true
-  # Cuts the clients, moves the queues, leaves the cluster and stops the node. Sent once: a second call would start a second
-  # migration beside the first.
+  # Disconnects the clients, moves the queues, leaves the cluster and stops the node. It is sent only once, because a
+  # second call would start a second migration.
   - name: hard
     commits: true
     doneWhen:
@@ -116,8 +116,8 @@ spec:
   progress:
     http: {path: /status.json}
     expr: json.filter(node, member.name in node)[0][member.name].num_offline
-  # For a member whose pod is gone: whoever cannot ping it throws it out, and then gives its sessions a new home, within the request and
-  # only if all others are up.
+  # For a member whose pod is gone. A broker that cannot ping it drops it, and then moves its sessions during the same
+  # request, but only if all other brokers are up.
   forget:
     to: AnySurvivor
     timeoutSeconds: 60
@@ -129,13 +129,13 @@ spec:
     refusedWhen: status in [400, 401, 403, 404, 405]
   quorum: One
   times:
-    # Gossip runs every 15 s, and readiness is looked at every 10 s.
+    # Gossip runs every 15 s, and VerneMQ checks cluster readiness every 10 s.
     gossipSeconds: 30
     stallSeconds: 300
     totalSeconds: 3600
     retrySeconds: 30
-    # The node that has left comes back alone within a minute or two: no second is given away.
+    # The node that has left restarts alone within a minute or two, so its pod must be removed without delay.
     confirmSeconds: 0
-    # The reply is cut after 60 s.
+    # VerneMQ closes the request after 60 s.
     inFlightSeconds: 90
     settleSeconds: 30

@@ -1,4 +1,4 @@
-# Who leads: one Lease, in the operator's own namespace.
+# Leader election: one Lease, in the operator's own namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -9,7 +9,7 @@ rules:
   resources: [leases]
   resourceNames: [metric-autoscaler]
   verbs: [get, list, watch, update]
-# A right to create cannot be bound to a name. It makes good a Lease that somebody has deleted.
+# Lets the operator recreate a deleted Lease. RBAC cannot restrict `create` to a name.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]

@@ -1,4 +1,5 @@
-# Shipped empty: a Lease that never had a holder is taken at once, a missing one only after a whole lease duration.
+# Shipped empty, because the operator acquires a Lease without a holder at once, but waits a whole lease duration for a
+# missing one.
 apiVersion: coordination.k8s.io/v1
 kind: Lease
 metadata:

@@ -1,43 +1,42 @@
-# What operations on the members of clusters need besides (spec.membership): unbound as they are shipped. Bind the first in
-# each namespace with such autoscalers, as docs/guide/stateful.md shows; the message of a condition with reason Forbidden has
-# the binding that is missing.
+# The additional permissions for spec.membership. Neither role is bound by default. Bind the first in each namespace
+# that has such autoscalers (docs/guide/rbac.md). A condition with the reason Forbidden shows a missing binding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: metric-autoscaler-membership
 rules:
-# The finalizer, held while a member is made to leave or to be forgotten.
+# To set the finalizer while a member leaves or is forgotten.
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers]
   verbs: [patch]
-# A pod is asked for by name before anything is sent to it.
+# To read a pod just before sending it a request.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get]
-# Claims of earlier members: whoever starts on one does not join.
+# To find the claims of earlier members, on which a new member could not join.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get]
-# Whether the namespace is going, while an autoscaler in it is being deleted.
+# To check whether the namespace of a deleted autoscaler is being deleted too.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
-# Whether one pod fewer is allowed.
+# To check whether the budgets allow one more disruption.
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list]
 ---
-# What no binding in a namespace can give.
+# The permissions that a RoleBinding cannot grant.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: metric-autoscaler-membership-cluster
 rules:
-# A node that does not answer may still run a member that is to be forgotten. Without it nobody is forgotten who was not drained.
+# An unreachable node may still run a member. Without this rule, the operator forgets no member that was not drained.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list]
-# A namespace that is deleted loses its RoleBindings first, and would wait for the finalizer for ever.
+# A deleted namespace loses its RoleBindings first, and would then wait for the finalizer forever.
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers]
   verbs: [patch]

@@ -1,5 +1,5 @@
-# CPU and memory from metrics-server, and the metrics of adapters. Joins the operator's role; with config/namespaced an
-# administrator applies this file and binds it in the namespace.
+# Reads CPU and memory from metrics-server, and the metrics of adapters. Aggregated into the operator's role. With
+# config/namespaced, an administrator applies this file and binds it in the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,8 +1,8 @@
-# What the operator may do. Rights to further kinds of target are added by ClusterRoles of yours that carry the label
-# below; the message of a condition with reason Forbidden shows the one that is missing.
+# The operator's aggregated role. To scale other kinds, add a ClusterRole with the label below. A condition with the
+# reason Forbidden shows the missing role.
 #
-# No `rules` here: the control plane fills them in, and every `kubectl apply` of an empty list would take them all away
-# for a moment.
+# `rules` is omitted, because the control plane fills it in, and every `kubectl apply` of an empty list would briefly
+# remove all rules.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -22,7 +22,7 @@ rules:
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers]
   verbs: [get, list, watch]
-# The only write on our own kind.
+# The only write to MetricAutoscalers.
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers/status]
   verbs: [patch]
@@ -30,22 +30,22 @@ rules:
 - apiGroups: [apps]
   resources: [deployments, replicasets, statefulsets]
   verbs: [get, list, watch]
-# The only write on a workload: its size, never the object itself.
+# The only write to a workload: its scale subresource, never the object itself.
 - apiGroups: [apps]
   resources: [deployments/scale, replicasets/scale, statefulsets/scale]
   verbs: [patch]
-# The pods of a target, while a metric is about each of them, or while fewer are Ready than are wanted.
+# The pods of a target, for per-pod metrics and to explain why replicas are not Ready.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]
-# Who else scales the same workloads.
+# To detect conflicting autoscalers.
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]
   verbs: [list, watch]
 - apiGroups: [keda.sh]
   resources: [scaledobjects]
   verbs: [list, watch]
-# To tell what happened, and to read why a target gets no pods.
+# To record events, and to read why a target gets no pods.
 - apiGroups: [""]
   resources: [events]
   verbs: [create, list]

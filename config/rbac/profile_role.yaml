@@ -1,4 +1,5 @@
-# Profiles are in no namespace: each is read, and told in its status whether it can be used. Joins the operator's role.
+# Reads the cluster-scoped MembershipProfiles, and reports in their status whether they are valid. Aggregated into the
+# operator's role.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
-# config/default, and: the operator reaches little more than what it needs (egress.yaml), and only who may scale a target may
-# autoscale it.
+# config/default, plus egress limits (egress.yaml), and a policy that lets only users who may scale a target autoscale
+# it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,7 +1,5 @@
-# Where the operator lets members of clusters come and go (spec.membership), it speaks to their pods: namespaces with the label
-# below, at the ports of the built-in profiles. Without such a namespace nothing more is reached than egress.yaml says. Give the
-# label where you bind the role of config/rbac/membership_role.yaml (docs/guide/stateful.md), and add the ports of profiles of
-# your own.
+# Allows egress to members (spec.membership), on the ports of the built-in profiles, in namespaces with the label below.
+# Set the label wherever you bind config/rbac/membership_role.yaml, and add the ports of your own profiles.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

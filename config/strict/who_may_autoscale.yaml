@@ -1,6 +1,6 @@
-# Whoever writes a MetricAutoscaler has the operator scale its target. With this policy they must be allowed to do that
-# themselves: to patch the scale subresource of that very object. The same holds for the annotations by which people act on its
-# members. Status is not concerned, nor is a write that leaves all of this as it is (labels, owners, finalizers).
+# A user who writes a MetricAutoscaler makes the operator scale its target. This policy requires that the user may patch
+# that target's scale subresource. The same applies to the annotations that act on members. Writes to the status,
+# labels, owners and finalizers are not affected.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -25,9 +25,9 @@ spec:
     expression: object.spec.scaleTargetRef
   - name: group
     expression: "variables.target.apiVersion.contains('/') ? variables.target.apiVersion.split('/')[0] : ''"
-  # The plural is not in the object. This is how Kubernetes guesses one (UnsafeGuessKindToResource in
-  # apimachinery/pkg/api/meta/restmapper.go); a kind with another plural is refused to all who may not patch every
-  # scale of its group, until it has a line of its own here.
+  # The object does not contain the target's plural, so it is guessed as Kubernetes does (UnsafeGuessKindToResource in
+  # apimachinery/pkg/api/meta/restmapper.go). For a kind with an irregular plural, add a line here. Otherwise only users
+  # who may patch every scale subresource of its group can autoscale it.
   - name: kind
     expression: variables.target.kind.lowerAscii()
   - name: resource

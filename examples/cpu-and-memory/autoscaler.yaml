@@ -1,4 +1,4 @@
-# Two metrics: the one that asks for more replicas wins, and the size shrinks only if both can be read.
+# Two metrics: the larger recommendation applies, and the target scales down only if both can be read.
 apiVersion: metricautoscaler.dev/v1beta1
 kind: MetricAutoscaler
 metadata:

@@ -1,4 +1,4 @@
-# Ten minutes of requests, as fast as four pods can ask.
+# Ten minutes of requests, as fast as four pods can send them.
 apiVersion: batch/v1
 kind: Job
 metadata:

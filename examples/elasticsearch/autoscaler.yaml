@@ -12,7 +12,7 @@ spec:
   metrics:
   - name: cpu
     prometheus:
-      # Cores that all nodes together use, as the kubelet tells.
+      # The CPU cores that all nodes use together, from the kubelet's metrics.
       query: >-
         sum(rate(container_cpu_usage_seconds_total{
           namespace="default", pod=~"elasticsearch-[0-9]+", container="elasticsearch"

@@ -1,4 +1,4 @@
-# Elasticsearch as a StatefulSet whose nodes come and go. It has no spec.replicas: the autoscaler owns that number.
+# Elasticsearch as an autoscaled StatefulSet. It has no spec.replicas, because the autoscaler owns that field.
 #
 # Gives the nodes their names, elasticsearch-0.elasticsearch and so on.
 apiVersion: v1

@@ -1,6 +1,6 @@
-# etcd as a StatefulSet whose members come and go. It has no spec.replicas: the autoscaler owns that number.
+# etcd as an autoscaled StatefulSet. It has no spec.replicas, because the autoscaler owns that field.
 #
-# join.sh runs before etcd, in a container of its own, for etcd's image has no shell.
+# join.sh runs in an init container, because etcd's image has no shell.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -15,7 +15,7 @@ data:
   # With TLS, all members share a certificate for *.etcd.NAMESPACE.svc.cluster.local, with the usages `server auth` and
   # `client auth`. Mount its Secret into both containers at /etc/etcd-tls, and let CLIENT_URL and LISTEN_CLIENT_URL begin with
   # https. Port 2381 needs no certificate: add it to the container and to the Service etcd, and use it in readinessProbe and
-  # scrape.yaml. Then take the "# " from these lines:
+  # scrape.yaml. Then uncomment these lines:
   #   client-transport-security: {client-cert-auth: true, trusted-ca-file: /etc/etcd-tls/ca.crt,
   #     cert-file: /etc/etcd-tls/tls.crt, key-file: /etc/etcd-tls/tls.key}
   #   listen-metrics-urls: http://0.0.0.0:2381
@@ -25,14 +25,14 @@ data:
   #   key = /etc/etcd-tls/tls.key
   join.sh: |
     #!/bin/sh
-    # Writes the file that this member starts with. A member without data is first added to the cluster, by a member that
-    # answers. Only pod 0 may found a cluster, and only where there is no other pod. With arguments, it then becomes them.
+    # Writes this member's configuration file. A member without data is first added to the cluster through a running
+    # member. Only pod 0 may create a new cluster, and only if no other pod exists. Any arguments are then executed.
     set -eu
     ordinal=${POD_NAME##*-}
 
     say() { echo "join: $*" >&2; }
 
-    # The address of a pod of this set, if there is such a pod.
+    # Prints the address of a pod of this StatefulSet, if the pod exists.
     address() {
       getent hosts "${POD_NAME%-*}-$1.$SERVICE" | {
         read -r found _ || return 1
@@ -40,11 +40,12 @@ data:
       }
     }
 
-    # Of a member at an address, as if it were this one: with TLS they share a certificate.
+    # Calls the member at an address under this pod's own name. With TLS, all members share a certificate.
     ask() { curl --silent --show-error --fail --max-time 5 --connect-to "::$1:" --data "$3" "$CLIENT_URL/v3/cluster/member/$2"; }
 
-    # "NAME URL" of each member as that one knows them: the second to join is half of the quorum already, and nothing more can
-    # be agreed on before it starts. Who was added and has never started has no name, here a dash.
+    # Prints "NAME URL" for each member that the given member lists. The list is a local read, because a cluster of two
+    # has no quorum until its second member starts. A member that was added but never started has no name, and is
+    # printed as a dash.
     members() {
       # Some builds of etcd 3.6 put blanks after the commas.
       ask "$1" list '{}' | tr -d ' ' | tr '{' '\n' | sed -n \
@@ -52,7 +53,7 @@ data:
         -e 's/^"ID":"[0-9]*","peerURLs":\["\([^"]*\)".*/- \1/p'
     }
 
-    # With the state of the cluster and its members.
+    # Writes the configuration file, given the cluster state and the members.
     write() {
       cat "$SETTINGS" - >"$CONFIG" <<END
     name: $POD_NAME
@@ -68,7 +69,7 @@ data:
 
     # Succeeds once the file is written.
     attempt() {
-      # As long as the own name is not known, other names say nothing about other pods.
+      # Until this pod's own name resolves, a failed lookup does not prove that another pod is absent.
       address "$ordinal" >/dev/null || { say "waiting for a name"; return 1; }
       others=
       for other in 0 1 2 3 4 5 6 7 8; do
@@ -91,7 +92,8 @@ data:
       return 1
     }
 
-    # Through a member at an address that lists these. A crash after the addition is mended here: it is found, and not repeated.
+    # Joins through the member at an address, given its member list. An addition from before a crash is detected, and
+    # not repeated.
     join() {
       case $2 in "$POD_NAME "* | *"
     $POD_NAME "*)
@@ -110,7 +112,7 @@ data:
     }
 
     if [ -d "$DATA/member/wal" ]; then
-      # etcd reads from its data who belongs to it, and ends by itself if it was removed.
+      # etcd reads the member list from its data, and exits if it was removed.
       write existing "$POD_NAME=$PEER_URL"
     else
       until attempt; do sleep 1; done
@@ -167,8 +169,8 @@ metadata:
   name: etcd
 spec:
   serviceName: etcd
-  # A member that starts again serves nobody before it has a quorum, so the next pod must not wait for it. The set begins
-  # with one pod, which founds the cluster; the autoscaler adds the others one by one.
+  # A restarted member is not Ready until it has a quorum, so the next pod must not wait for it. The StatefulSet starts
+  # with one pod, which creates the cluster. The autoscaler adds the others one by one.
   podManagementPolicy: Parallel
   # A member that was removed must not start on its old data.
   persistentVolumeClaimRetentionPolicy:
@@ -239,7 +241,7 @@ spec:
           containerPort: 2380
         readinessProbe:
           httpGet:
-            # Without the quorum: a member that has lost it can still serve reads.
+            # Does not require a quorum, because a member without one can still serve reads.
             path: /health?serializable=true
             port: client
           periodSeconds: 5

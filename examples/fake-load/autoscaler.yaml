@@ -18,7 +18,7 @@ spec:
       averageValue: 20
   behavior:
     scaleDown:
-      # With the default of 300 seconds the size would never follow a sinusoid of ten minutes down.
+      # With the default of 300 seconds, the replica count would never follow a ten-minute sinusoid down.
       stabilizationWindowSeconds: 60
 ---
 # As one value, like the HPA's type Object: the replicas are multiplied by the ratio of the number to the target.

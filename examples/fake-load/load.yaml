@@ -1,5 +1,5 @@
-# The only case without traffic: its load is a number that metrics-app makes up, from 5 to 35 and back in ten minutes.
-# The pods read it again at every scrape, so a change here counts as soon as the kubelet has brought it (a minute or so).
+# This example needs no traffic: metrics-app generates a number that goes from 5 to 35 and back in ten minutes. The pods
+# reread these settings at every scrape, so a change applies once the kubelet has updated the volume (about a minute).
 apiVersion: v1
 kind: ConfigMap
 metadata:

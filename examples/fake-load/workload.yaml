@@ -1,4 +1,4 @@
-# metrics-app shows a number of its own as fake_load; nginx is a workload without metrics that follows it.
+# metrics-app exports the gauge fake_load. nginx has no metrics of its own, and scales on that gauge too.
 # Neither has spec.replicas: the autoscalers own those numbers.
 #
 # The number is the sinusoid that load.yaml describes, and 0 without it.

@@ -15,7 +15,8 @@ scrape_configs:
   - source_labels: [__meta_kubernetes_pod_phase]
     regex: Failed|Succeeded
     action: drop
-  # Where the controller is. Where the Ingress is, the metrics say themselves: Prometheus calls that exported_namespace.
+  # The controller's namespace. The metrics carry the Ingress's namespace, which Prometheus renames to
+  # exported_namespace.
   - source_labels: [__meta_kubernetes_namespace]
     target_label: namespace
   - source_labels: [__meta_kubernetes_pod_name]

@@ -21,6 +21,6 @@ spec:
           lbaas_listener_id="8d5b4f1e-6f0c-4b61-a8f2-5b1a3c9d7e20"
         })
     target:
-      # Above 1000 bytes a second nginx scales up, whatever its replicas. The bytes do not become fewer by that, so it
-      # scales up to maxReplicas. With averageValue: 1000 it would get one replica for every 1000 bytes.
+      # nginx scales up whenever the metric exceeds 1000 bytes a second. More replicas do not reduce the metric, so
+      # nginx scales up to maxReplicas. With averageValue: 1000, it would get one replica for every 1000 bytes.
       value: 1000

@@ -1,5 +1,5 @@
-# Ten minutes of requests through the load balancer. Many clusters answer its address themselves, and then the ELB counts
-# nothing: run the same loop from outside.
+# Ten minutes of requests through the load balancer. Many clusters route its address internally, and the ELB then counts
+# nothing: in that case, run the same loop from outside.
 apiVersion: batch/v1
 kind: Job
 metadata:

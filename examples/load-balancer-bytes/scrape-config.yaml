@@ -2,7 +2,7 @@
 # The same for the Prometheus Operator: scrape.yaml.
 scrape_configs:
 - job_name: elb_metric
-  # Cloud Eye has a new number every minute, and the exporter takes its time.
+  # Cloud Eye updates its metrics once a minute, and the exporter is slow.
   scrape_interval: 60s
   scrape_timeout: 60s
   params:

@@ -15,7 +15,7 @@ spec:
     path: /metrics
     params:
       services: [SYS.ELB]
-    # Cloud Eye has a new number every minute, and the exporter takes its time.
+    # Cloud Eye updates its metrics once a minute, and the exporter is slow.
     interval: 60s
     scrapeTimeout: 60s
     relabelings:

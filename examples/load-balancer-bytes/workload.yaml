@@ -1,4 +1,4 @@
-# nginx behind an ELB, and the exporter that asks Cloud Eye for the ELB's metrics.
+# nginx behind an ELB, and the exporter that reads the ELB's metrics from Cloud Eye.
 # nginx has no spec.replicas: the autoscaler owns that number.
 apiVersion: apps/v1
 kind: Deployment

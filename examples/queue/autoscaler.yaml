@@ -12,7 +12,7 @@ spec:
   metrics:
   - name: jobs
     prometheus:
-      # Jobs in progress count too: else a worker could go in the middle of a long one.
+      # Jobs in progress count too. Otherwise a worker could be removed in the middle of a long job.
       query: sum(queue_unfinished_jobs{namespace="default",job="queue"})
     target:
       averageValue: 20

@@ -1,4 +1,4 @@
-# The smallest queue: it counts unfinished jobs, as the exporter of your broker does. A worker finishes one in two seconds.
+# A minimal queue: it counts unfinished jobs, as the exporter of your broker does. A worker finishes one in two seconds.
 # The workers have no spec.replicas: the autoscaler owns that number.
 apiVersion: v1
 kind: ConfigMap

@@ -19,6 +19,6 @@ spec:
   cooldown:
     scaleUpSeconds: 60
     scaleDownSeconds: 900
-  # Members join and leave one at a time, and the cluster rests at 3, 5 or 7.
+  # Members join and leave one at a time, until the cluster has 3, 5 or 7.
   membership:
     profileName: rabbitmq

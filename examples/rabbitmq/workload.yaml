@@ -1,6 +1,6 @@
-# RabbitMQ as a StatefulSet whose members come and go. It has no spec.replicas: the autoscaler owns that number.
+# RabbitMQ as an autoscaled StatefulSet. It has no spec.replicas, because the autoscaler owns that field.
 #
-# The Secrets that the pods want are made as the README says.
+# The README shows how to create the Secrets that the pods need.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -13,13 +13,15 @@ data:
   rabbitmq.conf: |
     cluster_formation.peer_discovery_backend = classic_config
     cluster_partition_handling = pause_minority
-    # A persistent session of MQTT is a queue. A classic one lives on one node only, which then never leaves.
+    # A persistent MQTT session is a queue. A classic queue exists on one node only, and would keep that node from
+    # leaving.
     mqtt.durable_queue_type = quorum
-    # For a trial only: guest, with the password guest, may come from everywhere.
+    # For a trial only: the user guest, with the password guest, may connect from anywhere.
     loopback_users = none
   start.sh: |
     #!/bin/sh
-    # Becomes a program of this pod, the node or its sidecar, with the cluster's cookie; and the node with its settings.
+    # Writes the Erlang cookie, and for the node also its configuration. Then executes its arguments: the node or the
+    # sidecar.
     set -eu
     umask 077
     printf %s "$COOKIE" >"$HOME/.erlang.cookie.new"
@@ -36,7 +38,8 @@ data:
       done
     } >"$RABBITMQ_CONFIG_FILE"
 
-    # A node without data that reaches nobody would found a cluster of its own, and serve clients in it. Only pod 0 may.
+    # A node without data that reaches no peer would create its own cluster, and serve clients in it. Only pod 0 may do
+    # that.
     if [ "${POD_NAME##*-}" != 0 ] && [ ! -d "$RABBITMQ_MNESIA_BASE/$RABBITMQ_NODENAME" ]; then
       echo "start: waiting for a node that runs" >&2
       erl -boot no_dot_erlang -noinput -hidden -dist_listen false -eval "
@@ -47,17 +50,17 @@ data:
         halt()."
     fi
     exec "$@"
-  # What it does: the head of config/profiles/rabbitmq.yaml.
+  # The header of config/profiles/rabbitmq.yaml describes this sidecar's API.
   sidecar.escript: |
     #!/usr/bin/env escript
-    %% Stands beside a RabbitMQ node and lets the operator drain, grow, shrink and forget over HTTP.
+    %% Runs beside a RabbitMQ node, and lets the operator drain, grow, shrink and forget over HTTP.
     %%
-    %% It calls in the node what RabbitMQ's commands call there. A command itself starts an Erlang of its own, which takes a second
-    %% of a processor, and each pod is asked every second while a member leaves.
-    %% It listens only while its node runs, for a closed port is one of the two witnesses that a member is stopped.
+    %% It calls the same functions in the node as RabbitMQ's commands do. A command would start its own Erlang VM, which
+    %% takes a second of CPU, and the operator queries each pod every second during a leave. The sidecar listens only
+    %% while its node runs, because a closed port is one of the two signs that a member is stopped.
     -mode(compile).
 
-    %% Up to 3.11 the client identifiers of MQTT are agreed on by a group of their own. Whoever stays in it counts for its quorum.
+    %% Up to 3.11, MQTT client IDs are tracked in a separate Raft group. A node that stays in it counts for its quorum.
     -define(MQTT,
       "(fun () ->
           case whereis(mqtt_node) of
@@ -66,7 +69,7 @@ data:
           end
         end)()").
 
-    %% From 3.13 on the cluster is asked and changed through a module of its own, and 4.3 has no other way.
+    %% From 3.13 on, rabbit_db_cluster reads and changes the cluster's membership. In 4.3, it is the only way.
     -define(CLUSTER(New, Old),
       "case code:ensure_loaded(rabbit_db_cluster) of
          {module, _} -> rabbit_db_cluster:" New ";
@@ -103,7 +106,7 @@ data:
         {error, _} -> timer:sleep(100), accept(Listener)
       end.
 
-    %% One request for each connection, and nothing of what went wrong but to the log.
+    %% Serves one request per connection. Details of an error go only to the log.
     serve(Socket) ->
       try
         {ok, {http_request, Method, {abs_path, Target}, _}} = gen_tcp:recv(Socket, 0, 5000),
@@ -127,7 +130,8 @@ data:
         {ok, http_eoh} -> Credential
       end.
 
-    %% The file that CREDENTIAL names, if it names one, holds the whole header. It is read anew each time: it may be exchanged.
+    %% The file that CREDENTIAL names, if set, holds the whole header. It is reread for each request, so that it can be
+    %% rotated.
     is_allowed(Given) ->
       case os:getenv("CREDENTIAL", "") of
         "" -> true;
@@ -137,11 +141,11 @@ data:
           Expected =/= <<>> andalso is_binary(Given) andalso is_equal(Expected, bare(Given))
       end.
 
-    %% Without what editors and people leave around a value, as the operator reads it too.
+    %% Strips a byte order mark, quotes and whitespace, as the operator does.
     bare(Text) ->
       re:replace(Text, "^(\\xef\\xbb\\xbf|[\\s\"'])+|[\\s\"']+$", "", [global, {return, binary}]).
 
-    %% In a time that does not depend on where they differ.
+    %% Compares in constant time.
     is_equal(One, Other) ->
       byte_size(One) =:= byte_size(Other) andalso
         lists:foldl(fun({A, B}, Sum) -> Sum bor (A bxor B) end, 0, lists:zip(binary_to_list(One), binary_to_list(Other))) =:= 0.
@@ -174,7 +178,7 @@ data:
       {Classic, Quorum, Short} = queues(member(Name)),
       {200, object([{"classic", Classic}, {"quorum", Quorum}, {"short", Short}])};
     answer({'POST', Path, Query}) ->
-      %% One at a time: whoever comes meanwhile asks again.
+      %% Only one action runs at a time. A concurrent request gets 409, and is retried.
       case catch register(act, self()) of
         true -> act(Path, Query);
         {'EXIT', _} -> {409, "{}"}
@@ -209,7 +213,8 @@ data:
       Node = member(Name),
       leave_mqtt(Node),
       {All, _, _} = members(),
-      %% Refused while it runs. Of one that nobody drained, queues forget their members too, as the command has it.
+      %% RabbitMQ rejects this while the node runs. As the command does, also removes the queue replicas of an undrained
+      %% node.
       [begin
          ok = evaluate(?CLUSTER("forget_member(Node, false)", "forget_cluster_node(Node, false)"), [{'Node', Node}]),
          evaluate("rabbit_quorum_queue:shrink_all(Node)", [{'Node', Node}])
@@ -218,15 +223,15 @@ data:
     act(_, _) ->
       {404, "{}"}.
 
-    %% All, those that run, and how many of them see a partition. Who has left the cluster, and is still counted for the quorum
-    %% of the client identifiers, is a member.
+    %% Returns all members, the running members, and the number that see a partition. A node that has left the cluster
+    %% but is still in the MQTT Raft group counts as a member.
     members() ->
       {Status, Group} = evaluate("{" ++ ?CLUSTER("cli_cluster_status()", "status()") ++ ", " ++ ?MQTT ++ "}", []),
       All = lists:append([Nodes || {_, Nodes} <- proplists:get_value(nodes, Status)]),
       {lists:usort(All ++ Group), proplists:get_value(running_nodes, Status), length(proplists:get_value(partitions, Status))}.
 
-    %% What would be lost with this node: classic queues there, but for those that go with their client. Queues with a member
-    %% there. And of these, how many have too few members elsewhere. A queue of a node that is down is listed as well.
+    %% Counts the node's classic queues (except exclusive and auto-delete ones), the quorum queues with a replica on it,
+    %% and those of the latter that have too few replicas elsewhere. Queues of stopped nodes are included.
     queues(Node) ->
       evaluate(
         "Others = rabbit_nodes:all_running() -- [Node],
@@ -249,12 +254,12 @@ data:
       false = evaluate("lists:member(Node, " ++ ?MQTT ++ ") andalso begin mqtt_node:leave(Node), lists:member(Node, " ++ ?MQTT ++ ") end",
                        [{'Node', Node}]).
 
-    %% Only what looks like a node's name becomes an atom.
+    %% Converts only valid node names to atoms, because atoms are never freed.
     member(Name) ->
       match = re:run(Name, "^rabbit@[A-Za-z0-9][A-Za-z0-9.-]{0,250}$", [{capture, none}]),
       binary_to_atom(Name).
 
-    %% In the node itself, where the functions are.
+    %% Evaluates an expression in the RabbitMQ node, where its modules are loaded.
     evaluate(Text, Bindings) ->
       {ok, Tokens, _} = erl_scan:string(Text ++ "."),
       {ok, Expressions} = erl_parse:parse_exprs(Tokens),
@@ -320,7 +325,7 @@ metadata:
   name: rabbitmq
 spec:
   serviceName: rabbitmq
-  # After a stop of all, a node waits for the one that stopped last: they must start together.
+  # After a full stop, a node waits for the one that stopped last, so all pods must start together.
   podManagementPolicy: Parallel
   # A member that was forgotten must not start on its old data.
   persistentVolumeClaimRetentionPolicy:
@@ -435,7 +440,7 @@ spec:
         ports:
         - name: sidecar
           containerPort: 15680
-        # Of the whole pod: a node that is drained is not ready.
+        # The readiness of the whole pod: a drained node is not Ready.
         readinessProbe:
           httpGet:
             path: /ready

@@ -1,6 +1,6 @@
 # VerneMQ as a StatefulSet. It has no spec.replicas: the autoscaler owns that number.
 #
-# The members find each other through the Kubernetes API, hence the service account and its two rights.
+# The members find each other through the Kubernetes API, hence the service account and its two RBAC permissions.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -142,7 +142,7 @@ spec:
         # For a trial only: clients need no password.
         - name: DOCKER_VERNEMQ_ALLOW_ANONYMOUS
           value: "on"
-        # A member that is gone without leave would otherwise stop the whole cluster.
+        # Otherwise a member that disappears without leaving would block the whole cluster.
         - name: DOCKER_VERNEMQ_ALLOW_REGISTER_DURING_NETSPLIT
           value: "on"
         - name: DOCKER_VERNEMQ_ALLOW_PUBLISH_DURING_NETSPLIT
@@ -163,9 +163,9 @@ spec:
           containerPort: 44053
         - name: epmd
           containerPort: 4369
-        # A member that has left is started again in its pod. It must not serve clients on its own before the pod is removed, which
-        # takes a moment, or half a minute if the operator has just crashed. The delay must also exceed the start of a broker:
-        # /health succeeds before it has joined, and a broker that has had a client can no longer join.
+        # The kubelet restarts a broker that has left. It must not serve clients alone before its pod is removed, which
+        # takes a moment, or half a minute if the operator has just crashed. The delay must also exceed a broker's start
+        # time: /health succeeds before the broker has joined, and a broker that has had a client can no longer join.
         readinessProbe:
           initialDelaySeconds: 90
           httpGet:
@@ -177,7 +177,7 @@ spec:
         - name: log
           mountPath: /vernemq/log
       volumes:
-      # Empty at every start: a member that has left and comes back with old data is refused by the others.
+      # Empty at every start, because the cluster rejects a former member that returns with old data.
       - name: data
         emptyDir: {}
       - name: log

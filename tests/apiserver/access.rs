@@ -1,4 +1,4 @@
-//! Who may do what: the rules of `config/rbac` as data, and test environments whose operators have fewer of them.
+//! Reads the RBAC rules of `config/rbac`, and grants or revokes permissions for the operators of one test environment.
 
 use autoscaler_testkit::rights::Right;
 use autoscaler_testkit::wait::eventually;
@@ -8,12 +8,12 @@ use crate::manifests::Rendered;
 use crate::shared::rbac_file;
 use crate::test_env::{DEADLINE, TestEnv};
 
-/// All that the roles in one file of `config/rbac` give.
+/// Returns all permissions that the roles in one file of `config/rbac` grant.
 pub(crate) fn rights_in_file(file: &str) -> Vec<Right> {
     rbac_objects(file).iter().flat_map(Right::in_role).collect()
 }
 
-/// The objects in one file of `config/rbac`.
+/// Parses the objects in one file of `config/rbac`.
 fn rbac_objects(file: &str) -> Vec<Value> {
     let text = rbac_file(file);
     let documents = text.split("\n---\n");
@@ -22,16 +22,16 @@ fn rbac_objects(file: &str) -> Vec<Value> {
         .collect()
 }
 
-/// An object of `config/namespaced`, in another namespace than there.
+/// Returns an object of `config/namespaced` as JSON, moved to `namespace`.
 pub(crate) fn object_in(namespace: &str, object: &Value) -> String {
     let own = format!(r#""namespace":"{namespace}""#);
     object.to_string().replace(r#""namespace":"default""#, &own)
 }
 
 impl TestEnv {
-    /// Takes rights to resources of `apps` or our own group from the operators of this test environment alone, and waits until they
-    /// are gone.
-    pub(crate) async fn take_rights(&self, rights: &[Right]) {
+    /// Revokes all access to the resources in `rights` for this environment's operators only, and waits until that
+    /// takes effect. The resources must be in `apps` or `metricautoscaler.dev`.
+    pub(crate) async fn revoke_permissions(&self, rights: &[Right]) {
         self.rights_are_missing();
         let name = self.cluster_name();
         let mut role = rbac_objects("operator_role.yaml").remove(1);
@@ -52,13 +52,13 @@ impl TestEnv {
         }
     }
 
-    /// Gives all rights back, and waits until these are there.
-    pub(crate) async fn restore_rights(&self, rights: &[Right]) {
+    /// Restores the full `ClusterRole`, and waits until the permissions in `rights` take effect.
+    pub(crate) async fn restore_permissions(&self, rights: &[Right]) {
         self.bind_to("metric-autoscaler").await;
         self.wait_for_rights(rights).await;
     }
 
-    /// What `docs/guide/stateful.md` says to bind for work on members.
+    /// Binds the membership role in this namespace, as `docs/guide/stateful.md` describes.
     pub(crate) async fn give_rights_to_members(&self) {
         self.plane.apply(&rbac_file("membership_role.yaml")).await.unwrap();
         let binding = json!({
@@ -73,27 +73,27 @@ impl TestEnv {
             .await;
     }
 
-    /// Instead of the role of the cluster the Role of `config/namespaced`.
-    pub(crate) async fn make_do_with_a_role(&self) {
-        self.take_cluster_role().await;
-        let namespaced = Rendered::of("namespaced").await;
+    /// Replaces the operator's `ClusterRole` with the Role of `config/namespaced`.
+    pub(crate) async fn use_namespaced_role(&self) {
+        self.unbind_cluster_role().await;
+        let namespaced = Rendered::new("namespaced").await;
         for object in namespaced.of_kind("Role").chain(namespaced.of_kind("RoleBinding")) {
             self.plane.apply(&object_in(&self.namespace, object)).await.unwrap();
         }
         self.wait_for_rights(&rights_in_file("operator_role.yaml")).await;
     }
 
-    /// Takes all rights of the `ClusterRole` from the operators of this test environment.
-    pub(crate) async fn take_cluster_role(&self) {
+    /// Deletes the `ClusterRoleBinding` of this environment's operators.
+    pub(crate) async fn unbind_cluster_role(&self) {
         self.rights_are_missing();
         let binding = self.cluster_name();
         let deleted = self.plane.kubectl(&["delete", "clusterrolebinding", &binding]).await;
         assert!(deleted.unwrap().success);
     }
 
-    /// The role of a binding cannot be changed, so it is made anew.
+    /// Binds the operators to another `ClusterRole`. The binding is recreated because its `roleRef` is immutable.
     async fn bind_to(&self, role: &str) {
-        self.take_cluster_role().await;
+        self.unbind_cluster_role().await;
         let binding = self.cluster_name();
         let subject = format!("--serviceaccount={}:metric-autoscaler", self.namespace);
         let role = format!("--clusterrole={role}");

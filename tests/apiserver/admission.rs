@@ -1,4 +1,4 @@
-//! What the API server takes and what it refuses, in the words that a user reads.
+//! Schema and CEL validation: which objects the API server accepts, and which errors it returns for the others.
 
 mod behavior;
 mod fields;
@@ -13,12 +13,13 @@ use kube::core::{ApiResource, GroupVersionKind};
 use serde_json::{Value, json};
 
 use crate::shared;
+use crate::test_env::assert_mentions;
 
-/// The note that the server adds when a field has the wrong shape; it tells a user nothing.
+/// A note that the API server appends after a schema error. The tests ignore it.
 const INCOMPLETE: &str = "some validation rules were not checked because the object was invalid; correct the existing \
                           errors to complete validation";
 
-/// The least that is accepted, with one field set. The path counts from `spec`, lists by number.
+/// Returns the minimal valid autoscaler with one field set. `path` is relative to `spec`, such as `metrics.0.name`.
 fn autoscaler_with(path: &str, value: Value) -> Value {
     let mut autoscaler = autoscaler();
     let place = path
@@ -31,7 +32,7 @@ fn autoscaler_with(path: &str, value: Value) -> Value {
     autoscaler
 }
 
-/// The least that is accepted.
+/// Returns the minimal valid autoscaler.
 fn autoscaler() -> Value {
     json!({
         "apiVersion": format!("{GROUP}/{VERSION}"),
@@ -49,7 +50,7 @@ fn metric(name: &str) -> Value {
     json!({"name": name, "prometheus": {"query": "sum(rate(m[1m]))"}, "target": {"averageValue": 100}})
 }
 
-/// What the server would store, or its reasons for refusing, one per field: `path: what is wrong`.
+/// Creates an object in a dry run. Returns the object as it would be stored, or one `field: message` per error.
 async fn submit(object: &Value) -> Result<Value, Vec<String>> {
     let (api, object) = resource(object).await;
     let dry_run = PostParams {
@@ -59,11 +60,29 @@ async fn submit(object: &Value) -> Result<Value, Vec<String>> {
     match api.create(&dry_run, &object).await {
         Ok(stored) => Ok(serde_json::to_value(stored).unwrap()),
         Err(kube::Error::Api(status)) => Err(reasons(&status)),
-        Err(error) => panic!("no answer: {error}"),
+        Err(error) => panic!("the request failed: {error}"),
     }
 }
 
-/// The reasons in a refusal, without the note about rules not checked.
+/// Asserts that `errors` holds exactly one error, which matches `pattern`.
+///
+/// Errors that the API server words are compared in full. For a message from a CEL rule, write `prefix ... term term`:
+/// the error must start with the prefix, and the rest of it must mention each term.
+#[track_caller]
+fn assert_one_error(errors: &[String], pattern: &str) {
+    let [error] = errors else {
+        panic!("expected one error: {errors:?}")
+    };
+    let Some((prefix, terms)) = pattern.split_once(" ... ") else {
+        return assert_eq!(error, pattern);
+    };
+    let message = error
+        .strip_prefix(prefix)
+        .unwrap_or_else(|| panic!("{error:?} does not start with {prefix:?}"));
+    assert_mentions(message, &terms.split(' ').collect::<Vec<_>>());
+}
+
+/// Returns the field errors of a rejection, without the [`INCOMPLETE`] note.
 fn reasons(status: &kube::core::Status) -> Vec<String> {
     let causes = status.details.iter().flat_map(|details| &details.causes);
     let reasons: Vec<String> = causes

@@ -24,10 +24,10 @@ use futures::{StreamExt, stream};
 
 use store::Backend::{self, Otlp, RemoteWrite, Scrape, Thanos, VictoriaMetrics};
 
-/// The number of concurrent runs. They mostly wait, and two cores can carry this many.
+/// The number of concurrent runs. The runs mostly wait, so two cores are enough for this many.
 const CONCURRENT: usize = 20;
 
-/// Backends that cannot show a situation, and why.
+/// The backends on which a situation cannot occur, and the reason.
 type Exception = (&'static [Backend], &'static str);
 
 const NOT_PUSHED: Exception = (
@@ -70,7 +70,7 @@ macro_rules! situations {
     };
 }
 
-/// The longest situations come first.
+/// All situations. The slowest come first, so that the suite ends sooner.
 const SITUATIONS: &[Situation] = situations![
     adapter::pasted_hpa | BEHIND_ADAPTER,
     healthy::failed_pod_stays_a_target_per_pod,
@@ -113,7 +113,7 @@ const SITUATIONS: &[Situation] = situations![
 ];
 
 impl Situation {
-    /// Returns the reason why `backend` cannot show this situation, if there is one.
+    /// Returns the reason why this situation cannot occur on `backend`, if there is one.
     fn why_not(&self, backend: Backend) -> Option<&'static str> {
         let (backends, reason) = self.exception?;
         backends.contains(&backend).then_some(reason)
@@ -123,7 +123,7 @@ impl Situation {
         format!("{}/{backend:?}", self.name)
     }
 
-    /// Runs on a thread and a runtime of its own, as a test does. Returns whether the run passed.
+    /// Runs the situation with its own thread and runtime, like a `#[tokio::test]`. Returns whether it passed.
     async fn passes(&'static self, backend: Backend) -> bool {
         let (name, began) = (self.on(backend), Instant::now());
         let run = move || {
@@ -141,9 +141,10 @@ const fn verdict(passed: bool) -> &'static str {
     if passed { "ok" } else { "FAILED" }
 }
 
-/// `BACKENDS_FILTER` selects runs by parts of their names, such as `lost:: zero::or_vector_zero/Thanos`.
+/// To run only some combinations of situation and backend, set `BACKENDS_FILTER` to parts of their names, such as
+/// `lost:: zero::or_vector_zero/Thanos`.
 #[tokio::test]
-async fn every_situation_on_every_backend() {
+async fn operator_passes_every_test_situation_on_every_metrics_backend() {
     let filter = std::env::var("BACKENDS_FILTER").unwrap_or_default();
     let is_selected = |name: String| filter.split(' ').any(|part| name.contains(part));
     let runs = SITUATIONS

@@ -1,4 +1,4 @@
-//! A kind of target that Kubernetes does not know: a custom resource with a scale subresource, and no controller.
+//! `Broker`, a custom resource with a scale subresource and no controller, for use as a scale target.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::test_env::{TestEnv, api_version};
 
-const DEFINITION: &str = r"
+const CRD: &str = r"
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: brokers.example.com}
@@ -33,15 +33,15 @@ spec:
       scale: {specReplicasPath: .spec.members, statusReplicasPath: .status.members, labelSelectorPath: .status.selector}
 ";
 
-/// Applies the definition, and waits until it is served.
+/// Applies the `Broker` CRD, and waits until it is served.
 pub(crate) async fn install(plane: &ControlPlane) {
     install_as(plane, "Broker").await;
 }
 
-/// Applies the same definition with another kind and its API version.
+/// Applies a copy of the `Broker` CRD under another kind, in that kind's API group and version.
 pub(crate) async fn install_as(plane: &ControlPlane, kind: &str) {
     let (group, version) = api_version(kind).split_once('/').unwrap();
-    let definition = DEFINITION
+    let definition = CRD
         .replace("Broker", kind)
         .replace("broker", &kind.to_lowercase())
         .replace("example.com", group)
@@ -55,7 +55,6 @@ pub(crate) async fn install_as(plane: &ControlPlane, kind: &str) {
     .await;
 }
 
-/// Creates a broker.
 pub(crate) async fn create(env: &TestEnv, name: &str, members: u32) {
     let namespace = &env.namespace;
     let broker = format!(
@@ -65,14 +64,14 @@ pub(crate) async fn create(env: &TestEnv, name: &str, members: u32) {
     env.create(&broker).await;
 }
 
-/// Says which pods are a broker's, as its controller would.
+/// Sets the pod selector in a broker's status, as its controller would.
 pub(crate) async fn select(env: &TestEnv, name: &str, selector: &str) {
     let status = Patch::Merge(json!({"status": {"selector": selector}}));
     let (api, parameters) = (env.api("Broker"), PatchParams::default());
     api.patch_status(name, &parameters, &status).await.unwrap();
 }
 
-/// Lets the operators of one test environment do what these rules say, there and nowhere else.
+/// Grants these RBAC rules to the operators of one test environment, in its namespace only.
 pub(crate) async fn grant(env: &TestEnv, rules: &[&str]) {
     let (namespace, rules) = (&env.namespace, rules.join("\n- "));
     let role = format!(

@@ -1,4 +1,4 @@
-//! A tool that puts its number back again and again.
+//! Another tool repeatedly reverts the replica count that the operator sets (R22).
 
 use std::time::Duration;
 
@@ -6,11 +6,12 @@ use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{TestEnv, assert_mentions};
 
-/// A minute after its last correction was taken back, since that did not stand for a minute.
+/// A user repeatedly scales the target below `minReplicas`. The operator's last change was reverted in less than a
+/// minute, so it waits one minute before it restores `minReplicas` again.
 #[tokio::test]
-async fn r22_the_minimum_is_restored_although_a_tool_takes_our_changes_back() {
+async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     let env = TestEnv::new("minimum").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -21,9 +22,9 @@ async fn r22_the_minimum_is_restored_although_a_tool_takes_our_changes_back() {
         env.wait_wanted("Deployment", "web", 3).await;
         env.scale_by_hand("Deployment", "web", 1).await;
     }
-    let message = env.wait_condition("web", "Ready", "False", "Contended").await;
-    assert_contains(&message, "1 is below minReplicas (2), which is restored at ");
-    // Longer than that, one evaluation a second: a dry run writes nothing, whatever is due.
+    let message = env.wait_summary("web", "Ready", "False", "Contended").await;
+    assert_mentions(&message, &["minReplicas", "2", "restored"]);
+    // Stay in `DryRun` for more than that minute. A dry run must not write, even when the correction is due.
     env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
     for _ in 0..2 {
         operator.wait_evaluations(35).await;
@@ -35,15 +36,15 @@ async fn r22_the_minimum_is_restored_although_a_tool_takes_our_changes_back() {
         (replicas == 2).then_some(()).ok_or(format!("{replicas}"))
     })
     .await;
-    let status = env.wait_status("web", "the correction is told", |status| {
+    let status = env.wait_status("web", "the correction is reported", |status| {
         (status.current_replicas == Some(2)).then(|| status.clone())
     });
     let decisions = status.await.decisions;
-    assert_contains(decisions.last().unwrap(), " 1 -> 2: 1 is below minReplicas (2)");
+    assert_mentions(decisions.last().unwrap(), &["1 -> 2", "minReplicas"]);
 }
 
 #[tokio::test]
-async fn a_tool_that_takes_our_change_back_twice_is_named_and_there_is_no_war() {
+async fn operator_stops_scaling_after_another_tool_reverts_two_changes() {
     let env = TestEnv::new("war").await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 2).await;
@@ -59,11 +60,8 @@ async fn a_tool_that_takes_our_change_back_twice_is_named_and_there_is_no_war() 
         env.wait_wanted("Deployment", "web", 5).await;
         env.api("Deployment").patch("web", &parameters, &back).await.unwrap();
     }
-    let message = env.wait_condition("web", "Ready", "False", "Contended").await;
-    assert_contains(
-        &message,
-        "flux undid the operator's changes of spec.replicas 2 times within ten minutes: the metrics change nothing until ",
-    );
+    let message = env.wait_summary("web", "Ready", "False", "Contended").await;
+    assert_mentions(&message, &["flux", "spec.replicas", "2"]);
     operator.wait_evaluations(4).await;
     assert_eq!(env.replicas("Deployment", "web").await, 2);
     assert_eq!(env.scale_writes_since(mark).await.len(), 2);

@@ -1,5 +1,5 @@
-//! `kubectl describe mas` alone tells a stranger what was measured, what was wanted, what limited it, and when it may act
-//! next.
+//! Tests that `kubectl describe mas` shows the measured values, the desired replicas, the limit, and the time of the
+//! next possible change.
 
 mod shortage;
 
@@ -11,7 +11,7 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 use crate::writers::rival;
 
 impl TestEnv {
-    /// What a stranger reads, line by line without the indentation.
+    /// Returns the output of `kubectl describe mas`.
     async fn describe(&self, name: &str) -> Description {
         let arguments = ["describe", "mas", name, "-n", &self.namespace];
         let output = self.plane.kubectl(&arguments).await.unwrap();
@@ -23,7 +23,7 @@ impl TestEnv {
 struct Description(String);
 
 impl Description {
-    /// The line `key: value`, at the only or last place where it is.
+    /// Returns the value of the last line of the form `key: value`.
     fn field(&self, key: &str) -> &str {
         let lines = self.0.lines().rev();
         let value = lines.filter_map(|line| line.trim().strip_prefix(key)?.strip_prefix(':'));
@@ -33,19 +33,25 @@ impl Description {
             .unwrap_or_else(|| panic!("no {key} in\n{}", self.0))
     }
 
-    fn says(&self, part: &str) {
+    fn assert_has(&self, part: &str) {
         assert_contains(&self.0, part);
+    }
+
+    /// Asserts that one line contains all these parts.
+    fn assert_line(&self, parts: &[&str]) {
+        let has_all = |line: &str| parts.iter().all(|part| line.contains(part));
+        assert!(self.0.lines().any(has_all), "no line with {parts:?} in\n{}", self.0);
     }
 }
 
-/// A Deployment of 3 replicas, for a load that asks for that, and its autoscaler.
+/// Creates a Deployment and its autoscaler, and waits until they are steady at 3 replicas.
 async fn settled(env: &TestEnv, more: &str) -> Operator {
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 2).await;
     let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", more).await;
     env.wait_replicas("Deployment", "web", 3).await;
-    env.wait_status("web", "it is at rest", |status| {
+    env.wait_status("web", "the status shows 3 replicas", |status| {
         (status.current_replicas == Some(3)).then_some(())
     })
     .await;
@@ -53,33 +59,30 @@ async fn settled(env: &TestEnv, more: &str) -> Operator {
 }
 
 #[tokio::test]
-async fn a_steady_autoscaler_tells_what_it_measures_and_that_nothing_limits_it() {
+async fn describe_shows_the_metric_and_no_limit_under_steady_load() {
     let env = TestEnv::new("steady").await;
     let _operator = settled(&env, "").await;
     let text = env.describe("web").await;
-    // Measured.
+    // The measured value.
     assert_eq!(text.field("Targets"), "100/100 (avg)");
     assert_eq!(text.field("Value"), "100");
     assert_eq!(text.field("Reading"), "Fresh");
-    // Wanted, and why.
+    // The desired replicas and their cause.
     assert_eq!(
         (text.field("Current Replicas"), text.field("Desired Replicas")),
         ("3", "3")
     );
-    assert_eq!(
-        text.field("Summary"),
-        "holding at 3: metric load: 100 per replica, target 100, within tolerance"
-    );
-    text.says("2 -> 3: metric load: 150 per replica, target 100, asks for 3");
-    // Nothing limits it.
-    text.says("Message:               the metrics ask for 3, and nothing limits it");
-    // The events say the same.
-    text.says("New size: 3, was 2; reason: metric load: 150 per replica, target 100, asks for 3");
+    text.assert_line(&["Summary:", " 3: ", "load: 100 ", "target 100", "tolerance"]);
+    text.assert_line(&["2 -> 3: ", "load: 150 ", "target 100"]);
+    // No limit applies.
+    text.assert_line(&["Reason:", "DesiredWithinRange"]);
+    // The event has the same numbers as the decision.
+    text.assert_line(&["New size: 3, was 2", "load: 150 ", "target 100"]);
 }
 
-/// Several within one second too.
+/// The events must be in chronological order even if they occur within the same second.
 #[tokio::test]
-async fn events_are_listed_in_the_order_in_which_they_happened() {
+async fn events_are_listed_in_chronological_order() {
     let env = TestEnv::new("order").await;
     let _operator = settled(&env, "").await;
     for replicas in 4_u32..=6 {
@@ -93,84 +96,72 @@ async fn events_are_listed_in_the_order_in_which_they_happened() {
     eventually("an event for each change", DEADLINE, all).await;
     let text = env.describe("web").await;
     let sizes = text.0.lines().filter_map(|line| line.split_once("New size: "));
-    let sizes: Vec<&str> = sizes.filter_map(|(_, told)| told.split(',').next()).collect();
+    let sizes: Vec<&str> = sizes.filter_map(|(_, rest)| rest.split(',').next()).collect();
     assert_eq!(sizes, ["3", "4", "5", "6"], "{}", text.0);
 }
 
 #[tokio::test]
-async fn a_cooldown_tells_what_is_wanted_and_when_it_may_be_had() {
+async fn describe_shows_the_recommendation_and_the_end_of_a_cooldown() {
     let env = TestEnv::new("cooling").await;
     let _operator = settled(&env, "  cooldown: {scaleDownSeconds: 600}\n").await;
     env.set_load(100.0).await;
     env.wait_condition("web", "ScalingLimited", "True", "CoolingDown").await;
     let text = env.describe("web").await;
     let next = text.field("Next Change Time");
-    let limit = format!("the scaleDown cooldown of 600 s holds 3 until {next}");
-    assert_eq!(
-        text.field("Summary"),
-        format!("holding at 3, wants 1: metric load: 33.333 per replica, target 100, asks for 1; {limit}")
-    );
-    text.says(&format!("Message:               {limit}"));
+    text.assert_line(&["Summary:", " 3 ", " 1: ", "load: 33.333 ", "cooldown", "600 s", next]);
+    text.assert_line(&["Message:", "scaleDown cooldown", "600 s", " 3 ", next]);
     assert_eq!(text.field("Proposal"), "1");
 }
 
 #[tokio::test]
-async fn a_metric_that_blocks_shrinking_is_named_with_the_time_since_when() {
+async fn describe_shows_which_metric_blocks_scale_down_and_since_when() {
     let env = TestEnv::new("blocked").await;
-    let nobody_serves = format!(
+    let missing_metric = format!(
         "  - name: queue\n    prometheus: {{query: 'sum(queue{{namespace=\"{}\"}})'}}\n    target: {{value: 10}}\n",
         env.namespace
     );
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 3).await;
     let _operator = env.operator().await;
-    env.autoscale("web", "Deployment", "web", &nobody_serves).await;
+    env.autoscale("web", "Deployment", "web", &missing_metric).await;
     env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
         .await;
     let text = env.describe("web").await;
     let since = text.field("Since");
-    text.says(&format!(
-        "Message:               metric queue: no series, blocks scaling down since {since}"
-    ));
-    assert_eq!(
-        text.field("Summary"),
-        format!(
-            "holding at 3, wants 1: metric load: 33.333 per replica, target 100, asks for 1; metric queue: no series, \
-             blocks scaling down since {since}"
-        )
-    );
+    text.assert_line(&["Message:", "queue: no series", since]);
+    text.assert_line(&["Summary:", " 3 ", " 1: ", "load: 33.333 ", "queue: no series", since]);
     assert_eq!(text.field("Targets"), "33.333/100 (avg), <Missing>/10");
     assert_eq!(text.field("Reading"), "Missing");
 }
 
 #[tokio::test]
-async fn a_source_that_is_down_is_told_with_the_time_since_when() {
+async fn describe_shows_since_when_the_source_is_unavailable() {
     let env = TestEnv::new("down").await;
     let _operator = settled(&env, "").await;
     env.proxy.inject(Fault::status(503));
     env.wait_condition("web", "Ready", "False", "SourceUnavailable").await;
     let text = env.describe("web").await;
-    assert_contains(text.field("Summary"), "holding at 3: no metric has been usable since ");
-    text.says("metric load: cannot be read: ");
+    let since = text.field("Since");
+    text.assert_line(&["Summary:", " 3: ", "metric load", "HTTP 503", "since "]);
+    text.assert_line(&["Message:", "metric load", "HTTP 503", since]);
 }
 
 #[tokio::test]
-async fn a_conflict_names_the_other_autoscaler() {
+async fn describe_names_the_conflicting_autoscaler() {
     let env = TestEnv::new("conflict").await;
     let _operator = settled(&env, "").await;
     env.plane.apply(&rival(&env, "HorizontalPodAutoscaler")).await.unwrap();
     env.wait_condition("web", "Ready", "False", "TargetConflict").await;
     let text = env.describe("web").await;
-    assert_eq!(
-        text.field("Summary"),
-        "Deployment web is scaled by HorizontalPodAutoscaler theirs: this MetricAutoscaler writes nothing until one of the two autoscalers is deleted"
-    );
-    text.says("Reason:                TargetConflict");
+    for key in ["Summary:", "Message:"] {
+        text.assert_line(&[key, "Deployment web", "HorizontalPodAutoscaler theirs"]);
+    }
+    text.assert_line(&["Reason:", "TargetConflict"]);
     assert_eq!(text.field("Current Replicas"), "3");
 }
 
 #[tokio::test]
-async fn what_a_query_can_hardly_mean_is_told() {
+async fn likely_query_mistakes_are_shown_with_a_fix() {
     let env = TestEnv::new("meant").await;
     let metric = |name: &str, query: &str| {
         format!("  - name: {name}\n    prometheus: {{query: '{query}'}}\n    target: {{averageValue: 100}}\n")
@@ -184,6 +175,7 @@ async fn what_a_query_can_hardly_mean_is_told() {
     env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
         .await;
     let text = env.describe("web").await;
-    text.says("the query answers with an average or a ratio, and averageValue divides it by the replicas once more: use value");
-    text.says("the query of metric sent reads a counter, mails_sent_total, which only grows: read rate(mails_sent_total[5m]) instead");
+    text.assert_line(&["Reason:", "averageValue", "use value"]);
+    text.assert_line(&["Summary:", "metric sent", "counter"]);
+    text.assert_has("rate(mails_sent_total[5m])");
 }

@@ -1,5 +1,6 @@
-//! The examples are true: every file is accepted by the API server without a warning, Prometheus finds the metrics under
-//! the example's own scrape configuration, the query answers with what was exported, and the operator acts on it.
+//! Tests each directory of `examples/`. The API server must accept every file without a warning, Prometheus must find
+//! the metrics with the example's scrape configuration, the query must return the exported load, and the operator must
+//! scale on it.
 
 mod discovery;
 mod example;
@@ -20,38 +21,38 @@ use discovery::Discovery;
 pub(crate) use example::service_monitors_are_served;
 use example::{Example, Pod, pods, stand_in};
 use exported::Exported;
-use scraped::{answers, answers_soon, by_configuration, by_service_monitors};
+use scraped::{assert_result, by_configuration, by_service_monitors, wait_short_range_result};
 
-/// What an example promises.
-struct Promise<'a> {
-    /// Where there are targets: the example's own namespace, and others'.
+/// The expected behavior of an example.
+struct Expectation<'a> {
+    /// The namespaces that contain scrape targets.
     namespaces: &'a [&'a str],
-    /// The pods that are scaled, of which there are so many at first.
+    /// The names of the scaled pods, and their initial number.
     own: (PodNames, u32),
-    /// Queries, with what they answer.
-    answers: &'a [(String, f64)],
-    /// To which counts the operator then brings a workload.
-    sizes: &'a [(&'a str, &'a str, RangeInclusive<u32>)],
-    /// The metric that makes the first query rise.
+    /// The queries, each with its expected result.
+    results: &'a [(String, f64)],
+    /// The kind, name and expected replica range of each workload after the operator has scaled it.
+    replicas: &'a [(&'a str, &'a str, RangeInclusive<u32>)],
+    /// The name of the exported metric that the first query reads.
     load: &'a str,
 }
 
-/// By either scrape configuration, and with the operator.
-async fn holds(mut example: Example, mut exported: Exported, promise: Promise<'_>) {
-    let discovery = Discovery::of(example.env.plane, promise.namespaces).await;
+/// Checks an example with the plain scrape configuration, with its `ServiceMonitor`, and with the operator.
+async fn check_example(mut example: Example, mut exported: Exported, expectation: Expectation<'_>) {
+    let discovery = Discovery::new(example.env.plane, expectation.namespaces).await;
     let prometheus = by_configuration(&example, &exported, &discovery).await;
-    for (query, expected) in promise.answers {
-        answers(&example, &prometheus, query, *expected, &promise.own).await;
+    for (query, expected) in expectation.results {
+        assert_result(&example, &prometheus, query, *expected, &expectation.own).await;
     }
-    example.reaches(&prometheus, promise.sizes).await;
+    example.reaches(&prometheus, expectation.replicas).await;
 
     let monitored = by_service_monitors(&example, &exported, &discovery).await;
-    for (query, expected) in promise.answers {
-        answers_soon(&monitored, query, *expected).await;
+    for (query, expected) in expectation.results {
+        wait_short_range_result(&monitored, query, *expected).await;
     }
 
-    let (query, expected) = &promise.answers[0];
-    exported.raise(promise.load);
+    let (query, expected) = &expectation.results[0];
+    exported.raise(expectation.load);
     prometheus.wait_for(query, |value| value > 1.2 * expected).await;
 }
 
@@ -62,7 +63,7 @@ fn every_example_has_all_its_files_and_a_test() {
         let entries = fs::read_dir(directory).unwrap();
         entries.map(|entry| name(&entry.unwrap().path())).collect()
     };
-    let due = [
+    let required_files = [
         "README.md",
         "autoscaler.yaml",
         "load.yaml",
@@ -82,26 +83,27 @@ fn every_example_has_all_its_files_and_a_test() {
     for case in tested {
         assert_eq!(
             names(&example::directory().join(case)),
-            due.map(str::to_owned).into(),
+            required_files.map(str::to_owned).into(),
             "{case}"
         );
     }
-    // Its metric is the kubelet's: `membership/elasticsearch.rs`.
-    let of_members = "elasticsearch";
+    // This example uses a kubelet metric, and `membership/elasticsearch.rs` tests it.
+    let with_members = "elasticsearch";
     let own = ["README.md", "autoscaler.yaml", "workload.yaml"];
     assert_eq!(
-        names(&example::directory().join(of_members)),
+        names(&example::directory().join(with_members)),
         own.map(str::to_owned).into()
     );
-    // It needs no Prometheus, but kubelets: `tests/cluster/metrics.rs`.
-    let of_nodes = "cpu-and-memory";
-    let others = [of_members, of_nodes, "README.md"];
+    // This example needs real kubelets instead of Prometheus, so `tests/cluster/metrics.rs` tests it.
+    let with_nodes = "cpu-and-memory";
+    // `tests/cluster/quickstart.rs` runs the quick start.
+    let others = [with_members, with_nodes, "quickstart", "README.md"];
     let all = tested.into_iter().chain(others).map(str::to_owned).collect();
     assert_eq!(names(&example::directory()), all);
 }
 
 #[test]
-fn the_numbers_are_those_of_the_write_ups() {
+fn examples_have_their_documented_bounds_and_target_values() {
     let numbers = |case: &str| -> Vec<Value> {
         let autoscalers = example::documents(case, "autoscaler.yaml");
         let specs = autoscalers.iter().map(|autoscaler| &autoscaler["spec"]);
@@ -126,9 +128,9 @@ fn the_numbers_are_those_of_the_write_ups() {
     assert_eq!(numbers("load-balancer-bytes"), [nginx]);
 }
 
-/// With the names of today, and with those from before VerneMQ 2.0, which have no prefix.
+/// Covers both the current metric names and those from before VerneMQ 2.0, which have no prefix.
 #[tokio::test]
-async fn brokers_follow_the_messages_that_are_published_to_them() {
+async fn vernemq_example_reads_the_publish_rate() {
     let example = Example::apply("vernemq-publish-rate").await;
     example.scale("StatefulSet", "vernemq", 2).await;
     let namespace = example.env.namespace.clone();
@@ -152,20 +154,20 @@ async fn brokers_follow_the_messages_that_are_published_to_them() {
     }
     let query = example.query("vernemq", "publish-rate");
     let before_two = query.replace("vernemq_mqtt", "mqtt");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_stateful_set("vernemq"), 2),
-        answers: &[(query, 0.2), (before_two, 0.6)],
-        // Its members are no processes here: they are where VerneMQ's double is (`membership.rs`).
-        sizes: &[],
+        own: (PodNames::for_stateful_set("vernemq"), 2),
+        results: &[(query, 0.2), (before_two, 0.6)],
+        // These pods run no brokers. `membership.rs` tests the scaling against the VerneMQ simulator.
+        replicas: &[],
         load: "vernemq_mqtt_publish_received",
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// The numbers of who needed it first: 32954m for each of two pods, and the size becomes 4.
+/// Two pods each report a load of 32.954, which scales the Deployment to 4 replicas.
 #[tokio::test]
-async fn a_sinusoid_is_followed_as_an_average_and_as_one_value() {
+async fn fake_load_example_scales_with_both_types_of_target_value() {
     let example = Example::apply("fake-load").await;
     example.scale("Deployment", "metrics-app", 2).await;
     example.scale("Deployment", "nginx", 2).await;
@@ -184,19 +186,19 @@ async fn a_sinusoid_is_followed_as_an_average_and_as_one_value() {
     }
     let total = example.query("metrics-app", "fake-load");
     let one_value = example.query("nginx", "fake-load");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_deployment("metrics-app"), 2),
-        answers: &[(total, 65.908), (one_value, 32.954)],
-        sizes: &[("Deployment", "metrics-app", 4..=4), ("Deployment", "nginx", 4..=5)],
+        own: (PodNames::for_deployment("metrics-app"), 2),
+        results: &[(total, 65.908), (one_value, 32.954)],
+        replicas: &[("Deployment", "metrics-app", 4..=4), ("Deployment", "nginx", 4..=5)],
         load: "fake_load",
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// The load balancer itself and its other listener have series of the same name, which are not this one's.
+/// The metric also has series for the whole load balancer and for another listener. The query must exclude both.
 #[tokio::test]
-async fn a_workload_follows_the_bytes_of_one_listener() {
+async fn load_balancer_example_scales_on_the_bytes_of_one_listener() {
     const METRIC: &str = "huaweicloud_sys_elb_m7_in_Bps";
     let example = Example::apply("load-balancer-bytes").await;
     example.env.wait_replicas("Deployment", "nginx", 1).await;
@@ -220,19 +222,19 @@ async fn a_workload_follows_the_bytes_of_one_listener() {
         target.gauge(METRIC, &[balancer], 4400.0);
     }
     let query = example.query("nginx", "elb-in-bytes");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_deployment("nginx"), 1),
-        answers: &[(query, 3500.0)],
-        sizes: &[("Deployment", "nginx", 4..=10)],
+        own: (PodNames::for_deployment("nginx"), 1),
+        results: &[(query, 3500.0)],
+        replicas: &[("Deployment", "nginx", 4..=10)],
         load: METRIC,
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// Whom it grows and shrinks by is in `membership/etcd.rs`: there are no members in these pods.
+/// The pods in this test do not run etcd, so only the query is checked. `membership/etcd.rs` tests the scaling.
 #[tokio::test]
-async fn members_of_etcd_follow_the_bytes_that_they_send() {
+async fn etcd_example_reads_the_sent_bytes() {
     const METRIC: &str = "etcd_network_client_grpc_sent_bytes_total";
     let example = Example::apply("etcd").await;
     example.scale("StatefulSet", "etcd", 3).await;
@@ -250,19 +252,19 @@ async fn members_of_etcd_follow_the_bytes_that_they_send() {
         target.counter(METRIC, &[], 1.5e7);
     }
     let query = example.query("etcd", "sent-bytes");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_stateful_set("etcd"), 3),
-        answers: &[(query, 4.5e7)],
-        sizes: &[],
+        own: (PodNames::for_stateful_set("etcd"), 3),
+        results: &[(query, 4.5e7)],
+        replicas: &[],
         load: METRIC,
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// Likewise.
+/// The pods in this test do not run RabbitMQ, so only the query is checked. `membership/rabbitmq.rs` tests the scaling.
 #[tokio::test]
-async fn nodes_of_rabbitmq_follow_the_messages_that_they_receive() {
+async fn rabbitmq_example_reads_the_received_messages() {
     const METRIC: &str = "rabbitmq_global_messages_received_total";
     let example = Example::apply("rabbitmq").await;
     example.scale("StatefulSet", "rabbitmq", 3).await;
@@ -280,19 +282,20 @@ async fn nodes_of_rabbitmq_follow_the_messages_that_they_receive() {
         target.counter(METRIC, &[("protocol", "amqp091")], 2500.0);
     }
     let query = example.query("rabbitmq", "messages");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_stateful_set("rabbitmq"), 3),
-        answers: &[(query, 7500.0)],
-        sizes: &[],
+        own: (PodNames::for_stateful_set("rabbitmq"), 3),
+        results: &[(query, 7500.0)],
+        replicas: &[],
         load: METRIC,
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// The controllers serve other Ingresses, and one of the same name elsewhere.
+/// The ingress controllers also serve other Ingresses, which the query must exclude. One of those has the same name in
+/// another namespace.
 #[tokio::test]
-async fn a_workload_follows_the_requests_through_its_ingress() {
+async fn ingress_example_scales_on_the_requests_of_one_ingress() {
     const METRIC: &str = "nginx_ingress_controller_requests";
     const CONTROLLER: &str = "ingress-nginx";
     stand_in("ingress-nginx.yaml").await;
@@ -316,19 +319,19 @@ async fn a_workload_follows_the_requests_through_its_ingress() {
         target.counter(METRIC, &of("elsewhere", "web", "200"), 70.0);
     }
     let query = example.query("web", "requests-per-second");
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace, CONTROLLER],
-        own: (PodNames::of_deployment("web"), 2),
-        answers: &[(query, 35.0)],
-        sizes: &[("Deployment", "web", 4..=4)],
+        own: (PodNames::for_deployment("web"), 2),
+        results: &[(query, 35.0)],
+        replicas: &[("Deployment", "web", 4..=4)],
         load: METRIC,
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }
 
-/// That they sleep and wake is shown with real pods: `tests/cluster/metrics.rs`.
+/// `tests/cluster/metrics.rs` tests scaling to and from zero with real pods.
 #[tokio::test]
-async fn workers_follow_the_jobs_in_a_queue() {
+async fn queue_example_scales_on_unfinished_jobs() {
     const METRIC: &str = "queue_unfinished_jobs";
     let example = Example::apply("queue").await;
     example.env.wait_replicas("Deployment", "worker", 1).await;
@@ -346,12 +349,12 @@ async fn workers_follow_the_jobs_in_a_queue() {
             .target(&format!("http://{instance}/metrics"), &labels)
             .gauge(METRIC, &[], 60.0);
     }
-    let promise = Promise {
+    let expectation = Expectation {
         namespaces: &[&namespace],
-        own: (PodNames::of_deployment("worker"), 1),
-        answers: &[(example.query("worker", "jobs"), 60.0)],
-        sizes: &[("Deployment", "worker", 3..=3)],
+        own: (PodNames::for_deployment("worker"), 1),
+        results: &[(example.query("worker", "jobs"), 60.0)],
+        replicas: &[("Deployment", "worker", 3..=3)],
         load: METRIC,
     };
-    holds(example, exported, promise).await;
+    check_example(example, exported, expectation).await;
 }

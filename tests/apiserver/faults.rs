@@ -1,11 +1,11 @@
-//! What the source may do to us: whatever it does, the size is held where nothing better is known, and a condition says
-//! which of its ways it was.
+//! Faults of the metrics source. The operator must hold the replica count unless usable data justifies a change, and a
+//! condition must name the fault.
 
 mod absence;
-mod answers;
 mod coverage;
 mod data_checks;
 mod neighbours;
 mod outages;
 mod requests;
+mod responses;
 mod workload;

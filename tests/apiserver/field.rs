@@ -1,61 +1,70 @@
 //! Setups from public bug reports, on a real Prometheus. They are the situations of `make test-backends` that CI runs.
 //!
-//! One more needs VictoriaMetrics (<https://github.com/VictoriaMetrics/VictoriaMetrics/issues/3522>), so only that suite
-//! has it: `counted_twice::rates_of_ended_pods`.
+//! One more report needs VictoriaMetrics (<https://github.com/VictoriaMetrics/VictoriaMetrics/issues/3522>), so only
+//! `make test-backends` runs it, as `counted_twice::rates_of_ended_pods`.
 
 use crate::backends::store::Backend::{Otlp, RemoteWrite, Scrape};
 use crate::backends::{healthy, zero};
 
 /// <https://github.com/micrometer-metrics/micrometer/issues/3207>
 #[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
 async fn r2_idle_pods_without_series_do_not_block_a_scale_down() {
     healthy::idle_pods_have_no_series(Scrape).await;
 }
 
 /// <https://github.com/kedacore/keda/issues/5487>
 #[tokio::test]
-async fn r2_rare_series_of_replaced_pods_do_not_block_a_scale_down() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_series_that_only_replaced_pods_exported_do_not_block_a_scale_down() {
     healthy::replaced_pods_take_rare_series_along(Scrape).await;
 }
 
 /// <https://github.com/oliver006/redis_exporter/issues/472>
 #[tokio::test]
-async fn r2_lists_that_vanish_when_empty_do_not_block_a_scale_down() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_series_that_vanish_when_a_redis_list_is_empty_do_not_block_a_scale_down() {
     healthy::lists_vanish_when_empty(Scrape).await;
 }
 
 /// <https://github.com/prometheus/prometheus/issues/10755>
 #[tokio::test]
-async fn r2_a_failed_pod_that_remains_a_target_does_not_block_a_scale_down() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_a_failed_pod_that_remains_a_scrape_target_does_not_block_a_scale_down() {
     healthy::failed_pod_stays_a_target(Scrape).await;
 }
 
 /// <https://github.com/prometheus/prometheus/issues/6333>
 #[tokio::test]
-async fn r2a_late_samples_of_remote_write_scale_up() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2a_late_samples_from_remote_write_still_allow_a_scale_up() {
     healthy::gauge_is_late(RemoteWrite).await;
 }
 
 /// <https://github.com/prometheus-operator/prometheus-operator/issues/6432>
 #[tokio::test]
-async fn r10_per_pod_accepts_label_names_with_dots() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r10_per_pod_metric_accepts_label_names_with_dots() {
     healthy::utf8_names_per_pod(Otlp).await;
 }
 
 /// <https://github.com/oliver006/redis_exporter/issues/472>
 #[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
 async fn r25_an_empty_queue_scales_to_zero_after_its_exporter_was_replaced() {
     zero::exporter_of_an_empty_queue_is_replaced(Scrape).await;
 }
 
 /// <https://github.com/deckhouse/deckhouse/pull/4395>
 #[tokio::test]
-async fn r25_or_vector_zero_scales_to_zero() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r25_query_with_or_vector_zero_can_scale_the_target_to_zero() {
     zero::or_vector_zero(Scrape).await;
 }
 
 /// <https://github.com/kedacore/keda/issues/7475>
 #[tokio::test]
-async fn r25_an_infinite_lag_keeps_the_target_awake() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r25_an_infinite_metric_value_keeps_the_target_awake() {
     zero::infinity_is_work(Scrape).await;
 }

@@ -1,8 +1,8 @@
-//! Test environments in which the operator's writes wait at a door: between what it has read and what the API server does with its
-//! write, a test can let anything happen, in an order that no machine's speed changes.
+//! Test environments in which the API server holds the operator's writes at a gate. A test can change anything between
+//! the operator's read and its write, in an order that does not depend on timing.
 //!
-//! Two things make the door. The operators lack the right to such a write; and the API server asks a webhook about whoever
-//! has no right, which answers yes, but not before the test has opened the door. Both are Kubernetes' own means.
+//! The operators lack the RBAC permission for the write, so the API server falls back to an authorization webhook. The
+//! webhook allows the write, but responds only after the test has opened the gate.
 
 mod authorizer;
 
@@ -16,25 +16,26 @@ use crate::test_env::{DEADLINE, TestEnv};
 use authorizer::Authorizer;
 use autoscaler_testkit::rights::Right;
 
-/// Operators wait at the door for as long as it takes.
-pub(crate) const PATIENT: [&str; 4] = ["--api-timeout", "60", "--lease-duration", "600"];
+/// Operator flags that prevent API timeouts and lease expiry while a write is held.
+pub(crate) const LONG_TIMEOUTS: [&str; 4] = ["--api-timeout", "60", "--lease-duration", "600"];
 
 struct Gated {
     plane: ControlPlane,
     authorizer: Authorizer,
 }
 
-/// Whoever needs the definition as it is released reads; whoever installs another one writes.
-static DEFINITION: RwLock<()> = RwLock::const_new(());
+/// A lock on the installed CRD. Tests that need the released CRD take a read lock, and tests that replace it a write
+/// lock.
+static CRD: RwLock<()> = RwLock::const_new(());
 
-/// The plane of all such test environments, where nobody has installed anything else: there is no KEDA.
+/// Returns the control plane that has the authorization webhook, with the released CRD. KEDA is never installed on it.
 pub(crate) async fn plane() -> (&'static ControlPlane, RwLockReadGuard<'static, ()>) {
-    (&gated().await.plane, DEFINITION.read().await)
+    (&gated().await.plane, CRD.read().await)
 }
 
-/// The same for somebody who changes the definition, and must put it right again.
-pub(crate) async fn plane_alone() -> (&'static ControlPlane, RwLockWriteGuard<'static, ()>) {
-    (&gated().await.plane, DEFINITION.write().await)
+/// Returns the same control plane as [`plane`] for exclusive use. The caller may replace the CRD, and must restore it.
+pub(crate) async fn exclusive_plane() -> (&'static ControlPlane, RwLockWriteGuard<'static, ()>) {
+    (&gated().await.plane, CRD.write().await)
 }
 
 async fn gated() -> &'static Gated {
@@ -53,25 +54,25 @@ async fn gated() -> &'static Gated {
         .await
 }
 
-/// See the module.
-pub(crate) struct Door {
+/// A test environment with a gate that can hold one kind of write.
+pub(crate) struct GatedEnv {
     pub(crate) env: TestEnv,
     authorizer: &'static Authorizer,
     _definition: RwLockReadGuard<'static, ()>,
 }
 
-impl Door {
-    /// A test environment where changes of size wait before a closed door.
+impl GatedEnv {
+    /// Returns an environment whose gate holds writes to the scale subresource, and is closed.
     pub(crate) async fn closed(name: &str) -> Self {
-        let sizes = ["deployments/scale", "replicasets/scale", "statefulsets/scale"];
-        let rights = sizes.map(|size| Right::new("apps", size, "patch"));
-        let door = Self::open_to(name, &rights).await;
-        door.close();
-        door
+        let scales = ["deployments/scale", "replicasets/scale", "statefulsets/scale"];
+        let rights = scales.map(|scale| Right::new("apps", scale, "patch"));
+        let gated = Self::open_to(name, &rights).await;
+        gated.close();
+        gated
     }
 
-    /// A test environment where statuses wait before a door, which is open at first.
-    pub(crate) async fn of_statuses(name: &str) -> Self {
+    /// Returns an environment whose gate holds status writes, and is initially open.
+    pub(crate) async fn for_status_writes(name: &str) -> Self {
         Self::open_to(name, &[Right::new(GROUP, "metricautoscalers/status", "patch")]).await
     }
 
@@ -79,7 +80,7 @@ impl Door {
         let (plane, definition) = plane().await;
         let authorizer = &gated().await.authorizer;
         let env = TestEnv::on(plane, name).await;
-        env.take_rights(rights).await;
+        env.revoke_permissions(rights).await;
         authorizer.close(&env.namespace);
         authorizer.open(&env.namespace);
         Self {
@@ -89,20 +90,20 @@ impl Door {
         }
     }
 
-    /// Lets no write pass from now on.
+    /// Holds all further writes.
     pub(crate) fn close(&self) {
         self.authorizer.close(&self.env.namespace);
     }
 
-    /// Lets those writes pass that wait, and those that come.
+    /// Lets the waiting writes and all further ones pass.
     pub(crate) fn open(&self) {
         self.authorizer.open(&self.env.namespace);
     }
 
-    /// Waits until a write waits.
+    /// Waits until a write has reached the gate.
     pub(crate) async fn wait_for_a_write(&self) {
-        eventually("a write waits at the door", DEADLINE, || async {
-            self.authorizer.has_callers(&self.env.namespace)
+        eventually("a write has reached the gate", DEADLINE, || async {
+            self.authorizer.has_held_request(&self.env.namespace)
         })
         .await;
     }

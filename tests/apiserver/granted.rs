@@ -1,4 +1,5 @@
-//! The rights of a test environment's operators: in effect before one is started, and none missed when the test environment ends.
+//! Checks the RBAC permissions of a test environment's operators. The permissions must be in effect before an operator
+//! starts, and no request may have been denied when the test ends.
 
 use std::sync::atomic::Ordering;
 use std::thread;
@@ -15,13 +16,13 @@ use serde_json::json;
 use crate::test_env::{DEADLINE, TestEnv};
 
 impl TestEnv {
-    /// Who our operators are to the API server.
+    /// Returns the user name of the operators' service account.
     pub(crate) fn user(&self) -> String {
         format!("system:serviceaccount:{}:metric-autoscaler", self.namespace)
     }
 
-    /// Waits until the rights that every test environment has take effect, each binding by itself. Of the role of the cluster the first is its
-    /// own, and the second comes from another file.
+    /// Waits until the standard bindings are in effect. It checks one permission each of the operator role, the profile
+    /// role and the leader role.
     pub(crate) async fn wait_for_own_rights(&self) {
         let own = ["metricautoscalers", "membershipprofiles"].map(|kind| Right::new(GROUP, kind, "list"));
         self.wait_for_rights(&own).await;
@@ -32,11 +33,11 @@ impl TestEnv {
         self.wait_for_rights(&[lease]).await;
     }
 
-    /// Waits until the operators of this test environment have these rights.
+    /// Waits until the operators of this test environment have these permissions.
     pub(crate) async fn wait_for_rights(&self, rights: &[Right]) {
         for right in rights {
             let allowed = || self.is_allowed(right);
-            eventually(&format!("{right:?} is given"), DEADLINE, allowed).await;
+            eventually(&format!("{right:?} is granted"), DEADLINE, allowed).await;
         }
     }
 
@@ -59,7 +60,7 @@ impl TestEnv {
         review.status.is_some_and(|status| status.allowed)
     }
 
-    /// From now on it is part of the test that our operators lack a right.
+    /// Declares that this test expects denied requests, which disables the check in `drop`.
     pub(crate) fn rights_are_missing(&self) {
         self.lacks_rights.store(true, Ordering::Relaxed);
     }
@@ -69,13 +70,14 @@ impl TestEnv {
     }
 }
 
-/// An operator that is refused for want of a right fails whatever test it is in, unless the test has taken the right away.
+/// Fails the test if the API server denied one of the operator's requests, unless the test removed a permission on
+/// purpose.
 impl Drop for TestEnv {
     fn drop(&mut self) {
         if thread::panicking() || self.lacks_rights.load(Ordering::Relaxed) {
             return;
         }
-        let refused = self.audit_log().forbidden_since(self.began, &self.user()).unwrap();
-        assert!(refused.is_empty(), "a right is missing: {refused:#?}");
+        let denied = self.audit_log().forbidden_since(self.began, &self.user()).unwrap();
+        assert!(denied.is_empty(), "the operator lacks an RBAC permission: {denied:#?}");
     }
 }

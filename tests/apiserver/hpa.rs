@@ -1,5 +1,5 @@
-//! The metrics of a `HorizontalPodAutoscaler` (R26). Here a double serves them, for numbers and faults to order; metrics-server and a
-//! real adapter are in `tests/cluster/metrics.rs`.
+//! HPA-style metrics (R26). A simulator serves the metrics APIs here, so that tests can choose values and faults.
+//! `tests/cluster/metrics.rs` uses metrics-server and a real adapter.
 
 mod adapters;
 mod corpus;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use autoscaler_testkit::metrics_api::{Answer, Asked, MetricsApi, PodUsage};
+use autoscaler_testkit::metrics_api::{Answer, MetricRequest, MetricsApi, PodUsage};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::rights::Right;
 use serde_json::{Value, json};
@@ -23,12 +23,13 @@ use tokio::sync::OnceCell;
 use crate::shared::install;
 use crate::test_env::TestEnv;
 
-type Source = Box<dyn Fn(&Asked) -> Answer + Send>;
+type Source = Box<dyn Fn(&MetricRequest) -> Answer + Send>;
 
-/// By namespace.
+/// The function that responds to metrics API requests, for each namespace.
 static SOURCES: Mutex<BTreeMap<String, Source>> = Mutex::new(BTreeMap::new());
 
-/// A plane with the metrics APIs, whose HPA controller has no window of its own and may go to zero.
+/// Starts a control plane with the simulated metrics APIs. Its HPA controller has no default stabilization window, and
+/// can scale to zero.
 async fn start() -> (ControlPlane, MetricsApi) {
     let options = PlaneOptions::default()
         .with_ready_pods()
@@ -37,7 +38,7 @@ async fn start() -> (ControlPlane, MetricsApi) {
         .with_controller_manager_arg("--horizontal-pod-autoscaler-downscale-stabilization=0s");
     let plane = ControlPlane::start(options).await.unwrap();
     install(&plane).await;
-    let answer = |asked: &Asked| {
+    let answer = |asked: &MetricRequest| {
         let sources = SOURCES.lock().unwrap();
         sources
             .get(&asked.namespace)
@@ -48,8 +49,8 @@ async fn start() -> (ControlPlane, MetricsApi) {
 }
 
 impl TestEnv {
-    /// One on a plane with the metrics APIs, and without a Prometheus.
-    async fn measured(name: &str) -> Self {
+    /// Returns an environment on the control plane with the metrics APIs. Its operators have no Prometheus URL.
+    async fn with_metrics_apis(name: &str) -> Self {
         static PLANE: OnceCell<(ControlPlane, MetricsApi)> = OnceCell::const_new();
         let (plane, _) = PLANE.get_or_init(|| Box::pin(start())).await;
         let mut env = Self::on(plane, name).await;
@@ -59,13 +60,13 @@ impl TestEnv {
         env
     }
 
-    /// What the APIs answer in this namespace from now on.
-    fn serve(&self, source: impl Fn(&Asked) -> Answer + Send + 'static) {
+    /// Sets the responses of the metrics APIs for this namespace.
+    fn serve(&self, source: impl Fn(&MetricRequest) -> Answer + Send + 'static) {
         SOURCES.lock().unwrap().insert(self.namespace.clone(), Box::new(source));
     }
 
-    /// A `StatefulSet`, whose pods have known names. Each of its containers requests a core and a gigabyte.
-    async fn requesting(&self, name: &str, replicas: u32, containers: &[&str]) {
+    /// Creates a `StatefulSet`, so that the pod names are known. Each container requests 1 CPU and 1G of memory.
+    async fn create_set_with_requests(&self, name: &str, replicas: u32, containers: &[&str]) {
         let mut set: Value = serde_saphyr::from_str(&self.workload_manifest("StatefulSet", name, replicas)).unwrap();
         let container =
             |name| json!({"name": name, "image": "none", "resources": {"requests": {"cpu": 1, "memory": "1G"}}});
@@ -75,8 +76,8 @@ impl TestEnv {
     }
 }
 
-/// The first pods of a set, each of whose containers uses so much CPU and memory.
-fn using(set: &str, pods: u32, containers: &[&str], [cpu, memory]: [&str; 2]) -> Vec<PodUsage> {
+/// Returns usage samples for the first `pods` pods of a StatefulSet, in which each container uses `cpu` and `memory`.
+fn pod_usage(set: &str, pods: u32, containers: &[&str], [cpu, memory]: [&str; 2]) -> Vec<PodUsage> {
     let usage = |ordinal| PodUsage {
         name: format!("{set}-{ordinal}"),
         containers: containers
@@ -88,7 +89,7 @@ fn using(set: &str, pods: u32, containers: &[&str], [cpu, memory]: [&str; 2]) ->
     (0..pods).map(usage).collect()
 }
 
-/// Half of what the pods request.
+/// Returns the spec fields for a CPU utilization target of 50%.
 fn cpu() -> Value {
     json!({"metrics": [{"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}}]})
 }

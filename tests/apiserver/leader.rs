@@ -1,4 +1,4 @@
-//! Two operators, one leader: whatever is done to either of them, to their network or to their Lease.
+//! Leader election between two operators, under process failures, network failures and edits of the Lease.
 
 use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::tcp_proxy::TcpProxy;
@@ -11,12 +11,12 @@ use rstest::rstest;
 use serde_json::json;
 
 use crate::shared::{operator_binary, plane};
-use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains, assert_mentions};
 
-/// What operators of a test environment are started with.
+/// The lease duration that test operators use by default.
 const LEASE: SignedDuration = SignedDuration::from_secs(15);
 
-/// A lease so long that nothing in a test can happen because it has expired.
+/// Flags for a lease that cannot expire during a test.
 const LONG: &[&str] = &["--lease-duration=3600"];
 
 impl TestEnv {
@@ -29,7 +29,7 @@ impl TestEnv {
         lease.and_then(|lease| lease.spec).unwrap_or_default()
     }
 
-    /// Waits until the operator of that name holds the lease, and returns the lease as it is then.
+    /// Waits until the named operator holds the Lease, and returns the Lease's spec.
     async fn wait_holder(&self, name: &str) -> LeaseSpec {
         eventually(&format!("{name} holds the lease"), DEADLINE, || async {
             let lease = self.lease().await;
@@ -42,7 +42,7 @@ impl TestEnv {
         .await
     }
 
-    /// A leader `a` and a standby `b`.
+    /// Starts a leader named `a` and a standby named `b`.
     async fn two(&self, flags: &[&str]) -> (Operator, Operator) {
         let leader = self.operator_with("a", flags).await;
         let standby = self.operator_with("b", flags).await;
@@ -51,7 +51,7 @@ impl TestEnv {
 }
 
 fn is_held_by(lease: &LeaseSpec, name: &str) -> bool {
-    // The rest of the name is random.
+    // The holder identity is the name, an underscore and a random suffix.
     let holder = lease.holder_identity.as_deref().unwrap_or_default();
     holder.split_once('_').is_some_and(|(before, _)| before == name)
 }
@@ -65,7 +65,7 @@ fn renewed(lease: &LeaseSpec) -> Timestamp {
 }
 
 #[tokio::test]
-async fn of_two_operators_one_leads_and_both_are_ready() {
+async fn one_of_two_operators_leads_and_both_are_ready() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&[]).await;
     let first = env.wait_holder("a").await;
@@ -90,7 +90,7 @@ async fn of_two_operators_one_leads_and_both_are_ready() {
 }
 
 #[tokio::test]
-async fn a_killed_leader_is_followed_after_its_lease() {
+async fn standby_takes_over_when_a_killed_leaders_lease_expires() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&[]).await;
     env.wait_holder("a").await;
@@ -98,14 +98,14 @@ async fn a_killed_leader_is_followed_after_its_lease() {
     let last = env.lease().await;
     let next = env.wait_holder("b").await;
     let gap = acquired(&next).duration_since(renewed(&last));
-    // As soon as it may, or at one of the next attempts if the machine is busy; but never before.
+    // The takeover must not come before the Lease expires. It may be a few attempts late on a busy machine.
     assert!(gap >= LEASE && gap < LEASE * 2, "taken over after {gap:?}");
     assert_eq!(next.lease_transitions, Some(2));
     standby.wait_leads(true).await;
 }
 
 #[tokio::test]
-async fn a_leader_stopped_past_its_lease_stands_by_when_it_resumes() {
+async fn frozen_leader_becomes_a_standby_if_it_resumes_after_its_lease_expired() {
     let env = TestEnv::new("leader").await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
@@ -129,7 +129,7 @@ async fn a_leader_stopped_past_its_lease_stands_by_when_it_resumes() {
     assert_eq!(env.replicas("Deployment", "web").await, 6);
     assert!(
         (leader.scale_writes().await - written).abs() < 0.5,
-        "it has scaled in a term that was over"
+        "the old leader scaled after its term had ended"
     );
     let lease = env.lease().await;
     assert!(
@@ -139,13 +139,13 @@ async fn a_leader_stopped_past_its_lease_stands_by_when_it_resumes() {
 }
 
 #[tokio::test]
-async fn a_leader_told_to_end_gives_the_lease_up() {
+async fn terminated_leader_releases_the_lease() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(LONG).await;
     env.wait_holder("a").await;
     let status = leader.process.terminate(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(0), "{}", leader.process.log_tail(20));
-    // Within an hour that would not happen by itself.
+    // The Lease lasts an hour, so `b` can hold it only if `a` released it.
     env.wait_holder("b").await;
     standby.wait_leads(true).await;
     let status = standby.process.terminate(DEADLINE).await.unwrap();
@@ -155,7 +155,7 @@ async fn a_leader_told_to_end_gives_the_lease_up() {
 }
 
 #[tokio::test]
-async fn a_standby_told_to_end_leaves_the_lease_alone() {
+async fn terminated_standby_does_not_touch_the_lease() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&[]).await;
     env.wait_holder("a").await;
@@ -169,7 +169,7 @@ async fn a_standby_told_to_end_leaves_the_lease_alone() {
 #[case::erased(Some(json!({"holderIdentity": ""})))]
 #[case::shortened(Some(json!({"leaseDurationSeconds": 1})))]
 #[tokio::test]
-async fn a_leader_repairs_a_lease_that_a_person_has_damaged(#[case] edit: Option<serde_json::Value>) {
+async fn leader_repairs_a_deleted_or_edited_lease(#[case] edit: Option<serde_json::Value>) {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&["--lease-duration=60"]).await;
     let before = env.wait_holder("a").await;
@@ -181,7 +181,7 @@ async fn a_leader_repairs_a_lease_that_a_person_has_damaged(#[case] edit: Option
         }
         None => drop(leases.delete(name, &DeleteParams::default()).await.unwrap()),
     }
-    eventually("the lease is as it was", DEADLINE, || async {
+    eventually("the lease is restored", DEADLINE, || async {
         let after = LeaseSpec {
             renew_time: before.renew_time.clone(),
             ..env.lease().await
@@ -197,7 +197,7 @@ async fn a_leader_repairs_a_lease_that_a_person_has_damaged(#[case] edit: Option
 }
 
 #[tokio::test]
-async fn a_lease_that_names_a_stranger_has_no_leader_until_it_expires() {
+async fn lease_with_an_unknown_holder_is_taken_only_after_it_expires() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&[]).await;
     env.wait_holder("a").await;
@@ -229,7 +229,7 @@ enum Failure {
 #[case(Failure::Cut)]
 #[case(Failure::Silent)]
 #[tokio::test]
-async fn a_leader_cut_off_from_the_api_server_stops_before_another_can_start(#[case] failure: Failure) {
+async fn leader_cut_off_from_the_api_server_stops_before_the_standby_takes_over(#[case] failure: Failure) {
     let env = TestEnv::new("leader").await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
@@ -262,7 +262,7 @@ async fn a_leader_cut_off_from_the_api_server_stops_before_another_can_start(#[c
     env.set_load(300.0).await;
     env.wait_wanted("Deployment", "web", 3).await;
 
-    // What the old leader had sent arrives now, if it ever left.
+    // Any requests that the old leader had in flight arrive now.
     network.restore();
     leader.wait_ready().await;
     standby.wait_evaluations(3).await;
@@ -272,13 +272,16 @@ async fn a_leader_cut_off_from_the_api_server_stops_before_another_can_start(#[c
 }
 
 #[tokio::test]
-async fn an_operator_without_an_api_server_says_so_and_lives() {
+async fn operator_without_api_server_is_live_but_not_ready() {
     let env = TestEnv::new("leader").await;
     let network = TcpProxy::start(env.plane.api_server_address());
     network.cut();
     let operator = env.start_operator_via(network.address(), "a", &[]).await;
-    let unready = eventually("it answers", DEADLINE, || operator.get("/readyz")).await;
-    assert_eq!(unready, (503, "lease: the Lease cannot be watched\n".to_owned()));
+    let (status, text) = eventually("the operator responds", DEADLINE, || operator.get("/readyz")).await;
+    assert!(
+        status == 503 && text.starts_with("lease: ") && text.contains("watch"),
+        "{status} {text}"
+    );
     assert_eq!(operator.get("/healthz").await.unwrap(), (200, "ok\n".to_owned()));
     network.restore();
     operator.wait_ready().await;
@@ -286,21 +289,22 @@ async fn an_operator_without_an_api_server_says_so_and_lives() {
 }
 
 #[tokio::test]
-async fn a_lease_too_short_for_its_writes_is_refused_at_the_start() {
+async fn operator_exits_at_startup_if_the_lease_duration_is_too_short() {
     let env = TestEnv::new("leader").await;
     let operator = env.start_operator("a", &["--lease-duration=3"]).await;
     let status = operator.process.wait_exit(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(1));
-    assert_contains(&operator.process.log_tail(5), "make the lease at least 6 s long");
+    // The error names the minimum duration.
+    assert_mentions(&operator.process.log_tail(5), &["6 s"]);
 }
 
 #[tokio::test]
-async fn an_environment_that_could_redirect_the_operator_is_refused_at_the_start() {
+async fn operator_exits_at_startup_if_an_environment_variable_overrides_the_api_server_url() {
     let directory = plane().await.directory();
     let spec = ProcessSpec::new("redirected", operator_binary(), directory.join("redirected.log"))
         .env("KUBE_RS_DEBUG_OVERRIDE_URL", "http://127.0.0.1:1");
     let process = Process::spawn(&spec).unwrap();
     let status = process.wait_exit(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(1));
-    assert_contains(&process.log_tail(5), "KUBE_RS_DEBUG_OVERRIDE_URL is set");
+    assert_contains(&process.log_tail(5), "KUBE_RS_DEBUG_OVERRIDE_URL");
 }

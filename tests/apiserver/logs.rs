@@ -1,4 +1,4 @@
-//! What the operator writes into its log: one line for each act, that a machine can read, without anybody's secrets.
+//! The operator's JSON log has one line per action, and contains no tokens or queries.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::shared::operator_binary;
 use crate::test_env::{DEADLINE, TestEnv};
 
-/// The lines of an operator's log, each of which is one JSON object with one message.
+/// Parses an operator's log, and asserts that each line is one JSON object with exactly one `message`.
 fn lines(env: &TestEnv, operator: &str) -> Vec<Value> {
     let text = fs::read_to_string(env.directory.join(format!("{operator}.log"))).unwrap();
     let line = |line: &str| {
@@ -19,7 +19,7 @@ fn lines(env: &TestEnv, operator: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn every_act_is_one_line_of_json_without_a_token_or_a_query() {
+async fn each_action_logs_one_json_line_without_tokens_or_queries() {
     let env = TestEnv::new("logs").await;
     let token = env.directory.join("source-token");
     fs::write(&token, "dG9wIHNlY3JldA").unwrap();
@@ -38,23 +38,27 @@ async fn every_act_is_one_line_of_json_without_a_token_or_a_query() {
     env.wait_condition("broken", "Ready", "False", "QueryRefused").await;
 
     let lines = lines(&env, "json");
-    let scaled: Vec<&Value> = lines.iter().filter(|line| line["message"] == "scaled").collect();
+    let scaled: Vec<&Value> = lines.iter().filter(|line| line.get("to").is_some()).collect();
     assert_eq!(scaled.len(), 1, "{scaled:#?}");
     assert_eq!((&scaled[0]["name"], &scaled[0]["to"]), (&"web".into(), &"3".into()));
-    let told = |line: &&Value| line["name"] == "lost" && line["condition"] == "Ready" && line["level"] == "WARN";
-    let told: Vec<&Value> = lines.iter().filter(told).collect();
-    assert_eq!(told.len(), 1, "{told:#?}");
-    assert_eq!(told[0]["message"], "condition changed");
-    assert!(told[0]["detail"].as_str().unwrap().contains("nowhere"), "{}", told[0]);
+    let is_warning = |line: &&Value| line["name"] == "lost" && line["condition"] == "Ready" && line["level"] == "WARN";
+    let warnings: Vec<&Value> = lines.iter().filter(is_warning).collect();
+    assert_eq!(warnings.len(), 1, "{warnings:#?}");
+    assert_eq!(warnings[0]["reason"], "TargetNotFound");
+    assert!(
+        warnings[0]["detail"].as_str().unwrap().contains("nowhere"),
+        "{}",
+        warnings[0]
+    );
     let text = lines.iter().map(Value::to_string).collect::<String>();
     for secret in ["dG9wIHNlY3JldA", "sum(", "rate(load"] {
         assert!(!text.contains(secret), "{secret} is in the log");
     }
 }
 
-/// As in our image, which holds one file.
+/// The operator's image contains only the binary, so it has no system CA bundle.
 #[tokio::test]
-async fn where_the_system_has_no_certificate_authorities_a_source_with_https_needs_no_file() {
+async fn operator_starts_with_an_https_source_and_no_system_cas() {
     let env = TestEnv::new("no-authorities").await;
     let kubeconfig = env.directory.join("operator.kubeconfig");
     env.plane.write_kubeconfig(&kubeconfig, "none").unwrap();
@@ -67,8 +71,9 @@ async fn where_the_system_has_no_certificate_authorities_a_source_with_https_nee
         .env("SSL_CERT_FILE", nothing.display().to_string())
         .env("SSL_CERT_DIR", env.directory.display().to_string());
     let has_started = || async {
-        let said = fs::read_to_string(&log).unwrap_or_default();
-        said.contains("started").then_some(()).ok_or(said)
+        // Only the line that reports a successful start has this field.
+        let text = fs::read_to_string(&log).unwrap_or_default();
+        text.contains("listen_address").then_some(()).ok_or(text)
     };
     let operator = Process::spawn(&spec).unwrap();
     operator.wait_ready(DEADLINE, has_started).await.unwrap();

@@ -1,6 +1,6 @@
-//! The suite against a real API server: what it refuses, and what the operator does with what it accepts.
+//! Tests against a real API server: the validation of the CRDs, the manifests, and the running operator.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod access;
 mod admission;
@@ -13,24 +13,24 @@ mod faults;
 mod field;
 mod gated;
 mod granted;
+mod history;
 mod hpa;
 mod leader;
 mod logs;
 mod manifests;
 mod membership;
-mod memory;
 mod operator;
 mod overload;
 mod per_pod;
 mod plugin;
-mod rest;
-mod rights;
+mod rbac;
+mod scale_to_zero;
 mod scaling;
 mod series;
 mod shared;
 mod side_by_side;
-mod sleep;
 mod sources;
+mod steady_state;
 mod targets;
 mod test_env;
 mod witness;

@@ -1,4 +1,4 @@
-//! What `config/` installs is accepted by a real API server, comes up, and is as hardened as it should be.
+//! The manifests in `config/` are accepted by a real API server, become available, and are hardened.
 
 pub(crate) mod dashboard;
 pub(crate) mod guard;
@@ -6,9 +6,9 @@ mod guide;
 mod hardening;
 mod installer;
 mod monitoring;
-mod people;
 mod policy;
 mod rendered;
+mod user_roles;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -22,7 +22,7 @@ use crate::test_env::DEADLINE;
 pub(crate) use rendered::Rendered;
 use rendered::directory;
 
-/// What can be given to `kubectl apply -k`.
+/// The directories of `config/` that `kubectl apply -k` accepts. The tests call them targets.
 const TARGETS: [&str; 10] = [
     "crd",
     "default",
@@ -37,7 +37,7 @@ const TARGETS: [&str; 10] = [
 ];
 
 #[test]
-fn every_directory_of_config_is_a_target_that_is_tested() {
+fn every_config_directory_is_tested() {
     let entries = fs::read_dir(repository().join("config")).unwrap();
     let directories = entries
         .map(|entry| entry.unwrap())
@@ -45,7 +45,7 @@ fn every_directory_of_config_is_a_target_that_is_tested() {
     let names: BTreeSet<String> = directories
         .map(|entry| entry.file_name().into_string().unwrap())
         .collect();
-    // Profiles are refused until their definition is served: a test of their own renders them. So it is with the other two.
+    // These three have their own tests. Profiles cannot be applied until their CRD is served.
     let tested = TARGETS
         .into_iter()
         .chain(["profiles", "chart", "overlays"])
@@ -54,7 +54,7 @@ fn every_directory_of_config_is_a_target_that_is_tested() {
 }
 
 #[tokio::test]
-async fn every_target_is_accepted_and_the_default_one_comes_up_under_the_restricted_standard() {
+async fn every_kustomization_is_accepted_under_restricted_pod_security() {
     let plane = plane().await;
     let namespace = directory("default").join("namespace.yaml");
     plane.apply_file(&namespace).await.unwrap();
@@ -64,12 +64,12 @@ async fn every_target_is_accepted_and_the_default_one_comes_up_under_the_restric
         let directory = directory(target).display().to_string();
         let arguments = ["apply", "--dry-run=server", "--kustomize", &directory];
         let output = plane.kubectl(&arguments).await.unwrap();
-        // A warning is one of Pod Security too: the namespace asks for them.
+        // An empty stderr also rules out Pod Security warnings, which the namespace's labels enable.
         assert_eq!((output.success, output.stderr.as_str()), (true, ""), "{target}");
     }
 
     let default = directory("default").display().to_string();
-    // What belongs to no namespace is applied by other tests too, maybe at this moment.
+    // Retry, because other tests may be applying the same cluster-scoped objects.
     eventually("the default is applied", DEADLINE, || async {
         let output = plane.kubectl(&["apply", "--kustomize", &default]).await.unwrap();
         output.success.then_some(()).ok_or(output.stderr)

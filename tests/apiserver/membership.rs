@@ -1,5 +1,5 @@
-//! Operations on members: the double of VerneMQ as the pods of a StatefulSet under the real controllers, and operators under
-//! the rights of `config/rbac`.
+//! Membership operations on a StatefulSet under the real Kubernetes controllers. The pods run the VerneMQ simulator
+//! unless a module says otherwise, and the operator has only the RBAC permissions of `config/rbac`.
 
 mod api_key;
 mod budget;
@@ -7,18 +7,19 @@ mod committed;
 mod disturbed;
 mod elasticsearch;
 mod etcd;
+mod expected;
 mod forgotten;
 mod installed;
+mod manual;
 mod member_cluster;
 mod midway;
 mod numbers;
 mod overtaken;
 mod panels;
-mod people;
 mod previous;
 pub(crate) mod profiles;
 mod rabbitmq;
-mod rights;
+mod rbac;
 mod status;
 mod traps;
 mod upgraded;
@@ -26,40 +27,41 @@ mod vernemq;
 mod walk;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_core::membership::Wait;
 
 use crate::test_env::assert_contains;
 use member_cluster::MemberCluster;
 use numbers::Record;
 
 #[tokio::test]
-async fn five_members_become_three_and_five_again_one_at_a_time() {
+async fn five_members_scale_to_three_and_back_one_at_a_time() {
     let cluster = MemberCluster::new("cycle", 5).await;
-    let record = Record::of(&cluster).await;
+    let record = Record::start(&cluster).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(300.0).await;
     cluster.wait_members(3).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
     let text = cluster.describe().await;
-    assert_contains(&text, "shrank from 4 to 3: VerneMQ@broker-3.");
-    // Whoever starts on the claim of a member that has left is refused; the StatefulSet deletes them.
+    assert_contains(&text, &cluster.left_text(4));
+    // A broker that starts on the claim of a departed member cannot join. The StatefulSet deletes those claims.
     cluster.env.set_load(500.0).await;
     cluster.wait_members(5).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
     assert_eq!(cluster.finalizers().await, Vec::<String>::new());
-    assert_eq!(record.broken(&cluster), Vec::<String>::new());
-    numbers::tell("cycle", record.measured(&cluster));
-    // Of each member, however many there were before it.
-    for told in [
+    assert_eq!(record.violations(&cluster), Vec::<String>::new());
+    numbers::record_part("cycle", record.measured(&cluster));
+    // Each of the four operations has its own events.
+    for event_reason in [
         reason::OPERATION_BEGUN,
         reason::SUCCESSFUL_RESCALE,
         reason::OPERATION_DONE,
     ] {
-        let events = cluster.env.events("broker", told).await;
+        let events = cluster.env.events("broker", event_reason).await;
         let notes: Vec<_> = events
             .iter()
             .map(|event| event.message.clone().unwrap_or_default())
             .collect();
-        assert_eq!(notes.len(), 4, "{told}: {notes:#?}");
+        assert_eq!(notes.len(), 4, "{event_reason}: {notes:#?}");
     }
     let advanced = cluster.env.events("broker", reason::OPERATION_ADVANCED).await;
     assert!(!advanced.is_empty());
@@ -72,23 +74,22 @@ async fn five_members_become_three_and_five_again_one_at_a_time() {
 }
 
 #[tokio::test]
-async fn load_that_comes_back_before_the_commit_takes_it_back_and_nothing_is_left_of_it() {
+async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
     let cluster = MemberCluster::new("load", 3).await;
-    cluster.shut_the_gate().await;
+    cluster.close_gate().await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(200.0).await;
-    cluster.wait_stable("False", reason::GATE_CLOSED).await;
-    let text = cluster.describe().await;
-    assert_contains(&text, "waiting for the gate netsplit to open");
-    assert_contains(&text, "the annotation metricautoscaler.dev/abort: ");
+    let message = cluster.wait_stable("False", reason::GATE_CLOSED).await;
+    assert_contains(&message, &cluster.wait_text(3, 2, &Wait::Gate("netsplit".to_owned())));
+    assert_contains(&message, "metricautoscaler.dev/abort");
     cluster.env.set_load(300.0).await;
     cluster.wait_stable("True", reason::STABLE).await;
     cluster.wait_members(3).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
 }
 
 #[tokio::test]
-async fn m10_a_person_who_scales_down_is_told_of_who_is_missing() {
+async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_drain() {
     let cluster = MemberCluster::with_kept_claims("person", 3).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(300.0).await;
@@ -109,7 +110,7 @@ async fn m10_a_person_who_scales_down_is_told_of_who_is_missing() {
         .await;
     let message = cluster.wait_healthy("False", reason::UNDRAINED_REMOVAL).await;
     assert_contains(&message, "VerneMQ@broker-2.");
-    // Scaled back, it heals.
+    // Scaling back up restores the member.
     cluster
         .env
         .edit("broker", serde_json::json!({"spec": {"maxReplicas": 10}}))
@@ -119,16 +120,15 @@ async fn m10_a_person_who_scales_down_is_told_of_who_is_missing() {
 }
 
 #[tokio::test]
-async fn a_right_that_is_missing_is_told_with_the_binding_that_gives_it() {
-    let cluster = MemberCluster::without_rights("right", 3).await;
+async fn missing_permission_is_reported_with_the_binding_that_grants_it() {
+    let cluster = MemberCluster::without_permissions("right", 3).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(200.0).await;
     let message = cluster.wait_healthy("False", reason::FORBIDDEN).await;
-    assert_contains(&message, "this binding gives it the right, by kubectl apply -f -: {");
-    cluster
-        .wait_describe("; its members come first: see MembershipHealthy (Forbidden)")
-        .await;
-    cluster.give_rights().await;
+    assert_contains(&message, "kubectl apply -f -");
+    assert_contains(&message, r#""kind":"RoleBinding""#);
+    cluster.wait_summary(&["MembershipHealthy", reason::FORBIDDEN]).await;
+    cluster.grant_permissions().await;
     cluster.wait_members(2).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
 }

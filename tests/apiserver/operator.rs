@@ -1,4 +1,4 @@
-//! The operator as a process of its own, under the rights of its test environment.
+//! Starts the operator as a separate process, with the service account of its test environment.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -15,20 +15,20 @@ impl TestEnv {
         self.operator_with("operator", &[]).await
     }
 
-    /// The same with a name and further flags. A standby is ready too.
+    /// Starts an operator with this name and extra flags, and waits until it is ready, as a leader or a standby.
     pub(crate) async fn operator_with(&self, name: &str, flags: &[&str]) -> Operator {
         let operator = self.start_operator(name, flags).await;
         operator.wait_ready().await;
         operator
     }
 
-    /// The same without waiting.
+    /// Starts an operator with this name and extra flags, without waiting for it.
     pub(crate) async fn start_operator(&self, name: &str, flags: &[&str]) -> Operator {
         self.start_operator_via(self.plane.api_server_address(), name, flags)
             .await
     }
 
-    /// The same by way of another address: a proxy in front of the API server.
+    /// Starts an operator that connects to `server`, such as a proxy in front of the API server. Does not wait for it.
     pub(crate) async fn start_operator_via(&self, server: SocketAddr, name: &str, flags: &[&str]) -> Operator {
         let kubeconfig = self.directory.join(format!("{name}.kubeconfig"));
         let lifetime = Duration::from_hours(1);
@@ -41,7 +41,7 @@ impl TestEnv {
         self.spawn_operator(name, &kubeconfig, flags)
     }
 
-    /// An operator with a kubeconfig of the test's choice.
+    /// Starts an operator with the given kubeconfig. Does not wait for it.
     pub(crate) fn spawn_operator(&self, name: &str, kubeconfig: &Path, flags: &[&str]) -> Operator {
         let log = self.directory.join(format!("{name}.log"));
         let spec = ProcessSpec::new(name, &self.program, log)

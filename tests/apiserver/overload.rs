@@ -1,28 +1,33 @@
-//! More changes at once than the API server takes (R28).
+//! The operator's request queue, when more scale changes are due than it can send at once (R28).
 
 use autoscaler_testkit::wait::eventually;
 use futures::future::join_all;
 
-use crate::gated::{Door, PATIENT};
+use crate::gated::{GatedEnv, LONG_TIMEOUTS};
 use crate::test_env::{DEADLINE, TestEnv};
 
-/// Requests that the operator has in flight at once.
-const PLACES: usize = 16;
+/// The maximum number of API requests that the operator has in flight.
+const SLOTS: usize = 16;
 
 #[tokio::test]
-async fn r28_those_who_wait_evaluate_on_and_send_their_newest_decision_in_one_request() {
-    let door = Door::closed("queue").await;
-    let names: Vec<_> = (0..PLACES + 4).map(|number| format!("web{number}")).collect();
-    let env = &door.env;
+async fn r28_autoscaler_whose_write_is_queued_writes_only_its_newest_replica_count() {
+    let gated = GatedEnv::closed("queue").await;
+    let names: Vec<_> = (0..SLOTS + 4).map(|number| format!("web{number}")).collect();
+    let env = &gated.env;
     env.set_load(200.0).await;
     join_all(names.iter().map(|name| env.create_workload("StatefulSet", name, 1))).await;
     join_all(names.iter().map(|name| env.autoscale(name, "StatefulSet", name, ""))).await;
     let mark = env.mark();
-    let operator = env.operator_with("operator", &PATIENT).await;
-    // As many as there are places stand at the door, and are told once.
+    let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    // Every slot holds a write at the gate. The operator logs the overload once, with the queue lengths as fields.
     let log = || std::fs::read_to_string(operator.process.log_path()).unwrap();
-    let overloads = || log().matches("requests wait for the API server").count();
-    eventually("the overload is told", DEADLINE, || async {
+    let overloads = || {
+        log()
+            .lines()
+            .filter(|line| line.contains("WARN") && line.contains("scale_up"))
+            .count()
+    };
+    eventually("the overload is logged", DEADLINE, || async {
         let waiting = operator
             .metric("metric_autoscaler_api_queue_requests", "scale_up")
             .await;
@@ -30,13 +35,13 @@ async fn r28_those_who_wait_evaluate_on_and_send_their_newest_decision_in_one_re
     })
     .await;
     env.set_load(300.0).await;
-    eventually("the others have decided anew", DEADLINE, || async {
+    eventually("the four queued autoscalers recommend 3", DEADLINE, || async {
         let (_, text) = operator.get("/metrics").await.unwrap();
         let wants_three = |line: &&str| line.starts_with("metric_autoscaler_desired_replicas") && line.ends_with(" 3");
         text.lines().filter(wants_three).count() == 4
     })
     .await;
-    door.open();
+    gated.open();
     join_all(names.iter().map(|name| env.wait_wanted("StatefulSet", name, 3))).await;
 
     let mut requests = env.requests_since(mark).await;
@@ -47,20 +52,25 @@ async fn r28_those_who_wait_evaluate_on_and_send_their_newest_decision_in_one_re
             .filter(|it| (it.replicas, it.code) == (Some(size), 200))
             .count()
     };
-    assert_eq!((written(2), written(3)), (PLACES, names.len()));
+    assert_eq!((written(2), written(3)), (SLOTS, names.len()));
     let patches = requests.iter().filter(|request| request.verb == "patch");
-    assert_eq!(patches.count(), PLACES + names.len(), "{requests:#?}");
-    assert!(overloads() == 1 && !log().contains("failed to scale"), "{}", log());
+    assert_eq!(patches.count(), SLOTS + names.len(), "{requests:#?}");
+    assert_eq!(overloads(), 1, "{}", log());
+    assert!(
+        operator.metric("metric_autoscaler_scale_writes_total", "failed").await < 1.0,
+        "{}",
+        log()
+    );
 }
 
 #[tokio::test]
-async fn r20_a_change_of_size_is_one_request() {
+async fn r20_scaling_a_target_needs_only_one_api_request() {
     let env = TestEnv::new("one-request").await;
     env.set_load(300.0).await;
     env.workload("StatefulSet", "web", 1).await;
-    let _operator = env.operator_with("operator", &PATIENT).await;
+    let _operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
     let mark = env.mark();
-    // One evaluation: a later one reads the target if the watch is behind.
+    // Allow only one evaluation, because a later one would read the target if the watch is behind.
     let spec = env
         .default_spec("")
         .replace("intervalSeconds: 1\n", "intervalSeconds: 3600\n");
@@ -74,9 +84,9 @@ async fn r20_a_change_of_size_is_one_request() {
     assert_eq!(of_the_target.map(|it| it.verb.as_str()).collect::<Vec<_>>(), ["patch"]);
 }
 
-/// The API server names the level of each request in its answer.
+/// The API server reports the priority level of each request in a response header.
 #[tokio::test]
-async fn r28_the_lease_does_not_wait_behind_the_operators_other_requests() {
+async fn r28_only_lease_requests_get_the_leader_election_priority_level() {
     let env = TestEnv::new("flow").await;
     let schema = include_str!("../../config/priority/flow_schema.yaml")
         .replacen(

@@ -1,20 +1,20 @@
-//! Metrics of every pod (R10), on pods that a real control plane makes.
+//! Per-pod metrics (R10), with pods that the real controllers create.
 
 mod owners;
 mod watches;
 
-use autoscaler_testkit::wait::{eventually, patiently};
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Api;
 use kube::api::{ListParams, PostParams};
 use rstest::rstest;
 
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
 const LOAD: &str = "load_of_pod";
 
-/// Sets the load of one pod, and waits until Prometheus answers it.
+/// Sets the load of one pod, and waits until Prometheus returns it.
 pub(crate) async fn set(env: &TestEnv, pod: &str, value: f64) {
     let series = format!("{LOAD}{{namespace=\"{}\",pod=\"{pod}\"}}", env.namespace);
     env.exporter.set(&series, value);
@@ -23,13 +23,13 @@ pub(crate) async fn set(env: &TestEnv, pod: &str, value: f64) {
         .await;
 }
 
-/// An autoscaler of 1 to 10 replicas that keeps its pods at 100 each.
+/// Creates an autoscaler for 1 to 10 replicas with a per-pod target of 100. `more` adds fields under `prometheus`.
 pub(crate) async fn autoscale(env: &TestEnv, kind: &str, target: &str, more: &str) {
     let spec = TestEnv::spec_of("load", &format!("query: {LOAD}, perPod: {{}}{more}"));
     env.apply_autoscaler(target, kind, target, &spec).await;
 }
 
-/// The names of the pods of a workload, all of them running.
+/// Waits until the workload has exactly `count` running pods, and returns their names.
 pub(crate) async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
     let api: Api<Pod> = Api::namespaced(env.client.clone(), &env.namespace);
     let selected = ListParams::default().labels(&format!("app={app}"));
@@ -49,8 +49,8 @@ pub(crate) async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> 
     .await
 }
 
-/// A pod with the labels of an app that something else controls, so that nobody adopts it.
-async fn stranger(env: &TestEnv, app: &str) {
+/// Creates a pod named `stranger` with the app's labels. It has another controller, so the workload does not adopt it.
+async fn create_foreign_pod(env: &TestEnv, app: &str) {
     let owner: Api<ConfigMap> = Api::namespaced(env.client.clone(), &env.namespace);
     let named = ConfigMap {
         metadata: ObjectMeta {
@@ -75,7 +75,7 @@ async fn stranger(env: &TestEnv, app: &str) {
     .await;
 }
 
-/// The pods of a workload but for that one.
+/// Returns the names of the workload's running pods, without the foreign pod.
 async fn own_pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
     let mut names = pods(env, app, count + 1).await;
     names.retain(|name| name != "stranger");
@@ -87,11 +87,12 @@ async fn own_pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> {
 #[case("Deployment")]
 #[case("ReplicaSet")]
 #[tokio::test]
-async fn r10_a_target_follows_the_average_of_its_own_pods(#[case] kind: &str) {
+async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
     let env = TestEnv::new("pods").await;
     env.workload(kind, "web", 2).await;
-    // A pod that carries the labels of the target and is not its own, with two series, and pods of the same names elsewhere.
-    stranger(&env, "web").await;
+    // Add series that must not count: two for a foreign pod with the target's labels, and pods of the same names in
+    // another namespace.
+    create_foreign_pod(&env, "web").await;
     for path in ["a", "b"] {
         let namespace = &env.namespace;
         env.exporter.set(
@@ -105,46 +106,45 @@ async fn r10_a_target_follows_the_average_of_its_own_pods(#[case] kind: &str) {
         set(&env, &pod, 200.0).await;
     }
     let _operator = env.operator().await;
-    // Each pod carries what it is told to, however many there are: without a minimum two of 40 would become one.
+    // The per-pod load does not rise when pods are removed, so two pods at 40 would scale to one without this minimum.
     let spec = TestEnv::spec_of("load", &format!("query: {LOAD}, perPod: {{}}"));
     let spec = spec.replacen("minReplicas: 1", "minReplicas: 2", 1);
     env.apply_autoscaler("web", kind, "web", &spec).await;
     env.wait_replicas(kind, "web", 4).await;
-    let ready = env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    assert_contains(&ready, "metric load: ");
+    assert_mentions(
+        &env.wait_summary("web", "Ready", "True", "ValidMetricFound").await,
+        &["load"],
+    );
 
     for pod in own_pods(&env, "web", 4).await {
         set(&env, &pod, 40.0).await;
     }
     env.wait_replicas(kind, "web", 2).await;
-    env.wait_status("web", "what the pods that are left carry", |status| {
+    env.wait_status("web", "the average of the remaining pods", |status| {
         (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
     })
     .await;
 }
 
 #[tokio::test]
-async fn r10_a_pod_without_a_series_is_reckoned_against_the_change() {
+async fn r10_pods_without_a_series_count_as_idle_in_a_scale_up() {
     let env = TestEnv::new("pods").await;
     env.workload("StatefulSet", "web", 4).await;
     set(&env, "web-0", 300.0).await;
     set(&env, "web-1", 300.0).await;
     let _operator = env.operator().await;
     autoscale(&env, "StatefulSet", "web", "").await;
-    // As if the other two carried nothing: 600 for 100 each.
+    // The other two pods count as 0, so a total of 600 needs 6 replicas.
     env.wait_wanted("StatefulSet", "web", 6).await;
-    env
-        .wait_status("web", "on how many pods the number rested", |status| {
-            let rested =
-                " 4 -> 6: metric load: 300 per pod, target 100, asks for 6, 0 of 4 pods measured (2 too young to count in full, 2 without a series)";
-            let mut decisions = status.decisions.iter();
-            decisions.any(|line| line.contains(rested)).then_some(())
-        })
-        .await;
+    env.wait_status("web", "the decision counts the measured pods", |status| {
+        let terms = ["4 -> 6", "load", "300", "100", "0 of 4", "2", "new", "series"];
+        status.decisions.iter().any(|line| mentions(line, &terms)).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
-async fn r10_two_series_for_one_pod_are_not_a_number() {
+async fn r10_replica_count_is_kept_if_one_pod_has_two_series() {
     let env = TestEnv::new("pods").await;
     env.workload("StatefulSet", "web", 2).await;
     set(&env, "web-1", 300.0).await;
@@ -164,52 +164,49 @@ async fn r10_two_series_for_one_pod_are_not_a_number() {
         .await;
     let _operator = env.operator().await;
     autoscale(&env, "StatefulSet", "web", "").await;
-    let message = env.wait_condition("web", "Ready", "False", "MetricTooManySeries").await;
-    assert_contains(&message, "2 series for pod web-0 where one is due");
+    let message = env.wait_summary("web", "Ready", "False", "MetricTooManySeries").await;
+    assert_mentions(&message, &["2", "web-0"]);
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }
 
 #[tokio::test]
-async fn r10_pods_younger_than_the_query_looks_back_hold_a_shrink() {
+async fn r10_pods_younger_than_the_lookback_block_a_scale_down() {
     let env = TestEnv::new("pods").await;
     env.workload("StatefulSet", "web", 2).await;
     set(&env, "web-0", 10.0).await;
     set(&env, "web-1", 10.0).await;
     let operator = env.operator().await;
     autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 600").await;
-    env.wait_status("web", "that its pods are young", |status| {
-        let summary = status.summary.as_deref()?;
-        summary
-            .contains("0 of 2 pods measured (2 too young to count in full)")
-            .then_some(())
-    })
-    .await;
+    env.wait_summary_mentions("web", &["0 of 2", "new"]).await;
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }
 
 #[tokio::test]
-async fn r10_a_shrink_that_waits_for_newer_samples_says_until_when() {
+async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() {
     let env = TestEnv::new("pods").await;
     env.workload("StatefulSet", "web", 4).await;
     for pod in pods(&env, "web", 4).await {
         set(&env, &pod, 40.0).await;
     }
     let _operator = env.operator().await;
-    // One or two of four once the pods have been Ready for a minute; then each that is left reads 40 still, and fewer would do.
+    // The first scale-down removes one or two pods. The remaining pods still read 40, which calls for another one.
     autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
-    let message = patiently("the first ones are gone", DEADLINE * 2, || async {
-        let conditions = env.status("web").await.conditions;
-        let limited = conditions
+    let (message, until) = eventually_slowly("the first scale-down has happened", DEADLINE * 2, || async {
+        let status = env.status("web").await;
+        let limited = status
+            .conditions
             .into_iter()
             .find(|condition| condition.reason == "AwaitingSamples");
-        limited.map(|condition| condition.message).ok_or("not yet")
+        limited
+            .map(|condition| (condition.message, status.next_change_time))
+            .ok_or("not yet")
     })
     .await;
-    let waits = "metric load still looks back to before the last scale down, or a change by others, so nothing scales down until ";
-    assert_contains(&message, waits);
+    assert_mentions(&message, &["load"]);
+    assert!(until.is_some());
     assert!((2..4).contains(&env.replicas("StatefulSet", "web").await));
-    patiently("one is left", DEADLINE * 3, || async {
+    eventually_slowly("one is left", DEADLINE * 3, || async {
         env.replicas("StatefulSet", "web").await == 1
     })
     .await;

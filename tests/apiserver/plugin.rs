@@ -1,4 +1,5 @@
-//! `kubectl mas`, the program itself: what it converts is taken by the API server, and what it tells is the operator's.
+//! Tests the `kubectl mas` binary: the API server accepts its conversions, and `why` and `list` show the operator's
+//! messages.
 
 mod lint;
 mod replay;
@@ -18,7 +19,7 @@ use tokio::process::Command;
 use crate::shared::{operator_binary, repository};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
-/// Its exit code, output and errors. `TESTED_PLUGIN` names another build of it.
+/// Runs the plugin, and returns its exit code, stdout and stderr. Set `TESTED_PLUGIN` to test another binary.
 async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let built = || operator_binary().with_file_name("kubectl-mas").into();
     let mut command = Command::new(std::env::var_os("TESTED_PLUGIN").unwrap_or_else(built));
@@ -31,11 +32,11 @@ async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let mut child = piped.spawn().unwrap();
     child.stdin.take().unwrap().write_all(input).await.unwrap();
     let output = child.wait_with_output().await.unwrap();
-    let [said, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    (output.status.code().unwrap(), said, errors)
+    let [stdout, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    (output.status.code().unwrap(), stdout, errors)
 }
 
-/// The plugin in the hands of somebody who may only `view` the namespace.
+/// Returns a function that runs the plugin as a user who has only the `view` role in the namespace.
 async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
     let roles = repository().join("config/crd/user_roles.yaml");
     eventually("the roles are applied", DEADLINE, || env.plane.apply_file(&roles)).await;
@@ -62,7 +63,7 @@ async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
     viewer
 }
 
-/// What `replay -o json` says of a manifest in the namespace `shop`, or its errors.
+/// Returns the output of `replay -o json` for a manifest in the namespace `shop`, or stderr if the command fails.
 async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> Result<Value, String> {
     let command = [
         "replay",
@@ -81,19 +82,21 @@ async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> 
         .ok_or(errors)
 }
 
-/// For the Deployment `web`, with the defaults of the HPA.
+/// Returns an autoscaler for the Deployment `web`, with the HPA's default behavior.
 fn autoscaler(metrics: &Value) -> Value {
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
     let spec = json!({"scaleTargetRef": target, "maxReplicas": 20, "metrics": metrics});
     json!({"apiVersion": "metricautoscaler.dev/v1beta1", "kind": KIND, "metadata": {"name": "web"}, "spec": spec})
 }
 
-/// Those among the documents, in whatever namespace.
+/// Returns the MetricAutoscalers in a YAML stream, with their namespaces removed.
 fn autoscalers(text: &str) -> Vec<Value> {
-    let ours = text
+    let documents = text
         .split("\n---")
         .filter(|document| document.contains(&format!("\nkind: {KIND}\n")));
-    let mut objects: Vec<Value> = ours.map(|document| serde_saphyr::from_str(document).unwrap()).collect();
+    let mut objects: Vec<Value> = documents
+        .map(|document| serde_saphyr::from_str(document).unwrap())
+        .collect();
     for object in &mut objects {
         object["metadata"].as_object_mut().unwrap().remove("namespace");
     }
@@ -101,13 +104,13 @@ fn autoscalers(text: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn the_corpus_converts_to_what_the_api_server_accepts_or_is_told_why_not() {
+#[ignore = "needs ../shared"]
+async fn shared_inputs_each_sample_manifest_converts_to_a_valid_object_or_reports_why_not() {
     let env = TestEnv::new("convert").await;
     for (folder, at_least) in [("hpa", 36), ("keda", 18)] {
         let directory = repository().join("../shared/corpus").join(folder);
-        let Ok(files) = fs::read_dir(&directory) else {
-            return println!("NOT TRIED: there is no {}", directory.display());
-        };
+        let files =
+            fs::read_dir(&directory).unwrap_or_else(|error| panic!("cannot read {}: {error}", directory.display()));
         let (mut converted, mut objects) = (0, Vec::new());
         for path in files.map(|file| file.unwrap().path()) {
             let (code, output, errors) = mas(&["convert", "-f", "-"], &fs::read(&path).unwrap()).await;
@@ -116,7 +119,7 @@ async fn the_corpus_converts_to_what_the_api_server_accepts_or_is_told_why_not()
                 converted += 1;
             } else {
                 println!("{folder}/{}: {}", path.file_name().unwrap().display(), errors.trim());
-                assert_contains(&errors, "stays as it is: ");
+                assert_contains(&errors, "not converted: ");
             }
             objects.extend(autoscalers(&output));
         }
@@ -133,10 +136,10 @@ async fn the_corpus_converts_to_what_the_api_server_accepts_or_is_told_why_not()
 }
 
 #[tokio::test]
-async fn a_converted_schedule_asks_for_its_replicas_and_changes_nothing() {
+async fn converted_cron_trigger_recommends_its_replicas_in_a_dry_run() {
     let env = TestEnv::new("cron").await;
     env.workload("Deployment", "web", 1).await;
-    // The first has begun, and the second has not.
+    // The first schedule is active now, and the second is not.
     let at = |hours| {
         (jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours))
             .strftime("%M %H * * %w")
@@ -149,7 +152,7 @@ async fn a_converted_schedule_asks_for_its_replicas_and_changes_nothing() {
     let (_, converted, _) = mas(&["convert", "-f", "-"], scaled_object.to_string().as_bytes()).await;
     env.typed("create -f -", &converted).await.unwrap();
     let _operator = env.operator().await;
-    eventually("it would scale", DEADLINE, || async {
+    eventually("the dry run recommends 3 replicas", DEADLINE, || async {
         let status = env.status("web").await;
         (status.desired_replicas == Some(3))
             .then_some(())
@@ -160,7 +163,7 @@ async fn a_converted_schedule_asks_for_its_replicas_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn who_may_view_is_told_the_worst_first_in_the_words_of_the_operator() {
+async fn list_and_why_commands_show_a_read_only_user_the_worst_problem_first() {
     let env = TestEnv::new("why").await;
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 1).await;

@@ -1,4 +1,4 @@
-//! Targets follow the metric: every kind, both ways.
+//! Each built-in kind of target scales up and down with its metric.
 
 use rstest::rstest;
 
@@ -9,7 +9,7 @@ use crate::test_env::TestEnv;
 #[case("StatefulSet")]
 #[case("ReplicaSet")]
 #[tokio::test]
-async fn a_target_grows_and_shrinks_with_its_metric(#[case] kind: &str) {
+async fn target_scales_up_and_down_with_its_metric(#[case] kind: &str) {
     let env = TestEnv::new("follow").await;
     env.set_load(200.0).await;
     env.workload(kind, "web", 2).await;

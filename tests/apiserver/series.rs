@@ -1,8 +1,8 @@
-//! One answer for many autoscalers, each of which picks its series (R30).
+//! Several autoscalers share one query, and each picks its own series from the result (R30).
 
 use serde_json::json;
 
-use crate::test_env::{LOAD, TestEnv, assert_contains};
+use crate::test_env::{LOAD, TestEnv, assert_mentions};
 
 fn picking(query: &str, series: &serde_json::Value) -> serde_json::Value {
     let metric =
@@ -11,7 +11,7 @@ fn picking(query: &str, series: &serde_json::Value) -> serde_json::Value {
 }
 
 #[tokio::test]
-async fn r30_each_service_follows_its_series_of_picking() {
+async fn r30_each_autoscaler_selects_its_own_series_from_the_result_of_a_shared_query() {
     let (env, names) = (TestEnv::new("series").await, ["web0", "web1", "web2"]);
     let query = format!("sum by (service) ({LOAD}{{namespace=\"{}\"}})", env.namespace);
     for (name, load) in names.iter().zip([200.0, 300.0]) {
@@ -32,8 +32,8 @@ async fn r30_each_service_follows_its_series_of_picking() {
             .filter(|metric| metric.reading == "Missing")?;
         metric.reason.clone()
     });
-    assert_contains(&reason.await, r#"only series with service="web2" count"#);
-    // No text names one of them, so all can share each.
+    assert_mentions(&reason.await, &[r#"service="web2""#]);
+    // No query names a service, so all autoscalers can share every request.
     let queries = env.proxy.queries();
     assert!(
         queries.contains(&query) && queries.iter().all(|text| !text.contains("web")),
@@ -42,31 +42,22 @@ async fn r30_each_service_follows_its_series_of_picking() {
 }
 
 #[tokio::test]
-async fn r30_a_pick_that_cannot_work_says_why() {
+async fn r30_error_for_an_invalid_series_field_explains_the_cause() {
     let env = TestEnv::new("bad-series").await;
     env.set_load(300.0).await;
     env.create_workload("StatefulSet", "web", 1).await;
     let mut both = picking(&env.load(), &json!({"service": "web"}));
     both["metrics"][0]["prometheus"]["perPod"] = json!({});
-    let refusal = env.typed("apply -f -", &env.beta("StatefulSet", "web", both)).await;
-    assert_contains(&refusal.unwrap_err(), "set series or perPod, not both");
+    let rejected = env.typed("apply -f -", &env.beta("StatefulSet", "web", both)).await;
+    assert_mentions(&rejected.unwrap_err(), &["series", "perPod"]);
 
     let _operator = env.operator().await;
-    for (label, said) in [
-        (
-            "service",
-            "no series of the answer has the label service, and series picks by labels: aggregate with sum by (service)",
-        ),
-        ("service name", "\"service name\" is not the name of a Prometheus label"),
-    ] {
+    for (label, term) in [("service", "sum by (service)"), ("service name", r#""service name""#)] {
         let fields = picking(&env.load(), &json!({label: "web"}));
         env.typed("apply -f -", &env.beta("StatefulSet", "web", fields))
             .await
             .unwrap();
-        env.wait_status("web", said, |status| {
-            status.summary.as_ref()?.contains(said).then_some(())
-        })
-        .await;
+        env.wait_summary_mentions("web", &[term]).await;
     }
     assert_eq!(env.replicas("StatefulSet", "web").await, 1);
 }

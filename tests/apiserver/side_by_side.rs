@@ -1,23 +1,26 @@
-//! Side by side with the real thing: the HPA controller of kube-controller-manager, looking every second.
+//! Compares the operator's decisions with those of the real HPA controller, which reconciles every second here.
 //!
-//! Many pairs of twins run at once, each with a specification, series and surroundings of its own, all drawn from one
-//! seed (`case`, `series`, `pods`, `target_controller`): metrics of one number, External or Object, by `value` or `averageValue`, and
-//! metrics of every pod. The HPA reads its series from a metrics API that the test serves (`hpa_cluster`), and three witnesses
-//! tell what it saw and did, and when (`record`). Our core is then told the same at the same instants (`replay`).
+//! Many cases run at once. Each has its own spec, metric series and pod behavior, all generated from one seed (`case`,
+//! `series`, `pods`, `target_controller`). The metrics are External or Object metrics with a `value` or `averageValue`
+//! target, and Pods metrics. The HPA reads them from a metrics API that the test serves (`hpa_cluster`). Three logs
+//! show what the HPA read and did, and when (`record`). The core then gets the same inputs at the same times
+//! (`replay`).
 //!
-//! Three things are asked of every decision (`verdict`):
-//! 1. The HPA did what a model of it does (`model`), so that we know what we talk about. Its witnesses stand outside: on a
-//!    busy machine they may miss by how far its caches lag, or on which side of the end of a period it read the clock. A
-//!    case in which they did is left out of what follows; one look in a thousand, and one case in twenty, may be so.
-//! 2. We did what the HPA did, or what the model does with one or a few of our own rules switched on: `difference` lists
-//!    them all, and the smallest set is counted.
-//! 3. We did what the model does with all of our rules, so that no bug hides behind a rule that happens to fit.
+//! Every decision must pass three checks (`verdict`):
 //!
-//! For a few pairs the operator itself runs, on a real Prometheus (`live_pairs`).
+//! 1. The real HPA agrees with the test's model of it (`model`). The logs observe the HPA from outside, so on a busy
+//!    machine they can misjudge its cache lag, or on which side of a period's end it read the clock. Such a case is
+//!    excluded from the other checks. At most one evaluation in 1,000 and one case in 20 may be affected.
+//! 2. The core agrees with the HPA, or with the model once some of the documented differences are enabled. `difference`
+//!    lists them, and the smallest matching set is counted.
+//! 3. The core agrees with the model with all differences enabled, so that no bug hides behind a difference that
+//!    happens to fit.
 //!
-//! `SIDE_BY_SIDE_SEED` sets the seed. The HPA controller has no other clock than the wall's, so the experiment takes its
-//! time: what waits here is the world that it looks at (`target_controller`), never a check. What a slow machine changes is how many decisions fall into a second, not what is
-//! right.
+//! A few pairs also run the operator itself with a real Prometheus (`live_pairs`).
+//!
+//! `SIDE_BY_SIDE_SEED` sets the seed. The HPA controller only has the wall clock, so the experiment runs in real time.
+//! Only the simulated workloads sleep (`target_controller`), never an assertion. A slow machine therefore changes the
+//! number of decisions per second, but not the result.
 
 mod case;
 mod difference;
@@ -44,15 +47,18 @@ use crate::side_by_side::verdict::Verdict;
 
 const SEED: &str = "SIDE_BY_SIDE_SEED";
 const CASES: usize = 120;
-/// So many decisions are compared at least; so many percent of them are changes of size, and so many about every pod.
+/// The minimum number of compared decisions.
 const DECISIONS: usize = 10_000;
+/// The minimum percentage of decisions that change the replicas.
 const CHANGES: usize = 30;
-/// One look in so many may be one that the witnesses blur, and one case in so many may have one.
-const BLURRED_LOOKS: usize = 1_000;
-const BLURRED_CASES: usize = 20;
+/// At most one in this many evaluations may differ between the model and the real HPA.
+const MISMATCHED_EVALUATIONS: usize = 1_000;
+/// At most one in this many cases may contain such an evaluation.
+const MISMATCHED_CASES: usize = 20;
+/// The minimum percentage of decisions on a Pods metric.
 const POD_BY_POD: usize = 15;
 
-/// Ten times what it takes on an idle machine.
+/// The timeout of the experiment: ten times its duration on an idle machine.
 const EXPERIMENT: Duration = Duration::from_mins(15);
 
 fn seed() -> u64 {
@@ -60,57 +66,64 @@ fn seed() -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn twins_come_to_the_same_sizes() {
+async fn operator_and_hpa_settle_at_the_same_replica_counts() {
     let ends = Box::pin(live_pairs::run(seed())).await;
     for end in &ends {
         println!("{end}");
     }
-    println!("{} sizes at the end of steady phases compared", ends.len());
+    println!("{} replica counts at the end of steady phases compared", ends.len());
     let apart: Vec<_> = ends
         .iter()
         .filter(|end| end.is_apart())
         .map(ToString::to_string)
         .collect();
-    assert!(apart.is_empty(), "apart: {apart:?}");
+    assert!(apart.is_empty(), "the replica counts differ: {apart:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_difference_from_the_hpa_is_a_rule_of_ours() {
+async fn every_difference_from_the_hpa_is_a_documented_rule() {
     let seed = seed();
     println!("seed {seed} ({SEED} sets it)");
     let mut random = Random::new(seed);
     let cases: Vec<Case> = (0..CASES).map(|index| Case::draw(&mut random, index)).collect();
-    let cluster = Box::pin(HpaCluster::set(&cases)).await;
+    let cluster = Box::pin(HpaCluster::start(&cases)).await;
     let controller = TargetController::start(&cluster, &cases);
     eventually("enough decisions", EXPERIMENT, || async {
-        let looks = cluster.looks();
-        // The last look of each case is not over.
-        (looks >= DECISIONS + CASES)
+        let evaluations = cluster.evaluations();
+        // The last evaluation of each case may be incomplete.
+        (evaluations >= DECISIONS + CASES)
             .then_some(())
-            .ok_or(format!("{looks} so far"))
+            .ok_or(format!("{evaluations} so far"))
     })
     .await;
 
     let records = record::collect(&cluster, &cases, &controller.known());
     let mut verdict = Verdict::default();
-    for (case, looks) in cases.iter().zip(&records) {
-        verdict.judge(case, looks);
+    for (case, evaluations) in cases.iter().zip(&records) {
+        verdict.check_case(case, evaluations);
     }
     println!("{verdict}");
     assert!(
-        verdict.strange.len() * BLURRED_LOOKS <= verdict.looks,
-        "the model is the HPA"
-    );
-    assert!(verdict.left_out * BLURRED_CASES <= CASES, "the model is the HPA");
-    assert_eq!(verdict.unexplained.len(), 0, "every difference has its rule");
-    assert_eq!(verdict.inexact.len(), 0, "our rules together are our core");
-    assert!(verdict.looks >= DECISIONS, "enough decisions");
-    assert!(
-        verdict.changes * 100 >= CHANGES * verdict.looks,
-        "enough changes of size"
+        verdict.model_mismatches.len() * MISMATCHED_EVALUATIONS <= verdict.evaluations,
+        "the model differs from the real HPA too often"
     );
     assert!(
-        verdict.pod_by_pod * 100 >= POD_BY_POD * verdict.looks,
-        "enough metrics of every pod"
+        verdict.left_out * MISMATCHED_CASES <= CASES,
+        "too many cases were excluded"
+    );
+    assert_eq!(verdict.unexplained.len(), 0, "no rule explains a difference");
+    assert_eq!(
+        verdict.inexact.len(),
+        0,
+        "the core differs from the model with all rules enabled"
+    );
+    assert!(verdict.evaluations >= DECISIONS, "too few decisions");
+    assert!(
+        verdict.changes * 100 >= CHANGES * verdict.evaluations,
+        "too few replica changes"
+    );
+    assert!(
+        verdict.pod_by_pod * 100 >= POD_BY_POD * verdict.evaluations,
+        "too few decisions on Pods metrics"
     );
 }

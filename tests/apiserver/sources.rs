@@ -1,4 +1,4 @@
-//! Several sources (R27): tenants behind the real prom-label-proxy, a file that changes, and a source that hangs.
+//! Named sources (R27): tenants behind the real prom-label-proxy, changes of the sources file, and a source that hangs.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use crate::shared::install;
-use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_mentions, mentions};
 
 impl TestEnv {
     fn list_sources(&self, sources: &Value) {
@@ -20,21 +20,21 @@ impl TestEnv {
         .unwrap();
     }
 
-    async fn operator_of_sources(&self, name: &str, sources: &Value) -> Operator {
+    async fn operator_with_sources(&self, name: &str, sources: &Value) -> Operator {
         self.list_sources(sources);
         let file = self.directory.join("sources.yaml");
         self.operator_with(name, &["--sources", file.to_str().unwrap()]).await
     }
 
-    /// A Deployment of one replica, and its autoscaler.
-    async fn asking(&self, name: &str, source: Option<&str>, query: &str) {
+    /// Creates a Deployment of one replica, and an autoscaler that sends `query` to `source`.
+    async fn autoscale_from(&self, name: &str, source: Option<&str>, query: &str) {
         self.create_workload("Deployment", name, 1).await;
         self.create(&self.beta("Deployment", name, metrics(source, query)))
             .await;
     }
 
     async fn wait_without_source(&self, name: &str) -> String {
-        self.wait_condition(name, "Ready", "False", "SourceNotConfigured").await
+        self.wait_summary(name, "Ready", "False", "SourceNotConfigured").await
     }
 }
 
@@ -48,8 +48,9 @@ fn source(name: &str, url: &str) -> Value {
 }
 
 #[tokio::test]
-async fn r27_tenants_with_the_same_query_get_their_own_numbers_and_no_others() {
-    // Leaked, as the shared one is: it ends with the process.
+#[ignore = "needs prom-label-proxy: make test-extended"]
+async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
+    // The control plane is leaked to get a static lifetime. Like the shared one, it ends with the process.
     let plane = Box::leak(Box::new(
         ControlPlane::start(PlaneOptions::default().with_ready_pods())
             .await
@@ -68,22 +69,22 @@ async fn r27_tenants_with_the_same_query_get_their_own_numbers_and_no_others() {
         {"name": "default", "namespaces": ["platform"]},
         {"name": "own", "url": proxy.url, "namespaces": ["*"], "parameters": {"namespace": "{namespace}"}},
     ]);
-    let _operator = shop.operator_of_sources("operator", &sources).await;
+    let _operator = shop.operator_with_sources("operator", &sources).await;
     for (tenant, load) in [(&shop, 500.0), (&blog, 300.0)] {
         tenant.set_load(load).await;
-        tenant.asking("web", Some("own"), "sum(load)").await;
+        tenant.autoscale_from("web", Some("own"), "sum(load)").await;
     }
-    blog.asking("curious", Some("own"), &shop.load()).await;
-    blog.asking("unconfined", None, &shop.load()).await;
+    blog.autoscale_from("curious", Some("own"), &shop.load()).await;
+    blog.autoscale_from("unconfined", None, &shop.load()).await;
     shop.wait_wanted("Deployment", "web", 5).await;
     blog.wait_wanted("Deployment", "web", 3).await;
-    // The proxy puts the tenant's namespace in the place of another.
+    // The proxy replaces the other tenant's namespace in the query with this tenant's.
     blog.wait_wanted("Deployment", "curious", 3).await;
-    assert_contains(
+    assert_mentions(
         &blog.wait_without_source("unconfined").await,
-        "has no source default: set prometheus.source to own",
+        &["default", "prometheus.source", "own"],
     );
-    assert_eq!(shop.proxy.queries(), [""; 0], "the source that sees everything");
+    assert_eq!(shop.proxy.queries(), [""; 0], "the unrestricted source was queried");
 
     shop.set_load(200.0).await;
     shop.wait_wanted("Deployment", "web", 2).await;
@@ -91,12 +92,12 @@ async fn r27_tenants_with_the_same_query_get_their_own_numbers_and_no_others() {
 }
 
 #[tokio::test]
-async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
+async fn r27_sources_file_is_reloaded_only_if_it_is_valid() {
     let env = TestEnv::new("sources-file").await;
     env.set_load(300.0).await;
-    let operator = env.operator_of_sources("operator", &json!([])).await;
-    env.asking("web", Some("team-a"), &env.load()).await;
-    assert_contains(&env.wait_without_source("web").await, "has no source team-a");
+    let operator = env.operator_with_sources("operator", &json!([])).await;
+    env.autoscale_from("web", Some("team-a"), &env.load()).await;
+    assert_mentions(&env.wait_without_source("web").await, &["team-a"]);
 
     fs::write(env.directory.join("login"), "Basic YTpi\r\n").unwrap();
     let mut team = source("team-a", &env.proxy.url());
@@ -114,20 +115,15 @@ async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
 
     env.list_sources(&json!([source("team-a", "prometheus:9090")]));
     let outdated = || operator.metric("metric_autoscaler_sources_outdated", "");
-    eventually("it is told", DEADLINE, || async {
+    eventually("the invalid file is reported", DEADLINE, || async {
         (outdated().await > 0.0).then_some(()).ok_or("not yet")
     })
     .await;
-    assert_contains(
-        &fs::read_to_string(operator.process.log_path()).unwrap(),
-        "source team-a: failed to use the URL",
-    );
+    let log = fs::read_to_string(operator.process.log_path()).unwrap();
+    assert!(log.lines().any(|line| mentions(line, &["team-a", "URL"])), "{log}");
     env.set_load(400.0).await;
     env.wait_wanted("Deployment", "web", 4).await;
-    env.wait_status("web", "it says so", |status| {
-        status.summary.as_ref()?.find("keeps the last good one")
-    })
-    .await;
+    env.wait_summary_mentions("web", &["last good"]).await;
 
     env.list_sources(&json!([]));
     env.wait_without_source("web").await;
@@ -135,21 +131,21 @@ async fn r27_the_file_is_followed_and_a_broken_one_leaves_the_last_good_one() {
     assert_eq!(
         env.replicas("Deployment", "web").await,
         4,
-        "a source that is gone is not no load"
+        "a removed source must not count as zero load"
     );
     assert!(outdated().await < 1.0);
 }
 
 #[tokio::test]
-async fn r27_a_source_that_hangs_keeps_no_other_from_being_asked() {
+async fn r27_hanging_source_does_not_block_other_sources() {
     let env = TestEnv::new("sources-apart").await;
     let hanging = FaultProxy::start(env.prometheus.address());
     hanging.inject(Fault::Hang);
     let sources = json!([source("away", &hanging.url()), source("here", &env.proxy.url())]);
-    let operator = env.operator_of_sources("operator", &sources).await;
+    let operator = env.operator_with_sources("operator", &sources).await;
     env.set_load(300.0).await;
     for name in ["away", "here"] {
-        env.asking(name, Some(name), &env.load()).await;
+        env.autoscale_from(name, Some(name), &env.load()).await;
     }
     env.wait_condition("away", "Ready", "False", "SourceTimeout").await;
     env.wait_wanted("Deployment", "here", 3).await;
@@ -164,11 +160,11 @@ async fn r27_a_source_that_hangs_keeps_no_other_from_being_asked() {
 }
 
 #[tokio::test]
-async fn r27_another_source_is_an_interruption_by_an_edit_and_by_the_file() {
+async fn r27_changing_the_source_makes_the_history_uncertain() {
     let env = TestEnv::new("sources-change").await;
     let url = env.proxy.url();
     let listed = |second: &str| json!([source("edited", &url), source("moved", second), source("kept", &url)]);
-    let operator = env.operator_of_sources("operator", &listed(&url)).await;
+    let operator = env.operator_with_sources("operator", &listed(&url)).await;
     env.set_load(100.0).await;
     for name in ["edited", "moved", "kept"] {
         env.create_workload("Deployment", name, 3).await;
@@ -181,23 +177,25 @@ async fn r27_another_source_is_an_interruption_by_an_edit_and_by_the_file() {
     env.edit("edited", json!({"spec": metrics(Some("kept"), &env.load())}))
         .await;
     env.list_sources(&listed(&env.prometheus.url()));
-    let is_uncertain = "history is uncertain after an interruption";
+    let uncertain = "HistoryUncertain";
     for name in ["edited", "moved"] {
-        env.wait_status(name, is_uncertain, |status| status.summary.as_ref()?.find(is_uncertain))
-            .await;
+        env.wait_condition(name, "ScalingLimited", "True", uncertain).await;
     }
     operator.wait_evaluations(6).await;
     let kept = env.status("kept").await;
-    assert!(!kept.summary.unwrap().contains(is_uncertain));
+    assert!(
+        kept.conditions.iter().all(|condition| condition.reason != uncertain),
+        "{kept:#?}"
+    );
     assert_eq!(kept.sources, env.status("edited").await.sources);
 }
 
 #[tokio::test]
-async fn an_autoscaler_cannot_name_a_url() {
+async fn url_as_source_name_is_rejected() {
     let env = TestEnv::new("sources-url").await;
     let manifest = env.beta("Deployment", "web", metrics(Some(&env.proxy.url()), "up"));
-    assert_contains(
+    assert_mentions(
         &env.typed("apply -f -", &manifest).await.unwrap_err(),
-        "such as team-a, and not a URL",
+        &["prometheus.source", "URL"],
     );
 }

@@ -1,6 +1,6 @@
-//! What may stand in `scaleTargetRef`, what may happen to it, and what a mode allows to be done to it.
+//! Scale targets: the supported kinds, their lifecycle and rollouts, and what each `spec.mode` allows.
 
-mod definitions;
+mod crds;
 mod identity;
 mod kinds;
 mod modes;

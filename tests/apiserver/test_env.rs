@@ -1,5 +1,5 @@
-//! What one test acts in: a namespace of its own, an exporter, a Prometheus behind a proxy, and operators that run as a
-//! service account with exactly the rules of `config/rbac`.
+//! The environment of one test: its own namespace, an exporter, a Prometheus behind a fault proxy, and operators whose
+//! service account has exactly the rules of `config/rbac`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,6 +13,7 @@ use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::eventually;
+use jiff::Timestamp;
 use k8s_openapi::api::autoscaling::v1::Scale;
 use k8s_openapi::api::core::v1::Event;
 use kube::api::{Api, Patch, PatchParams, PostParams};
@@ -23,13 +24,13 @@ use tokio::sync::OnceCell;
 pub(crate) use crate::operator::Operator;
 use crate::shared::{operator_binary, plane, rbac_file};
 
-/// How long anything may take before the test gives up: generous, since the machine may be busy.
+/// The default timeout of a wait. It is generous because the machine may be busy.
 pub(crate) const DEADLINE: Duration = Duration::from_mins(1);
 
 /// The name of the one metric that most tests use.
 pub(crate) const LOAD: &str = "load";
 
-/// See the module.
+/// One test's namespace and servers, with helpers to create objects and wait for their state.
 pub(crate) struct TestEnv {
     pub(crate) plane: &'static ControlPlane,
     pub(crate) namespace: String,
@@ -37,20 +38,20 @@ pub(crate) struct TestEnv {
     pub(crate) exporter: Arc<Exporter>,
     pub(crate) prometheus: Arc<Prometheus>,
     pub(crate) proxy: Arc<FaultProxy>,
-    /// What operators are given as `--prometheus-url`: the proxy.
+    /// The operators' `--prometheus-url`. The default is the fault proxy.
     pub(crate) source: Option<String>,
-    /// What its operators run.
+    /// The operator binary to run.
     pub(crate) program: PathBuf,
-    /// Its operators watch all namespaces: only on a plane of its own.
+    /// Whether the operators watch all namespaces. This needs a control plane that no other test uses.
     pub(crate) has_the_cluster: bool,
     pub(crate) directory: PathBuf,
-    /// In the audit log.
+    /// The position in the audit log at which this environment was created.
     pub(crate) began: Mark,
-    /// Rights were taken away, or were never given, on purpose: see [`TestEnv::rights_are_missing`].
+    /// Whether the test expects denied requests. [`TestEnv::rights_are_missing`] sets it.
     pub(crate) lacks_rights: Arc<AtomicBool>,
 }
 
-/// The Prometheus that all tests share; each sees its own series by their label `namespace`.
+/// Returns the Prometheus that all tests share. The `namespace` label separates their series.
 async fn prometheus() -> Arc<Prometheus> {
     static PROMETHEUS: OnceCell<Arc<Prometheus>> = OnceCell::const_new();
     let start = || async { Arc::new(Prometheus::start(PrometheusOptions::default()).await.unwrap()) };
@@ -58,17 +59,18 @@ async fn prometheus() -> Arc<Prometheus> {
 }
 
 impl TestEnv {
-    /// A fresh namespace with the operator's service account and rights in it, and an exporter under scrape.
+    /// Creates a namespace with the operator's service account and RBAC bindings, and an exporter that Prometheus
+    /// scrapes.
     pub(crate) async fn new(name: &str) -> Self {
         Self::over(plane().await, name, prometheus().await).await
     }
 
-    /// The same on another plane.
+    /// Creates an environment on the given control plane instead of the shared one.
     pub(crate) async fn on(plane: &'static ControlPlane, name: &str) -> Self {
         Self::over(plane, name, prometheus().await).await
     }
 
-    /// The same with a Prometheus of its own, to be killed or to know another past.
+    /// Creates an environment with its own Prometheus, which the test can kill or backfill.
     pub(crate) async fn with_prometheus(name: &str, options: PrometheusOptions) -> Self {
         let own = Arc::new(Prometheus::start(options).await.unwrap());
         Self::over(plane().await, name, own).await
@@ -101,7 +103,8 @@ impl TestEnv {
         env
     }
 
-    /// The same test environment for another test, which needs a client of its own: connections die with the runtime that made them.
+    /// Returns a copy with a new client for use in another test, because connections close with the runtime that opened
+    /// them.
     pub(crate) fn for_another_test(&self) -> Self {
         Self {
             plane: self.plane,
@@ -119,8 +122,8 @@ impl TestEnv {
         }
     }
 
-    /// The files of `config/rbac`, with the namespace replaced: each test has leases and rights of its own. The roles of
-    /// the whole cluster are the plane's.
+    /// Creates the service account, the Lease and the bindings of `config/rbac` for this namespace. The cluster roles
+    /// are already installed.
     async fn grant_rights(&self) {
         let files = [
             "operator_role_binding.yaml",
@@ -145,7 +148,7 @@ impl TestEnv {
         self.wait_for_own_rights().await;
     }
 
-    /// Creates an object. Much faster than `kubectl apply`, and most tests need no more.
+    /// Creates an object from YAML or JSON. This is much faster than `kubectl apply`.
     pub(crate) async fn create(&self, manifest: &str) {
         let object: DynamicObject = serde_saphyr::from_str(manifest).unwrap();
         let kind = GroupVersionKind::try_from(object.types.clone().unwrap()).unwrap();
@@ -157,17 +160,17 @@ impl TestEnv {
         api.create(&PostParams::default(), &object).await.unwrap();
     }
 
-    /// What things of this test environment that have no namespace are called.
+    /// Returns the name for this environment's cluster-scoped objects.
     pub(crate) fn cluster_name(&self) -> String {
         format!("metric-autoscaler-{}", self.namespace)
     }
 
-    /// The query of the metric that most tests use: one gauge of this namespace.
+    /// Returns the query for this namespace's [`LOAD`] gauge.
     pub(crate) fn load(&self) -> String {
         format!("sum({LOAD}{{namespace=\"{}\"}})", self.namespace)
     }
 
-    /// Sets that gauge and waits until Prometheus answers it.
+    /// Sets the [`LOAD`] gauge, and waits until Prometheus returns the value.
     pub(crate) async fn set_load(&self, value: f64) {
         self.exporter.set(LOAD, value);
         self.prometheus
@@ -175,18 +178,18 @@ impl TestEnv {
             .await;
     }
 
-    /// A Deployment, `StatefulSet` or `ReplicaSet` whose pods become Ready at once.
+    /// Creates a Deployment, `StatefulSet` or `ReplicaSet`, and waits until its pods are Ready.
     pub(crate) async fn workload(&self, kind: &str, name: &str, replicas: u32) {
         self.create_workload(kind, name, replicas).await;
         self.wait_replicas(kind, name, replicas).await;
     }
 
-    /// The same without waiting for its pods.
+    /// Creates a Deployment, `StatefulSet` or `ReplicaSet` without waiting for its pods.
     pub(crate) async fn create_workload(&self, kind: &str, name: &str, replicas: u32) {
         self.create(&self.workload_manifest(kind, name, replicas)).await;
     }
 
-    /// As it is applied.
+    /// Returns the YAML of a workload whose pods have the label `app: <name>`.
     pub(crate) fn workload_manifest(&self, kind: &str, name: &str, replicas: u32) -> String {
         let service = if kind == "StatefulSet" {
             format!("\n  serviceName: {name}")
@@ -201,19 +204,19 @@ impl TestEnv {
         )
     }
 
-    /// An autoscaler of 1 to 10 replicas with a target of 100 per replica on [`LOAD`], evaluated every second, free of
-    /// windows; `more` is further YAML of the spec.
+    /// Creates an autoscaler with the [default spec](Self::default_spec).
     pub(crate) async fn autoscale(&self, name: &str, kind: &str, target: &str, more: &str) {
         self.apply_autoscaler(name, kind, target, &self.default_spec(more))
             .await;
     }
 
-    /// The part of the spec below `scaleTargetRef`.
+    /// Returns the spec YAML that follows `scaleTargetRef`: 1 to 10 replicas, a target of 100 per replica on [`LOAD`],
+    /// a one-second interval and no stabilization windows. `more` is appended.
     pub(crate) fn default_spec(&self, more: &str) -> String {
         Self::spec_of(LOAD, &format!("query: '{}'", self.load())) + more
     }
 
-    /// The same for another metric, with what stands under `prometheus`.
+    /// Returns the default spec for another metric. `prometheus` holds the fields under that key.
     pub(crate) fn spec_of(metric: &str, prometheus: &str) -> String {
         format!(
             "  minReplicas: 1\n  maxReplicas: 10\n  intervalSeconds: 1\n  behavior: {{scaleDown: \
@@ -223,12 +226,12 @@ impl TestEnv {
         )
     }
 
-    /// An autoscaler with the given YAML below `scaleTargetRef`.
+    /// Creates an autoscaler. `spec` is the YAML that follows `scaleTargetRef`.
     pub(crate) async fn apply_autoscaler(&self, name: &str, kind: &str, target: &str, spec: &str) {
         self.create(&self.autoscaler_manifest(name, kind, target, spec)).await;
     }
 
-    /// As it is applied.
+    /// Returns the YAML of a `v1alpha1` autoscaler. `spec` is the YAML that follows `scaleTargetRef`.
     pub(crate) fn autoscaler_manifest(&self, name: &str, kind: &str, target: &str, spec: &str) -> String {
         let api_version = api_version(kind);
         format!(
@@ -238,7 +241,8 @@ impl TestEnv {
         )
     }
 
-    /// An autoscaler of `v1beta1` that is called as its target, evaluated every second and free of windows, with these fields.
+    /// Returns the JSON of a `v1beta1` autoscaler that is named after its target, with a one-second interval and no
+    /// stabilization window. `fields` are added to the spec, and override these defaults.
     pub(crate) fn beta(&self, kind: &str, name: &str, mut fields: Value) -> String {
         let mut spec = json!({
             "scaleTargetRef": {"apiVersion": api_version(kind), "kind": kind, "name": name},
@@ -250,7 +254,8 @@ impl TestEnv {
             .to_string()
     }
 
-    /// `kubectl` in this namespace, with this input: what it prints, or why it fails.
+    /// Runs a `kubectl` command in this namespace with `input` on stdin. Returns stdout, or stderr if the command
+    /// fails.
     pub(crate) async fn typed(&self, command: &str, input: &str) -> Result<String, String> {
         let arguments: Vec<&str> = command.split(' ').chain(["--namespace", &self.namespace]).collect();
         let output = self.plane.kubectl_with_input(&arguments, input).await.unwrap();
@@ -261,32 +266,32 @@ impl TestEnv {
         }
     }
 
-    /// The API of a kind in this namespace.
+    /// Returns the API of a kind in this namespace.
     pub(crate) fn api(&self, kind: &str) -> Api<DynamicObject> {
         let (group, version) = api_version(kind).split_once('/').unwrap_or(("", "v1"));
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
         Api::namespaced_with(self.client.clone(), &self.namespace, &resource)
     }
 
-    /// Our own API in this namespace.
+    /// Returns the typed `MetricAutoscaler` API in this namespace.
     pub(crate) fn autoscalers(&self) -> Api<MetricAutoscaler> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// `spec.replicas` of a scale; 0 is left out on the wire.
+    /// Returns `spec.replicas` of the scale subresource, which omits the field when it is 0.
     pub(crate) async fn replicas(&self, kind: &str, name: &str) -> u32 {
         let scale: Scale = self.api(kind).get_scale(name).await.unwrap();
         u32::try_from(scale.spec.unwrap_or_default().replicas.unwrap_or(0)).unwrap()
     }
 
-    /// Waits until a workload has so many replicas wanted and, for built-in kinds, ready.
+    /// Waits until a workload's `spec.replicas` equals `replicas` and, for built-in kinds, all of its pods are Ready.
     pub(crate) async fn wait_replicas(&self, kind: &str, name: &str, replicas: u32) {
         eventually(
             &format!("{kind} {name} has {replicas} replicas, all ready"),
             DEADLINE,
             || async {
                 let object = self.api(kind).get(name).await.map_err(|error| error.to_string())?;
-                let wanted = object
+                let desired = object
                     .data
                     .pointer("/spec/replicas")
                     .and_then(Value::as_u64)
@@ -296,34 +301,35 @@ impl TestEnv {
                     .pointer("/status/readyReplicas")
                     .and_then(Value::as_u64)
                     .unwrap_or(0);
-                if wanted == u64::from(replicas) && (kind == "Broker" || ready == wanted) {
+                if desired == u64::from(replicas) && (kind == "Broker" || ready == desired) {
                     return Ok(());
                 }
                 let status = self.autoscalers().list(&kube::api::ListParams::default()).await;
-                let said = status.map(|list| list.items.into_iter().filter_map(|item| item.status?.summary).collect());
+                let summaries =
+                    status.map(|list| list.items.into_iter().filter_map(|item| item.status?.summary).collect());
                 Err(format!(
-                    "{wanted} wanted, {ready} ready; said: {:?}",
-                    said.unwrap_or_else(|_| Vec::new())
+                    "{desired} desired, {ready} ready; summaries: {:?}",
+                    summaries.unwrap_or_else(|_| Vec::new())
                 ))
             },
         )
         .await;
     }
 
-    /// Waits until a workload has so many replicas wanted, ready or not.
+    /// Waits until a workload's `spec.replicas` equals `replicas`, whether or not its pods are Ready.
     pub(crate) async fn wait_wanted(&self, kind: &str, name: &str, replicas: u32) {
         eventually(
-            &format!("{kind} {name} wants {replicas} replicas"),
+            &format!("{kind} {name} has spec.replicas {replicas}"),
             DEADLINE,
             || async {
-                let wanted = self.replicas(kind, name).await;
-                (wanted == replicas).then_some(()).ok_or(format!("{wanted}"))
+                let desired = self.replicas(kind, name).await;
+                (desired == replicas).then_some(()).ok_or(format!("{desired}"))
             },
         )
         .await;
     }
 
-    /// `kubectl scale`, as a person would.
+    /// Scales a workload as a user would with `kubectl scale`.
     pub(crate) async fn scale_by_hand(&self, kind: &str, name: &str, replicas: u32) {
         let parameters = PatchParams {
             field_manager: Some("kubectl".to_owned()),
@@ -333,7 +339,7 @@ impl TestEnv {
         self.api(kind).patch_scale(name, &parameters, &patch).await.unwrap();
     }
 
-    /// The status of an autoscaler as it is now, whatever its spec looks like.
+    /// Returns the current status of an autoscaler, even if its spec cannot be parsed.
     pub(crate) async fn status(&self, name: &str) -> MetricAutoscalerStatus {
         let resource = ApiResource::erase::<MetricAutoscaler>(&());
         let api: Api<DynamicObject> = Api::namespaced_with(self.client.clone(), &self.namespace, &resource);
@@ -341,7 +347,7 @@ impl TestEnv {
         serde_json::from_value::<Option<_>>(status).unwrap().unwrap_or_default()
     }
 
-    /// Waits until the status of an autoscaler fits.
+    /// Waits until `fits` returns a value for the autoscaler's status, and returns that value.
     pub(crate) async fn wait_status<T>(
         &self,
         name: &str,
@@ -355,7 +361,7 @@ impl TestEnv {
         .await
     }
 
-    /// Waits until a condition has a status and a reason, and returns its message.
+    /// Waits until a condition has this status and reason, and returns its message.
     pub(crate) async fn wait_condition(&self, name: &str, condition: &str, status: &str, reason: &str) -> String {
         self.wait_status(name, &format!("{condition}={status}/{reason}"), |found| {
             let found = found.conditions.iter().find(|found| found.type_ == condition)?;
@@ -364,14 +370,40 @@ impl TestEnv {
         .await
     }
 
-    /// The events about an autoscaler that have this reason.
+    /// Waits until a condition has this status and reason, and returns `status.summary` from that same moment.
+    pub(crate) async fn wait_summary(&self, name: &str, condition: &str, status: &str, reason: &str) -> String {
+        self.wait_status(name, &format!("{condition}={status}/{reason}"), |current| {
+            let found = current.conditions.iter().find(|found| found.type_ == condition)?;
+            current
+                .summary
+                .clone()
+                .filter(|_| found.status == status && found.reason == reason)
+        })
+        .await
+    }
+
+    /// Waits until `status.summary` [`mentions`] all `terms`.
+    pub(crate) async fn wait_summary_mentions(&self, name: &str, terms: &[&str]) {
+        self.wait_status(name, &format!("the summary mentions {terms:?}"), |status| {
+            mentions(status.summary.as_deref()?, terms).then_some(())
+        })
+        .await;
+    }
+
+    /// Waits until the status reports that the last replica stays because the query could not wake the target. The
+    /// reason `LastReplicaStays` is not enough, because it also appears while the idle timer runs.
+    pub(crate) async fn wait_cannot_wake(&self, name: &str) {
+        self.wait_summary_mentions(name, &["wake", "dataChecks"]).await;
+    }
+
+    /// Returns the autoscaler's events that have this reason.
     pub(crate) async fn events(&self, name: &str, reason: &str) -> Vec<Event> {
         let api: Api<Event> = Api::namespaced(self.client.clone(), &self.namespace);
         let selected = kube::api::ListParams::default().fields(&format!("involvedObject.name={name},reason={reason}"));
         api.list(&selected).await.unwrap().items
     }
 
-    /// Edits an autoscaler by a merge patch.
+    /// Applies a merge patch to an autoscaler.
     pub(crate) async fn edit(&self, name: &str, patch: Value) {
         self.api(KIND)
             .patch(name, &PatchParams::default(), &Patch::Merge(patch))
@@ -379,13 +411,13 @@ impl TestEnv {
             .unwrap();
     }
 
-    /// Waits until so many further queries of the metric have been answered: time passes for the operator, whatever the
-    /// clock of the test machine does.
+    /// Waits until the operator has sent `count` more queries for [`LOAD`]. Unlike a sleep, this guarantees progress on
+    /// a slow machine.
     pub(crate) async fn wait_evaluations(&self, count: usize) {
-        let asked = || self.proxy.queries().iter().filter(|query| query.contains(LOAD)).count();
-        let before = asked();
+        let sent = || self.proxy.queries().iter().filter(|query| query.contains(LOAD)).count();
+        let before = sent();
         eventually(&format!("{count} further evaluations"), DEADLINE, || async {
-            let since = asked() - before;
+            let since = sent() - before;
             if since >= count {
                 Ok(())
             } else {
@@ -396,7 +428,7 @@ impl TestEnv {
     }
 }
 
-/// Where a kind belongs.
+/// Returns the API version of each kind that the tests use.
 pub(crate) fn api_version(kind: &str) -> &'static str {
     match kind {
         "Broker" => "example.com/v1",
@@ -409,11 +441,47 @@ pub(crate) fn api_version(kind: &str) -> &'static str {
         "StrimziPodSet" => "core.strimzi.io/v1beta2",
         "Dragon" | "Planet" | "Moon" => "example.net/v1",
         "DaemonSet" | "Deployment" | "Gizmo" | "ReplicaSet" | "StatefulSet" => "apps/v1",
-        other => panic!("where does {other} belong?"),
+        other => panic!("the API version of {other} is unknown"),
     }
 }
 
-/// Asserts with the whole value shown.
+/// Asserts that `text` contains `part`, and shows both on failure.
+#[track_caller]
 pub(crate) fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "{part:?} is not in {text:?}");
+}
+
+/// Asserts that a message [`mentions`] all `terms`.
+///
+/// Pass names, field paths and numbers rather than phrases, so that the message can be reworded. The crate that
+/// produces a message pins its wording in a snapshot.
+#[track_caller]
+pub(crate) fn assert_mentions(message: &str, terms: &[&str]) {
+    assert!(mentions(message, terms), "not all of {terms:?} are in {message:?}");
+}
+
+/// Returns whether each term occurs in `message` as whole words. The term `5` matches neither `15` nor a timestamp.
+pub(crate) fn mentions(message: &str, terms: &[&str]) -> bool {
+    let is_timestamp = |word: &&str| {
+        word.trim_end_matches(|c: char| !c.is_alphanumeric())
+            .parse::<Timestamp>()
+            .is_ok()
+    };
+    let words: Vec<&str> = message.split(' ').filter(|word| !is_timestamp(word)).collect();
+    let text = words.join(" ");
+    let splits_a_word =
+        |at: usize| text[..at].ends_with(char::is_alphanumeric) && text[at..].starts_with(char::is_alphanumeric);
+    terms.iter().all(|term| {
+        text.match_indices(term)
+            .any(|(at, _)| !splits_a_word(at) && !splits_a_word(at + term.len()))
+    })
+}
+
+#[test]
+fn mentions_helper_matches_only_whole_words_and_ignores_timestamps() {
+    let message = "metric load: 150 (HTTP 503) since 2026-11-22T10:15:00Z, pod web-0";
+    assert!(mentions(message, &["load", "150", "503", "pod web-0"]));
+    for absent in ["15", "50", "10", "loa", "web-1"] {
+        assert!(!mentions(message, &["load", absent]), "{absent}");
+    }
 }

@@ -1,4 +1,4 @@
-//! What the API server says of our operators, whatever they say of themselves: its audit log, and what they left in status.
+//! Observes the operators under test from outside: through the API server's audit log and the stored status.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -11,25 +11,26 @@ use kube::Api;
 use crate::test_env::{DEADLINE, TestEnv};
 
 impl TestEnv {
-    /// Now, in the audit log.
+    /// Returns the current position in the audit log.
     pub(crate) fn mark(&self) -> Mark {
         self.audit_log().mark().unwrap()
     }
 
-    /// All that our operators have asked the API server for since then, but for keeping their lease, and answering profiles:
-    /// those are in no namespace, so that every operator of every test sees the profiles of all tests.
+    /// Returns the operators' requests since `mark`, except Lease requests and patches of MembershipProfiles. Profiles
+    /// are cluster-scoped, so each test's operator also patches the profiles of other tests.
     pub(crate) async fn requests_since(&self, mark: Mark) -> Vec<Request> {
         let requests = self.all_requests_since(mark).await;
         requests
             .into_iter()
-            .filter(|request| request.resource != "leases" && !is_answer_to_a_profile(request))
+            .filter(|request| request.resource != "leases" && !is_profile_patch(request))
             .collect()
     }
 
-    /// With their lease.
+    /// Returns all of the operators' requests since `mark`, including Lease requests.
     pub(crate) async fn all_requests_since(&self, mark: Mark) -> Vec<Request> {
-        // A line may come a moment after its answer. Once the line of a later request is there, all earlier ones are.
-        let sentinel = self.ask_for_nothing().await;
+        // An audit line can be written shortly after its response. So send one more request and wait until it is
+        // logged: all earlier requests are then logged too.
+        let sentinel = self.send_sentinel().await;
         let user = self.user();
         eventually("the audit log is complete", DEADLINE, || async {
             let requests = self.audit_log().since(mark).unwrap();
@@ -39,14 +40,14 @@ impl TestEnv {
         .await
     }
 
-    /// The watches of theirs that have ended since then.
+    /// Returns the operators' watches that have ended since `mark`.
     pub(crate) fn watches_ended_since(&self, mark: Mark) -> Vec<Request> {
         let ended = self.audit_log().watches_ended_since(mark).unwrap();
         let user = self.user();
         ended.into_iter().filter(|request| request.user == user).collect()
     }
 
-    /// Their attempts to change a size since then.
+    /// Returns the operators' patches of a scale subresource since `mark`.
     pub(crate) async fn scale_writes_since(&self, mark: Mark) -> Vec<Request> {
         let requests = self.requests_since(mark).await;
         requests
@@ -55,14 +56,14 @@ impl TestEnv {
             .collect()
     }
 
-    /// What an autoscaler remembers, as its status has it.
+    /// Returns the history stored in an autoscaler's status.
     pub(crate) async fn history(&self, name: &str) -> History {
         let stored = self.status(name).await.history.unwrap();
         History::decode(&stored).unwrap()
     }
 
-    /// A request that leaves a line of its own.
-    async fn ask_for_nothing(&self) -> String {
+    /// Sends a request for a unique name, and returns that name, which identifies the request in the audit log.
+    async fn send_sentinel(&self) -> String {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let name = format!("sentinel-{}", NUMBER.fetch_add(1, Ordering::Relaxed));
         let api: Api<ConfigMap> = Api::namespaced(self.client.clone(), &self.namespace);
@@ -71,6 +72,6 @@ impl TestEnv {
     }
 }
 
-fn is_answer_to_a_profile(request: &Request) -> bool {
+fn is_profile_patch(request: &Request) -> bool {
     request.resource == "membershipprofiles" && request.verb == "patch"
 }

@@ -1,11 +1,11 @@
-//! Whoever else writes the size of a target (R22): other autoscalers, GitOps tools, and people. No write of theirs is lost,
-//! and there is no war.
+//! Other writers of a target's replica count (R22): other autoscalers, GitOps tools and users. The operator must not
+//! overwrite their changes unseen, or fight them in a loop.
 
 mod autoscalers;
+mod gitops;
 mod handover;
-mod people;
 pub(crate) mod policies;
 mod races;
-mod tools;
+mod users;
 
 pub(crate) use autoscalers::{install_keda, rival};

@@ -1,4 +1,4 @@
-//! What the packaged chart makes of values. That it is the same as `config/` without them, `make verify` shows.
+//! Tests how the packaged chart renders its values. `make verify` checks that its defaults equal `config/`.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -7,7 +7,14 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::installation::{CHART, built};
-use crate::page::{text, values};
+
+const GUIDE: &str = include_str!("../../docs/guide/install.md");
+
+/// Returns the chart values in the second column of a table row, as a values file.
+pub(crate) fn row_values(row: &str) -> Option<String> {
+    let values: Vec<&str> = row.split('|').nth(2)?.split('`').skip(1).step_by(2).collect();
+    (!values.is_empty()).then(|| values.join("\n"))
+}
 
 fn render(values: &str) -> Result<Vec<Value>, String> {
     let mut helm = Command::new("helm");
@@ -35,24 +42,18 @@ fn only(kind: &str, values: &str) -> Value {
         .unwrap()
 }
 
-/// Those of `docs/guide/stateful.md`.
-pub(crate) fn values_of_members() -> String {
-    let page = text("docs/guide/stateful.md");
-    let (_, block) = page.split_once("# values.yaml\n").unwrap();
-    block.split_once("```").unwrap().0.to_owned()
-}
-
 #[test]
-fn every_row_of_the_guide_changes_what_is_installed() {
-    let (plain, rows) = (render("").unwrap(), values());
+fn every_documented_value_changes_the_rendered_chart() {
+    let plain = render("").unwrap();
+    let rows: Vec<String> = GUIDE.lines().filter_map(row_values).collect();
     assert!(rows.len() > 20);
-    for (purpose, values) in rows {
-        assert!(render(&values).unwrap() != plain, "{purpose}");
+    for values in rows {
+        assert!(render(&values).unwrap() != plain, "{values}");
     }
 }
 
 #[test]
-fn text_stays_text() {
+fn header_values_are_rendered_literally() {
     let values =
         r#"prometheus: {headers: {A: 12345678, B: "$(POD_NAME) {{ x }}: 'y' #z"}, parameters: {dedup: false}}"#;
     let deployment = only("Deployment", values);
@@ -72,7 +73,7 @@ fn text_stays_text() {
 }
 
 #[test]
-fn alerts_have_their_runbooks_and_the_label_of_the_namespace() {
+fn alerts_use_the_configured_runbook_url_and_namespace_label() {
     let values =
         "monitoring: {enabled: true, runbooks: 'https://git.example.com/', namespaceLabel: exported_namespace}";
     let alerts = only("PrometheusRule", values).to_string();
@@ -83,17 +84,17 @@ fn alerts_have_their_runbooks_and_the_label_of_the_namespace() {
 #[rstest]
 #[case("prometheus: {URL: 'http://a'}", "URL")]
 #[case("prometheus: {url: 'prometheus:9090'}", "https?://")]
-#[case("prometheus: {url: 'http://me:secret@a'}", "values never hold a login")]
-#[case("prometheus: {headers: {authorization: secret}}", "values never hold a login")]
-#[case("prometheus: {caFile: /etc/secrets/a/ca.crt}", "list NAME in secrets")]
+#[case("prometheus: {url: 'http://me:secret@a'}", "bearerTokenFile")]
+#[case("prometheus: {headers: {authorization: secret}}", "bearerTokenFile")]
+#[case("prometheus: {caFile: /etc/secrets/a/ca.crt}", "/etc/secrets/a")]
 #[case("sources: [{name: a, url: 'http://a'}]", "namespaces")]
 #[case(
     "{prometheus: {url: 'http://a'}, sources: [{name: b, url: 'http://b', namespaces: [b]}]}",
-    "say who may use prometheus.url"
+    "{name: default"
 )]
-#[case("sources: [{name: a, namespaces: [a]}]", "every source needs a url")]
-#[case("{namespaced: true, members: {guard: true}}", "nothing outside its namespace")]
-fn a_mistake_is_refused_with_its_cause(#[case] values: &str, #[case] cause: &str) {
-    let said = render(values).unwrap_err();
-    assert!(said.contains(cause), "{said}");
+#[case("sources: [{name: a, namespaces: [a]}]", "source a:")]
+#[case("{namespaced: true, members: {guard: true}}", "members.guard")]
+fn invalid_values_are_rejected_with_the_cause(#[case] values: &str, #[case] cause: &str) {
+    let error = render(values).unwrap_err();
+    assert!(error.contains(cause), "{error}");
 }

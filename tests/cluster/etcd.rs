@@ -1,24 +1,22 @@
-//! `examples/etcd` on real nodes: real etcd in pods that find each other by name, its own readers as the load, its own scrape
-//! configuration, and somebody who writes all the while. The operator has the rights that the guide gives it.
+//! Runs `examples/etcd` on real nodes, with its own load and scrape configuration, under continuous writes. The
+//! operator has the RBAC permissions that the guide grants.
 //!
-//! Replaced are the images, for there is no registry: this machine's curl, and the etcd that the tests have anyway. The readers
-//! read as fast as they are told to and not as the machine can, the target is made for them, and nothing waits for windows
-//! of minutes.
+//! The test uses local images, because no registry is reachable. It also limits the readers' rate, lowers the target to
+//! match, and removes the stabilization windows.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use acceptance::docs::marked;
 use autoscaler_testkit::etcd::Writer;
 use autoscaler_testkit::revisions::Revisions;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 
 use crate::example::{apply, read};
-use crate::installation::repository;
 use crate::test_namespace::{TestNamespace, with_namespace};
 
-/// Members come and go one by one, each with looks and times of its own.
-const PATIENCE: Duration = Duration::from_mins(15);
+/// The timeout for a whole scale-up or scale-down, in which members join or leave one by one.
+const TIMEOUT: Duration = Duration::from_mins(15);
 
 const CLIENTS: u16 = 2379;
 
@@ -38,9 +36,9 @@ const SOON: &str = "patches:
 ";
 
 #[tokio::test]
-async fn real_etcd_in_pods_becomes_five_members_and_three_again_and_every_write_is_kept() {
+async fn etcd_scales_from_3_to_5_to_3_without_losing_a_write() {
     with_namespace("etcd", async |ns| {
-        give_rights(ns).await;
+        bind_membership_role(ns).await;
         let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(ns, "etcd", file)));
         apply(ns, &files, &[IMAGES, SOON].concat()).await;
         let (reader, writer) = (writer(ns), writer(ns));
@@ -49,10 +47,10 @@ async fn real_etcd_in_pods_becomes_five_members_and_three_again_and_every_write_
         let plane = &ns.installation.cluster.plane;
         let revisions = Revisions::watch(plane, &ns.namespace, "etcd").await.unwrap();
         let cycle = async {
-            // Half a megabyte a second for each of the four: a tenth of it would do.
+            // Each of the four readers gets 500 kB/s, ten times what the scale-up needs.
             let load = read(ns, "etcd", "load.yaml");
             let limited = load.replace("curl --silent --output", "curl --silent --limit-rate 500k --output");
-            assert_ne!(load, limited, "the readers read in another way");
+            assert_ne!(load, limited, "load.yaml has no curl command to limit");
             apply(ns, &[("load.yaml", limited)], IMAGES).await;
             wait_joined(ns, &reader, 5).await;
             let end = ["delete", "deployment", "etcd-reader", "--namespace", &ns.namespace];
@@ -79,24 +77,24 @@ async fn real_etcd_in_pods_becomes_five_members_and_three_again_and_every_write_
         }
         assert_eq!(write_log.sizes().iter().max(), Some(&5), "{:?}", write_log.sizes());
         assert_eq!(write_log.broken(&revisions.seen().unwrap()), Vec::<String>::new());
-        assert_eq!(ns.sizes("etcd"), [2, 3, 4, 5, 4, 3]);
+        assert_eq!(ns.written_replicas("etcd"), [2, 3, 4, 5, 4, 3]);
     })
     .await;
 }
 
-/// The `RoleBinding` of `docs/guide/stateful.md`, in this namespace.
-async fn give_rights(ns: &TestNamespace) {
-    let page = fs::read_to_string(repository().join("docs/guide/stateful.md")).unwrap();
-    let (_, rights) = page.split_once("\n### Rights\n").unwrap();
-    let (_, block) = rights.split_once("```yaml\n").unwrap();
-    let (binding, _) = block.split_once("```").unwrap();
+/// Applies the guide's `RoleBinding` in this namespace.
+async fn bind_membership_role(ns: &TestNamespace) {
+    let [binding] = marked("membership-binding").try_into().unwrap();
     let own = format!("namespace: {}}}\nroleRef", ns.namespace);
     let bound = binding.replace("namespace: messaging}\nroleRef", &own);
-    assert_ne!(bound, binding, "the guide binds in another namespace");
+    assert_ne!(
+        bound, binding,
+        "the guide's RoleBinding is not in the namespace messaging"
+    );
     ns.installation.apply(&bound).await;
 }
 
-/// From outside of the cluster, by the address of each pod: its name is known inside only.
+/// Creates a client that connects to pod IPs, because the pods' DNS names resolve only inside the cluster.
 fn writer(ns: &TestNamespace) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
     Writer::new("etcd", 5, async move |pod: &str| {
         let pod = ns.installation.object("Pod", &ns.namespace, pod).await.ok()?;
@@ -105,9 +103,9 @@ fn writer(ns: &TestNamespace) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>
     })
 }
 
-/// Waits until the set has so many pods, each lists exactly these as members, and nothing more is under way.
+/// Waits until the StatefulSet has `count` pods, each lists exactly these members, and no operation is in progress.
 async fn wait_joined(ns: &TestNamespace, reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>, count: u32) {
-    patiently(&format!("{count} members, and as many pods"), PATIENCE, || async {
+    eventually_slowly(&format!("{count} members, and as many pods"), TIMEOUT, || async {
         let set = ns.get("StatefulSet", "etcd").await;
         let counts =
             ["/spec/replicas", "/status/replicas", "/status/readyReplicas"].map(|path| set.pointer(path).cloned());

@@ -1,8 +1,7 @@
-//! An example of `examples/`, applied as its README says: its program runs in pods, Prometheus scrapes it by the example's own
-//! scrape configuration, and the load of its `load.yaml` makes it scale up.
+//! Applies an example as its README describes. Prometheus scrapes its pods with the example's scrape configuration, and
+//! its `load.yaml` causes a scale-up.
 //!
-//! Replaced are the images, for there is no registry: this machine's Python for `python`, and busybox's web server for
-//! `nginx`, of which the example wants only that it runs. The two numbers of the load stay at one place of the sinusoid.
+//! The tests use local images, because no registry is reachable: this machine's Python, and busybox in place of nginx.
 
 use std::fs;
 
@@ -16,7 +15,7 @@ pub(crate) const IMAGES: &str = "images:
 ";
 
 #[tokio::test]
-async fn the_sinusoid_runs_in_pods_and_is_followed_up() {
+async fn fake_load_example_scales_up_to_the_maximum() {
     with_namespace("example", async |ns| {
         let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(ns, "fake-load", file)));
         apply(ns, &files, IMAGES).await;
@@ -32,11 +31,11 @@ async fn the_sinusoid_runs_in_pods_and_is_followed_up() {
         let load = read(ns, "fake-load", "load.yaml").replace(r#"amplitude: "15""#, r#"amplitude: "0""#);
         let load = load.replace(r#"middle: "20""#, r#"middle: "35""#);
         apply(ns, &[("load.yaml", load)], "").await;
-        // 35 for each pod, where 20 is the target: the average asks for ever more, to the maximum.
+        // Each pod exports 35 and the target is 20, so the autoscalers scale up to the maximum.
         for deployment in ["metrics-app", "nginx"] {
             wait_available(ns, deployment, 5).await;
         }
-        let sizes = ns.sizes("metrics-app");
+        let sizes = ns.written_replicas("metrics-app");
         assert!(sizes.is_sorted() && sizes.last() == Some(&5), "{sizes:?}");
     })
     .await;
@@ -63,13 +62,13 @@ pub(crate) async fn wait_available(ns: &TestNamespace, deployment: &str, replica
         .await;
 }
 
-/// A file of an example, of this namespace, as the README of the examples has it: the queries name it.
+/// Reads a file of an example, and replaces the namespace `default` in its queries with this one.
 pub(crate) fn read(ns: &TestNamespace, example: &str, file: &str) -> String {
     let text = fs::read_to_string(repository().join("examples").join(example).join(file)).unwrap();
     text.replace(r#"namespace="default""#, &format!("namespace=\"{}\"", ns.namespace))
 }
 
-/// Applies files in this namespace, with what an overlay says of them.
+/// Applies `files` in this namespace, with a kustomize `overlay`.
 pub(crate) async fn apply(ns: &TestNamespace, files: &[(&str, String)], overlay: &str) {
     let directory = ns.installation.cluster.directory().join(&ns.namespace);
     fs::create_dir_all(&directory).unwrap();

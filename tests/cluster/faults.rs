@@ -1,5 +1,5 @@
-//! What happens to the operator, to Prometheus and to nodes while the load changes: the workload gets the sizes that it
-//! should have, each once, and real pods follow.
+//! Injects faults into the operator, Prometheus and the nodes while the load changes. Each replica count must be
+//! written exactly once, and real pods must follow.
 
 use std::collections::BTreeSet;
 
@@ -11,26 +11,26 @@ use crate::operator::{NAMESPACE, Pod};
 use crate::test_namespace::{OPERATOR, TestNamespace, with_namespace};
 
 #[tokio::test]
-async fn a_rollout_of_the_operator_in_the_middle_of_a_decision_neither_loses_nor_doubles_it() {
+async fn operator_rollout_neither_loses_nor_repeats_a_scale_up() {
     with_namespace("rollout", async |ns| {
-        ns.followed(1).await;
+        ns.start_autoscaled_web(1).await;
         let before = ns.installation.leader().await;
-        ns.load_unseen(300.0);
+        ns.set_load_without_waiting(300.0);
         ns.installation.restart_operator().await;
         ns.wait_ready("StatefulSet", "web", 3).await;
         ns.installation.wait_rolled_out().await;
         ns.installation.wait_other_leader(&before).await;
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
-        assert_eq!(ns.sizes("web"), [3, 2]);
+        assert_eq!(ns.written_replicas("web"), [3, 2]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn the_leaders_pod_is_deleted_and_the_other_one_goes_on() {
+async fn standby_takes_over_when_the_leader_pod_is_deleted() {
     with_namespace("deleted", async |ns| {
-        ns.followed(2).await;
+        ns.start_autoscaled_web(2).await;
         let before = ns.installation.leader().await;
         ns.installation
             .kubectl(&["delete", "pod", &before.name, "--namespace", NAMESPACE, "--wait=false"])
@@ -38,16 +38,17 @@ async fn the_leaders_pod_is_deleted_and_the_other_one_goes_on() {
         ns.load(400.0).await;
         ns.wait_ready("StatefulSet", "web", 4).await;
         ns.installation.wait_other_leader(&before).await;
-        assert_eq!(ns.sizes("web"), [2, 4]);
+        assert_eq!(ns.written_replicas("web"), [2, 4]);
     })
     .await;
 }
 
-/// The kernel does, and the kubelet starts the container again: the same pod goes on, by the name that is in the Lease.
+/// The kubelet restarts the container in the same pod, so the new process has the identity that already holds the
+/// Lease.
 #[tokio::test]
-async fn the_kernel_kills_the_leader_for_want_of_memory_and_nothing_is_scaled_twice() {
+async fn oom_killed_leader_does_not_repeat_a_scale_write() {
     with_namespace("oom", async |ns| {
-        ns.followed(1).await;
+        ns.start_autoscaled_web(1).await;
         let before = ns.installation.leader().await;
         let machine = ns.installation.machine(&before);
         machine.exhaust_memory(&before.container_id).await.unwrap();
@@ -57,14 +58,14 @@ async fn the_kernel_kills_the_leader_for_want_of_memory_and_nothing_is_scaled_tw
         ns.installation.leader().await;
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
-        assert_eq!(ns.sizes("web"), [3, 2]);
+        assert_eq!(ns.written_replicas("web"), [3, 2]);
         ns.installation.wait_rolled_out().await;
     })
     .await;
 }
 
 async fn wait_killed(ns: &TestNamespace, leader: &Pod) {
-    eventually("the kubelet tells that the leader was killed", DEADLINE, || async {
+    eventually("the kubelet reports that the leader was killed", DEADLINE, || async {
         let pod = ns.installation.object("Pod", NAMESPACE, &leader.name).await.unwrap();
         let status = &pod["status"]["containerStatuses"][0];
         let reasons = ["lastState", "state"].map(|state| status[state]["terminated"]["reason"].clone());
@@ -77,11 +78,11 @@ async fn wait_killed(ns: &TestNamespace, leader: &Pod) {
     .await;
 }
 
-/// The node that the leader is on. Its pods go to the other one; those of the workload are made anew there.
+/// Drains the leader's node. The operator's and the workload's pods are recreated on the other node.
 #[tokio::test]
-async fn a_node_is_drained_and_the_operator_goes_on_from_the_other_one() {
+async fn operator_keeps_scaling_when_the_leaders_node_is_drained() {
     with_namespace("drain", async |ns| {
-        ns.followed(3).await;
+        ns.start_autoscaled_web(3).await;
         let before = ns.installation.leader().await;
         let drain = [
             "drain",
@@ -90,25 +91,25 @@ async fn a_node_is_drained_and_the_operator_goes_on_from_the_other_one() {
             "--delete-emptydir-data",
             "--timeout=300s",
         ];
-        ns.load_unseen(500.0);
+        ns.set_load_without_waiting(500.0);
         ns.installation.kubectl(&drain).await;
         ns.wait_ready("StatefulSet", "web", 5).await;
         let after = ns.installation.wait_other_leader(&before).await;
         assert_ne!(after.node, before.node);
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
-        assert_eq!(ns.sizes("web"), [3, 5, 2]);
+        assert_eq!(ns.written_replicas("web"), [3, 5, 2]);
         ns.installation.kubectl(&["uncordon", &before.node]).await;
         ns.installation.wait_rolled_out().await;
     })
     .await;
 }
 
-/// First its process, then its pod, for which its node is closed.
+/// Kills the Prometheus process, and then moves its pod to the other node.
 #[tokio::test]
-async fn prometheus_is_killed_and_then_moved_and_nothing_shrinks_meanwhile() {
+async fn no_scale_down_while_prometheus_is_unavailable() {
     with_namespace("prometheus", async |ns| {
-        ns.followed(4).await;
+        ns.start_autoscaled_web(4).await;
         let installation = ns.installation;
         let before = installation.prometheus().await;
         installation
@@ -126,11 +127,15 @@ async fn prometheus_is_killed_and_then_moved_and_nothing_shrinks_meanwhile() {
         ns.wait_condition("web", "Ready", "True").await;
 
         scale_prometheus(ns, "0").await;
-        ns.load_unseen(100.0);
+        ns.set_load_without_waiting(100.0);
         ns.wait_condition("web", "Ready", "False").await;
         let leader = installation.leader().await;
         installation.wait_evaluations(&leader, 3).await;
-        assert_eq!(ns.sizes("web"), [4], "nothing shrinks while nothing can be read");
+        assert_eq!(
+            ns.written_replicas("web"),
+            [4],
+            "no scale-down while the metric is unavailable"
+        );
 
         installation.kubectl(&["cordon", &before.node]).await;
         scale_prometheus(ns, "1").await;
@@ -138,7 +143,7 @@ async fn prometheus_is_killed_and_then_moved_and_nothing_shrinks_meanwhile() {
         assert_ne!(after.node, before.node);
         ns.wait_ready("StatefulSet", "web", 1).await;
         installation.kubectl(&["uncordon", &before.node]).await;
-        assert_eq!(ns.sizes("web"), [4, 1]);
+        assert_eq!(ns.written_replicas("web"), [4, 1]);
     })
     .await;
 }
@@ -160,19 +165,19 @@ async fn scale_prometheus(ns: &TestNamespace, replicas: &str) {
     }
 }
 
-/// The API server signs with another key and the kubelets ask for new tokens, as they do by themselves before the old ones
-/// end (an hour, which no test waits for); then the old key is no longer trusted.
+/// Rotates the API server's signing key, and restarts the kubelets so that they request new tokens at once instead of
+/// within an hour. Then the API server stops trusting the old key.
 #[tokio::test]
-async fn the_operators_token_is_rotated_under_it_and_the_old_one_is_refused() {
+async fn operator_keeps_scaling_after_its_token_is_rotated() {
     with_namespace("token", async |ns| {
-        ns.followed(1).await;
+        ns.start_autoscaled_web(1).await;
         let plane = &ns.installation.cluster.plane;
         let old = credentials(ns);
         plane.renew_token_key().await.unwrap();
         for machine in &ns.installation.cluster.machines {
             machine.kubelet.restart().await.unwrap();
         }
-        eventually("the operator comes with a new token", DEADLINE, || async {
+        eventually("the operator uses a new token", DEADLINE, || async {
             if credentials(ns) == old {
                 Err(format!("{old:?}"))
             } else {
@@ -186,7 +191,7 @@ async fn the_operators_token_is_rotated_under_it_and_the_old_one_is_refused() {
         ns.wait_ready("StatefulSet", "web", 3).await;
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
-        assert_eq!(ns.sizes("web"), [3, 2]);
+        assert_eq!(ns.written_replicas("web"), [3, 2]);
         let since = ns.installation.audit.since(mark).unwrap();
         let used = since
             .iter()
@@ -199,7 +204,7 @@ async fn the_operators_token_is_rotated_under_it_and_the_old_one_is_refused() {
     .await;
 }
 
-/// The tokens that the operator has ever come with.
+/// Returns all tokens that the operator has used.
 fn credentials(ns: &TestNamespace) -> BTreeSet<String> {
     let all = ns.installation.audit.since(AuditLog::start()).unwrap();
     let own = all.into_iter().filter(|request| request.user == OPERATOR);

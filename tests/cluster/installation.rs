@@ -1,4 +1,4 @@
-//! What all tests share: a cluster of two nodes, a Prometheus in a pod, and the operator, installed by the words of
+//! The fixture that all tests share: two nodes, a Prometheus pod, and the operator, installed with the commands of
 //! `config/README.md`.
 
 use std::fs;
@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use acceptance::docs::marked;
+pub(crate) use acceptance::repository;
 use autoscaler_testkit::audit::AuditLog;
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::exporter::Exporter;
@@ -14,47 +16,43 @@ use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE, PROGRAM_ADDRESS};
 use autoscaler_testkit::wait::eventually;
 use tokio::sync::OnceCell;
 
-use crate::page::{Content, blocks, section};
 use crate::reader::Reader;
 
-/// How long anything may take before the test gives up: generous, since the machine may be busy.
+/// The timeout of each wait. It is generous, because the machine may be busy.
 pub(crate) const DEADLINE: Duration = Duration::from_mins(5);
 
-/// The image of the version before this one.
+/// The image of the previous release.
 pub(crate) const PREVIOUS: &str = "localhost/metric-autoscaler:previous";
 
-/// Of the release.
+/// The release's image archive.
 pub(crate) const INDEX: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".oci.tar");
 pub(crate) const CHART: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".tgz");
 
-/// What is followed.
-pub(crate) const GUIDE: &str = "docs/guide/install.md";
-const KUSTOMIZE: &str = "config/README.md";
-
-/// See the module.
+/// The running cluster with the operator installed.
 pub(crate) struct Installation {
     pub(crate) cluster: Cluster,
-    /// What the pods of no test export: the load of most tests.
+    /// Exports the load of most tests, from outside the cluster.
     pub(crate) exporter: Exporter,
     pub(crate) audit: AuditLog,
-    /// Who has installed it.
+    /// The shell that runs the guides' commands.
     pub(crate) reader: Reader,
 }
 
 static INSTALLATION: OnceCell<Installation> = OnceCell::const_new();
 static WAS_TRIED: AtomicBool = AtomicBool::new(false);
 
-/// The installation, made by whoever asks first. What a failed attempt leaves is in the way of a second one.
+/// Returns the installation, and creates it on first use. A failed attempt is not repeated, because it leaves state
+/// behind.
 pub(crate) async fn installation() -> &'static Installation {
     let is_first = !WAS_TRIED.swap(true, Ordering::Relaxed);
     assert!(
         is_first || installed().is_some(),
-        "there is no installation: the first test that failed tells why"
+        "there is no installation: see the first test that failed"
     );
     INSTALLATION.get_or_init(|| Box::pin(Installation::make())).await
 }
 
-/// The installation, if it could be made.
+/// Returns the installation, if it has been created.
 pub(crate) fn installed() -> Option<&'static Installation> {
     INSTALLATION.get()
 }
@@ -62,8 +60,8 @@ pub(crate) fn installed() -> Option<&'static Installation> {
 impl Installation {
     async fn make() -> Self {
         let images = [
-            Image::of_archive(PREVIOUS, built("dist/previous/image.tar")),
-            Image::of_archive(OPERATOR_IMAGE, built(INDEX)),
+            Image::from_archive(PREVIOUS, built("dist/previous/image.tar")),
+            Image::from_archive(OPERATOR_IMAGE, built(INDEX)),
             Image::python().unwrap(),
             Image::curl(),
             etcd().await,
@@ -76,12 +74,12 @@ impl Installation {
             cluster,
         };
         installation.start_prometheus().await;
-        installation.reader.follow(&section(KUSTOMIZE, "Your own image")).await;
+        installation.reader.follow(&marked("kustomize-image")).await;
         installation.install().await;
         installation
     }
 
-    /// With the scrape job of the guide, those of examples, and one for what tests export.
+    /// Starts Prometheus with the scrape jobs of the guide, the examples and the test exporter.
     async fn start_prometheus(&self) {
         let exported = format!(
             "- job_name: exporter\n  honor_labels: true\n  static_configs:\n  - targets: ['{}']\n",
@@ -92,17 +90,17 @@ impl Installation {
         self.cluster.start_prometheus(&jobs).await.unwrap();
     }
 
-    /// Once more changes nothing.
+    /// Installs the operator with kustomize. This is idempotent.
     pub(crate) async fn install(&self) {
-        self.reader.follow(&section(KUSTOMIZE, "Your own overlay")).await;
+        self.reader.follow(&marked("kustomize-overlay")).await;
     }
 
-    /// For a test that installs in another way.
+    /// Removes the kustomize installation, for a test that installs in another way.
     pub(crate) async fn uninstall(&self) {
         self.reader.run("kubectl delete -k mine").await;
     }
 
-    /// Takes the release of the chart away, and waits until its pods are gone.
+    /// Uninstalls the Helm release, and waits until its pods are gone.
     ///
     /// The default way to wait, in Helm 4.2, may stop before its watches have listed anything, and then fails on what is still there.
     pub(crate) async fn uninstall_chart(&self) {
@@ -110,24 +108,24 @@ impl Installation {
         self.reader.run(command).await;
     }
 
-    /// Further files of values for the release of the chart.
+    /// Upgrades the Helm release with additional values files.
     pub(crate) async fn set_values(&self, files: impl IntoIterator<Item = String>) {
         let mut command = format!("helm upgrade metric-autoscaler {CHART} -n metric-autoscaler --reuse-values --wait");
         for (number, values) in files.into_iter().enumerate() {
             let name = format!("values-{number}.yaml");
-            self.reader.write(&name, false, &format!("{values}\n")).await;
+            self.reader.write(&name, &format!("{values}\n")).await;
             command = format!("{command} -f {name}");
         }
         self.reader.run(&command).await;
     }
 
-    /// `kubectl apply -k`.
+    /// Runs `kubectl apply -k`.
     pub(crate) async fn apply_directory(&self, directory: &Path) {
         self.kubectl(&["apply", "--kustomize", &directory.display().to_string()])
             .await;
     }
 
-    /// `kubectl apply -f -`, without a word of complaint.
+    /// Runs `kubectl apply -f -`, and fails on a warning too.
     pub(crate) async fn apply(&self, yaml: &str) {
         let output = self
             .cluster
@@ -139,22 +137,22 @@ impl Installation {
         assert_eq!(output.stderr, "", "a warning");
     }
 
-    /// What kubectl prints; fails where it does.
+    /// Runs kubectl and returns its output. Panics if kubectl fails.
     pub(crate) async fn kubectl(&self, arguments: &[&str]) -> String {
         let output = self.cluster.plane.kubectl(arguments).await.unwrap();
         assert!(output.success, "kubectl {}: {}", arguments.join(" "), output.stderr);
         output.stdout
     }
 
-    /// Where the Prometheus in its pod is, from outside of the cluster too: the address of its Service.
+    /// Returns the address of the Prometheus Service, which is reachable from outside the cluster too.
     pub(crate) async fn prometheus_address(&self) -> SocketAddr {
         let service = self.object("Service", "monitoring", "prometheus").await.unwrap();
         let address: IpAddr = service["spec"]["clusterIP"].as_str().unwrap().parse().unwrap();
         (address, 9090).into()
     }
 
-    /// The number that the Prometheus in its pod answers with, by way of its Service.
-    pub(crate) async fn ask(&self, query: &str) -> Result<f64, String> {
+    /// Sends an instant query to Prometheus, and returns the first value.
+    pub(crate) async fn query_value(&self, query: &str) -> Result<f64, String> {
         let url = format!("http://{}/api/v1/query", self.prometheus_address().await);
         let client = reqwest::Client::builder()
             .no_proxy()
@@ -174,19 +172,19 @@ impl Installation {
         number.ok_or_else(|| answer.to_string())
     }
 
-    /// Waits until Prometheus answers so.
-    pub(crate) async fn wait_answer(&self, query: &str, fits: impl Fn(f64) -> bool) {
+    /// Waits until the query's result satisfies `fits`.
+    pub(crate) async fn wait_result(&self, query: &str, fits: impl Fn(f64) -> bool) {
         eventually(query, DEADLINE, || async {
-            let number = self.ask(query).await?;
+            let number = self.query_value(query).await?;
             if fits(number) { Ok(()) } else { Err(number.to_string()) }
         })
         .await;
     }
 }
 
-/// Every pod that has a port of this name: what a metric of every pod is made of.
+/// The scrape job for per-pod metrics. It selects pods by the names of their ports.
 const POD_JOB: &str = "- job_name: pods
-  # A web server of files does not say what they are, and Prometheus 3 does not guess.
+  # The static file server sends no content type, which Prometheus 3 requires.
   fallback_scrape_protocol: PrometheusText0.0.4
   kubernetes_sd_configs:
   - role: pod
@@ -196,17 +194,12 @@ const POD_JOB: &str = "- job_name: pods
   - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
 ";
 
-/// The guide's own scrape job.
+/// Returns the scrape job that the guide shows.
 fn guides_job() -> String {
-    let all = blocks(GUIDE).into_iter().map(|block| block.content);
-    let mut jobs = all.filter_map(|content| match content {
-        Content::File { name, text, .. } if name == "prometheus.yml" => Some(text),
-        Content::File { .. } | Content::Commands(_) => None,
-    });
-    jobs.next().expect("the guide has a scrape job")
+    marked("scrape-job").concat()
 }
 
-/// That of an example, every second.
+/// Returns an example's scrape job, with an interval of one second.
 fn examples_job(example: &str) -> String {
     let file = repository().join("examples").join(example).join("scrape-config.yaml");
     let text = fs::read_to_string(file).unwrap();
@@ -216,21 +209,16 @@ fn examples_job(example: &str) -> String {
     format!("{before}scrape_interval: 1s\n{after}")
 }
 
-/// The etcd that the control plane has as well, where the image of its project has it.
+/// Builds an etcd image from the control plane's binary, at the same path as in the official image.
 async fn etcd() -> Image {
     let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
     let target = program.display().to_string();
-    Image::of_program("localhost/etcd", program).with_link("/usr/local/bin/etcd", &target)
+    Image::from_program("localhost/etcd", program).with_link("/usr/local/bin/etcd", &target)
 }
 
-/// What `make` has made.
+/// Returns the path of a file that `make` has built.
 pub(crate) fn built(file: &str) -> PathBuf {
     let path = repository().join(file);
     assert!(path.exists(), "{} is missing: run `make test-cluster`", path.display());
     path
-}
-
-/// The root of the repository.
-pub(crate) fn repository() -> &'static Path {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
 }

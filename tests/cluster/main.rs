@@ -1,27 +1,28 @@
-//! The suite on real nodes: the operator's own image, installed as the guide says, and pods that really start and stop.
+//! The suite on real nodes: the operator's image, installed as the guides describe, with pods that really start and
+//! stop.
 //!
-//! `make test-cluster` runs it, one test after the other, in namespaces of its own: see `autoscaler_testkit::node`.
+//! `make test-cluster` runs the tests one at a time, in isolated Linux namespaces: see `autoscaler_testkit::node`.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
 #![expect(
     clippy::print_stderr,
-    reason = "whoever runs the suite is told where the state of a failure is kept"
+    reason = "the suite prints where it saved the state after a failure"
 )]
 
 mod chart;
 mod etcd;
 mod example;
 mod faults;
+mod guides;
 mod installation;
 mod metrics;
 mod objects;
 mod operator;
-mod page;
+mod quickstart;
+mod rbac;
 mod reader;
 mod release;
-mod rights;
 mod shipped;
 mod test_namespace;
 mod upgrade;
 mod versions;
-mod word_for_word;

@@ -1,19 +1,19 @@
-//! The metrics of an HPA from real parts: metrics-server on real kubelets, and a real adapter. Meanwhile workers sleep and wake.
+//! Tests the HPA's metric types with metrics-server on real kubelets and a real adapter, and scale to zero.
 //!
-//! The examples are changed as in `example.rs`; nothing waits for windows of minutes, and the load on the CPU is small.
+//! The examples are changed as in `example.rs`. They also have no stabilization windows, and a small CPU load.
 
 use std::ops::RangeInclusive;
 use std::path::Path;
 
 use autoscaler_testkit::metrics_api::{RealMetrics, contract};
 use autoscaler_testkit::node::Monitoring;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 
 use serde_json::Value;
 
 use crate::example::{IMAGES, apply, read, wait_available};
 use crate::installation::DEADLINE;
-use crate::rights::role;
+use crate::rbac::role;
 use crate::test_namespace::{TestNamespace, with_namespace};
 
 const SMALL_AND_SOON: &str = "patches:
@@ -36,7 +36,7 @@ const SMALL_AND_SOON: &str = "patches:
 ";
 
 #[tokio::test]
-async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
+async fn r26_deployments_scale_on_real_cpu_and_adapter_metrics() {
     with_namespace("metrics", async |ns| {
         let cluster = &ns.installation.cluster;
         let (real, monitoring) = tokio::join!(RealMetrics::start(cluster), Monitoring::start(cluster));
@@ -49,15 +49,13 @@ async fn r26_one_deployment_follows_its_cpu_and_another_sleeps_and_wakes() {
         apply(ns, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
         tokio::join!(
             follows_its_cpu(ns, &monitoring),
-            sleeps_and_wakes(ns),
+            scales_to_zero_and_back(ns),
             adapter(ns, &real)
         );
         real.adapter.kill();
-        ns.wait_told("web", "is installed for custom.metrics.k8s.io and does not answer")
-            .await;
+        ns.wait_status_contains("web", "does not respond").await;
         real.end(&cluster.plane).await.unwrap();
-        ns.wait_told("web", "the cluster has no API custom.metrics.k8s.io")
-            .await;
+        ns.wait_status_contains("web", "no API custom.metrics.k8s.io").await;
 
         let requests = ns.requests();
         for right in role(ns, &["clusterrole", "metric-autoscaler-metrics"]).await {
@@ -75,8 +73,8 @@ async fn apply_files(ns: &TestNamespace, example: &str, files: &[&str]) {
     apply(ns, &files, &[IMAGES, SMALL_AND_SOON].concat()).await;
 }
 
-/// The replay reads cAdvisor at other times than metrics-server, and how much it sees depends on the machine. So the load
-/// lasts until the replay has grown too, and how far it grows is shown, not judged.
+/// The replay samples cAdvisor at other times than metrics-server does, and the result depends on the machine. So the
+/// load lasts until the replay has scaled up too, and the test accepts a range of replica counts.
 async fn follows_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
     let plugin = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../debug/kubectl-mas");
     let (plugin, namespace, url) = (plugin.display(), &ns.namespace, monitoring.prometheus.url());
@@ -87,17 +85,17 @@ async fn follows_its_cpu(ns: &TestNamespace, monitoring: &Monitoring) {
         .kubectl(&["delete", "job/request-load", "--namespace", namespace])
         .await;
     wait_available(ns, "nginx", 2).await;
-    show(ns, "nginx", "% of what the pods request, target 70, asks for").await;
+    show(ns, "nginx", "target 70").await;
     wait_replay(ns, &replay, 2, 2..=2).await;
     eprintln!("{}", ns.installation.reader.run(&replay).await);
 }
 
-/// Until the record and the replay end with these sizes, from cAdvisor and kube-state-metrics alone.
+/// Waits until the record and the replay end with these replica counts, using only cAdvisor and kube-state-metrics.
 async fn wait_replay(ns: &TestNamespace, replay: &str, recorded: u64, replayed: RangeInclusive<u64>) {
-    // It fails while Prometheus has no load yet.
+    // The replay fails until Prometheus has samples of the load.
     let command = format!("{replay} -o json 2>replay.errors || cat replay.errors");
     let what = format!("the record ends with {recorded}, and the replay with {replayed:?}");
-    patiently(&what, DEADLINE, || async {
+    eventually_slowly(&what, DEADLINE, || async {
         let printed = ns.installation.reader.run(&command).await;
         let outcome: Value = serde_json::from_str(&printed).unwrap_or_default();
         let last = |run: &str| outcome[run]["replicas"].as_array()?.last()?[1].as_u64();
@@ -109,25 +107,25 @@ async fn wait_replay(ns: &TestNamespace, replay: &str, recorded: u64, replayed: 
     .await;
 }
 
-async fn sleeps_and_wakes(ns: &TestNamespace) {
-    ns.wait_told("worker", "<Asleep>").await;
-    show(ns, "worker", "going to sleep, no work since").await;
+async fn scales_to_zero_and_back(ns: &TestNamespace) {
+    ns.wait_status_contains("worker", "<Asleep>").await;
+    show(ns, "worker", "asleepSince").await;
     apply_files(ns, "queue", &["load.yaml"]).await;
-    // The queue gets shorter: they work.
-    ns.wait_told("worker", " 3 -> ").await;
-    show(ns, "worker", "woken by metric jobs").await;
-    assert_eq!(ns.sizes("worker")[..2], [0, 3]);
+    // A scale-down from 3 shows that the workers shorten the queue.
+    ns.wait_status_contains("worker", " 3 -> ").await;
+    show(ns, "worker", "0 -> 3").await;
+    assert_eq!(ns.written_replicas("worker")[..2], [0, 3]);
 }
 
-/// What people read.
+/// Waits until the status contains `words`, and prints it as users see it.
 async fn show(ns: &TestNamespace, name: &str, words: &str) {
-    ns.wait_told(name, words).await;
+    ns.wait_status_contains(name, words).await;
     let describe = ["describe", "mas", name, "--namespace", &ns.namespace];
     let text = ns.installation.kubectl(&describe).await;
     eprintln!("{}", &text[text.find("\nStatus:").unwrap()..]);
 }
 
-/// Each way to ask an adapter, with the count that its metric asks for.
+/// Uses each type of adapter metric, and checks the replica count that each recommends.
 async fn adapter(ns: &TestNamespace, real: &RealMetrics) {
     let namespace = &ns.namespace;
     ns.workload("Deployment", "web", 1).await;
@@ -143,7 +141,7 @@ async fn adapter(ns: &TestNamespace, real: &RealMetrics) {
             .await
             .unwrap();
     }
-    // Under `namespaces/` the adapter would keep it where it never looks.
+    // The adapter would not find a metric that is stored under `namespaces/`.
     real.set(&format!("namespace/{namespace}/hits"), "50").await.unwrap();
     let metrics = "mode: DryRun, metrics: [
   {pods: {metric: {name: hits, selector: {matchLabels: {verb: GET}}}, target: {averageValue: 0.5}}},
@@ -154,7 +152,7 @@ async fn adapter(ns: &TestNamespace, real: &RealMetrics) {
   {external: {metric: {name: my-external-metric}, target: {averageValue: 13}}},
   {object: {describedObject: {kind: Service, name: queue}, metric: {name: unknown}, target: {value: 1}}}]";
     ns.beta("Deployment", "web", metrics).await;
-    patiently("each metric asks for its count", DEADLINE, || async {
+    eventually_slowly("each metric has the expected proposal", DEADLINE, || async {
         let found = ns.get("metricautoscaler", "web").await["status"]["currentMetrics"].take();
         let asked = found
             .as_array()
@@ -164,10 +162,14 @@ async fn adapter(ns: &TestNamespace, real: &RealMetrics) {
         asked.eq(2..=7).then_some(()).ok_or(found.to_string())
     })
     .await;
-    ns.wait_told("web", "has no metric unknown of Service queue").await;
-    patiently("the contract of the double holds", DEADLINE, || async {
-        let broken = contract::broken(&ns.installation.cluster.plane, namespace).await;
-        broken.is_empty().then_some(()).ok_or(broken.join("\n"))
-    })
+    ns.wait_status_contains("web", "unknown of Service queue").await;
+    eventually_slowly(
+        "the real metrics APIs meet the simulator's contract",
+        DEADLINE,
+        || async {
+            let broken = contract::broken(&ns.installation.cluster.plane, namespace).await;
+            broken.is_empty().then_some(()).ok_or(broken.join("\n"))
+        },
+    )
     .await;
 }

@@ -1,5 +1,4 @@
-//! Objects as the API server has them, asked by a client of this process: what is waited for is asked often, and a kubectl for
-//! each look would be most of the work of the suite.
+//! Reads objects with an in-process client, because running kubectl for each poll would dominate the suite's CPU time.
 
 use kube::Api;
 use kube::api::ListParams;
@@ -9,7 +8,7 @@ use serde_json::Value;
 use crate::installation::Installation;
 
 impl Installation {
-    /// One object, by its kind in any case of letters.
+    /// Gets one object. `kind` is case-insensitive.
     pub(crate) async fn object(&self, kind: &str, namespace: &str, name: &str) -> Result<Value, kube::Error> {
         let object = self.api(kind, namespace).get(name).await?;
         Ok(serde_json::to_value(object).unwrap())
@@ -23,7 +22,7 @@ impl Installation {
         objects.map(|object| serde_json::to_value(object).unwrap()).collect()
     }
 
-    /// With a client of its own, for a connection dies with the runtime of its test.
+    /// Creates a new client, because a connection ends with the runtime of its test.
     fn api(&self, kind: &str, namespace: &str) -> Api<DynamicObject> {
         let kind = kind.to_lowercase();
         let (group, version) = match kind.as_str() {
@@ -31,7 +30,7 @@ impl Installation {
             "lease" => ("coordination.k8s.io", "v1"),
             "metricautoscaler" => ("metricautoscaler.dev", "v1alpha1"),
             "pod" | "service" => ("", "v1"),
-            other => panic!("nobody has said of which group {other} is"),
+            other => panic!("the API group of {other} is unknown"),
         };
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, &kind));
         Api::namespaced_with(self.cluster.plane.client_as_admin(), namespace, &resource)

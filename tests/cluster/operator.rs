@@ -1,4 +1,4 @@
-//! The pods of the operator, and of Prometheus: which one leads, where it runs, and what it counts.
+//! Finds the pods of the operator and of Prometheus, the leader among them, and the leader's metrics.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::installation::{DEADLINE, Installation};
 
 pub(crate) const NAMESPACE: &str = "metric-autoscaler";
 
-/// The selector of its pods.
+/// The label selector of the operator's pods.
 pub(crate) const OPERATORS: &str = "app.kubernetes.io/name=metric-autoscaler";
 
 const OPERATOR: &str = "deployment/metric-autoscaler";
@@ -21,19 +21,19 @@ pub(crate) struct Pod {
     pub(crate) name: String,
     pub(crate) node: String,
     pub(crate) image: String,
-    /// Of its only container.
+    /// The ID of the pod's only container.
     pub(crate) container_id: String,
     ip: String,
 }
 
 impl Installation {
-    /// Its pods are made anew, one after the other.
+    /// Starts a rolling restart of the operator.
     pub(crate) async fn restart_operator(&self) {
         let restart = ["rollout", "restart", OPERATOR, "--namespace", NAMESPACE];
         self.kubectl(&restart).await;
     }
 
-    /// A rollout stands still with a pod more, of the new version: none counts as available, so none of the old ones ends.
+    /// If `both` is true, stalls rollouts so that old and new pods run together: no new pod counts as available.
     pub(crate) async fn keep_both_versions(&self, both: bool) {
         let (available, deadline) = if both { (3_600, 7_200) } else { (0, 600) };
         let times = json!({"spec": {"minReadySeconds": available, "progressDeadlineSeconds": deadline}}).to_string();
@@ -41,12 +41,12 @@ impl Installation {
         self.kubectl(&patch).await;
     }
 
-    /// Waits until all of its pods are those of its present manifest, and ready.
+    /// Waits until the operator's rollout is complete.
     pub(crate) async fn wait_rolled_out(&self) {
         self.cluster.wait_rollout(NAMESPACE, OPERATOR).await.unwrap();
     }
 
-    /// The pod that leads: the one whose name is in the Lease, before what tells its processes apart.
+    /// Returns the leader's pod. The Lease's holder is the pod's name, followed by `_` and a suffix for the process.
     pub(crate) async fn leader(&self) -> Pod {
         eventually("one of the operator's pods leads", DEADLINE, || async {
             let lease = self.object("Lease", NAMESPACE, "metric-autoscaler").await;
@@ -60,7 +60,7 @@ impl Installation {
         .await
     }
 
-    /// Waits until another pod leads than this one.
+    /// Waits until a pod other than `than` is the leader.
     pub(crate) async fn wait_other_leader(&self, than: &Pod) -> Pod {
         eventually("another pod leads", DEADLINE, || async {
             let leader = self.leader().await;
@@ -86,7 +86,7 @@ impl Installation {
         .await
     }
 
-    /// The pods with these labels that run and are not about to end.
+    /// Returns the running pods with these labels that are not terminating.
     pub(crate) async fn pods(&self, namespace: &str, selector: &str) -> Vec<Pod> {
         let pods = self.objects("Pod", namespace, selector).await;
         pods.iter().filter_map(running).collect()
@@ -98,8 +98,7 @@ impl Installation {
         machines.find(|machine| machine.name == pod.node).unwrap()
     }
 
-    /// Waits until this pod, which leads, has looked at its autoscalers so many times more: time passes for the operator,
-    /// whatever the machine does.
+    /// Waits until the leader has run `count` more evaluations.
     pub(crate) async fn wait_evaluations(&self, leader: &Pod, count: u32) {
         let before = evaluations(leader).await.unwrap();
         eventually(&format!("{count} further evaluations"), DEADLINE, || async {
@@ -129,7 +128,7 @@ fn running(pod: &Value) -> Option<Pod> {
     })
 }
 
-/// From the pod itself: Prometheus may be what a test has taken away.
+/// Returns the pod's evaluation count. It reads the pod directly, because a test may have stopped Prometheus.
 async fn evaluations(pod: &Pod) -> Result<f64, String> {
     let client = reqwest::Client::builder()
         .no_proxy()

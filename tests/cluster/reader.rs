@@ -1,7 +1,7 @@
-//! Whoever follows the guide: a shell in a clone of the repository.
+//! A shell in a clone of the repository, which runs the guides' commands as a reader would.
 //!
-//! The clone is the repository itself with a layer above it, which takes what is written: so it lies where everything is built
-//! already, and nothing of the repository changes.
+//! The clone is an overlay mount on the repository. So it reuses the existing builds, and leaves the repository
+//! unchanged.
 
 use std::ffi::OsString;
 use std::fs;
@@ -14,12 +14,11 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 use crate::installation::repository;
-use crate::page::Content;
 
-/// A block may build something.
-const PATIENCE: Duration = Duration::from_mins(15);
+/// The timeout of one block of commands, which may include a build.
+const TIMEOUT: Duration = Duration::from_mins(15);
 
-/// Lays the layer over the repository for one shell alone (mount namespaces), and runs a block there.
+/// Mounts the overlay in a private mount namespace, and runs a block of commands there.
 const ENTER: &str = r#"
 set -e
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$1"
@@ -27,11 +26,11 @@ cd "$1"
 exec bash -euo pipefail -c "$3"
 "#;
 
-/// What a shell has of whoever started it. All else is of `cargo test`, and would have everything built anew.
+/// The environment variables that the shell inherits. The others come from `cargo test`, and would trigger a rebuild.
 const KEPT: [&str; 10] = [
     "HOME",
     "USER",
-    // By which git knows that a clone is that of whoever became root.
+    // git needs this to trust a clone that belongs to the user who ran sudo.
     "SUDO_UID",
     "LANG",
     "TMPDIR",
@@ -42,14 +41,14 @@ const KEPT: [&str; 10] = [
     "XDG_CACHE_HOME",
 ];
 
-/// See the module.
+/// A shell environment with its own writable layer over the repository.
 pub(crate) struct Reader {
     layer: PathBuf,
     environment: Vec<(&'static str, OsString)>,
 }
 
 impl Reader {
-    /// One with a clone of this name.
+    /// Creates a shell whose clone has this name.
     pub(crate) fn new(cluster: &Cluster, clone: &str) -> Self {
         let layer = cluster.directory().join(clone);
         for part in ["upper", "work"] {
@@ -60,19 +59,21 @@ impl Reader {
         Self { layer, environment }
     }
 
-    /// Does what each block says, and returns what the last commands printed.
-    pub(crate) async fn follow(&self, blocks: &[Content]) -> String {
-        let mut said = String::new();
+    /// Follows blocks of a guide, and returns the output of the last commands.
+    ///
+    /// A block whose first line is a comment such as `# values.yaml` is saved as that file. Other blocks are run.
+    pub(crate) async fn follow(&self, blocks: &[String]) -> String {
+        let mut output = String::new();
         for block in blocks {
-            match block {
-                Content::Commands(commands) => said = self.run(commands).await,
-                Content::File { name, added, text } => self.write(name, *added, text).await,
+            match block.strip_prefix("# ").and_then(|rest| rest.split_once('\n')) {
+                Some((name, text)) => self.write(name, text).await,
+                None => output = self.run(block).await,
             }
         }
-        said
+        output
     }
 
-    /// Runs commands as they stand; what they printed.
+    /// Runs commands, and returns their standard output. Panics if one fails.
     pub(crate) async fn run(&self, commands: &str) -> String {
         let repository = repository().canonicalize().unwrap();
         let arguments: [&Path; 3] = [&repository, &self.layer, Path::new(commands)];
@@ -84,20 +85,17 @@ impl Reader {
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .kill_on_drop(true);
-        let output = timeout(PATIENCE, shell.output()).await;
-        let output = output
-            .unwrap_or_else(|_| panic!("it does not end: {commands}"))
-            .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        let output = timeout(TIMEOUT, shell.output()).await;
+        let output = output.unwrap_or_else(|_| panic!("timed out: {commands}")).unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{commands}\n{said}{errors}");
-        said
+        assert!(output.status.success(), "{commands}\n{printed}{errors}");
+        printed
     }
 
-    /// Writes a file of the clone, or adds to it.
-    pub(crate) async fn write(&self, name: &str, added: bool, text: &str) {
-        let direction = if added { ">>" } else { ">" };
-        let written = format!("mkdir -p \"$(dirname {name})\"\ncat {direction}{name} <<'END'\n{text}END\n");
+    /// Writes a file in the clone.
+    pub(crate) async fn write(&self, name: &str, text: &str) {
+        let written = format!("mkdir -p \"$(dirname {name})\"\ncat >{name} <<'END'\n{text}END\n");
         self.run(&written).await;
     }
 }

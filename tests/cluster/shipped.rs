@@ -1,4 +1,4 @@
-//! What the image is, and what `kubectl apply -k` of the guide's overlay makes of real nodes.
+//! Tests the contents of the image, and the default installation on real nodes.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -11,9 +11,9 @@ use crate::installation::{DEADLINE, built};
 use crate::operator::{NAMESPACE, OPERATORS};
 use crate::test_namespace::with_namespace;
 
-/// What an archive of `make image` says of the image, by the chain of its digests (OCI image-layout).
+/// Inspects the OCI archive that `make image` builds, by following the digests from its index to its layer.
 #[test]
-fn the_image_is_one_program_and_its_licence_for_a_user_by_number() {
+fn image_contains_only_the_binary_and_the_license() {
     let manifest = &index(&in_image("index.json"))["manifests"][0]["digest"];
     let manifest = index(&in_image(&blob(manifest)));
     let image = index(&in_image(&blob(&manifest["config"]["digest"])));
@@ -34,13 +34,12 @@ fn the_image_is_one_program_and_its_licence_for_a_user_by_number() {
     let label = |name: &str| labels[format!("org.opencontainers.image.{name}")].as_str().unwrap();
     assert_eq!(label("version"), env!("CARGO_PKG_VERSION"));
     assert_eq!(label("licenses"), "Apache-2.0");
-    // A commit, and whether something was not committed.
+    // A commit hash, with a suffix if there were uncommitted changes.
     assert_eq!(label("revision").trim_end_matches("-dirty").len(), 40);
 }
 
-/// Of what is in the image, and of nothing else: no tool of a test.
 #[test]
-fn the_bill_of_materials_lists_what_is_in_the_image() {
+fn sbom_lists_runtime_dependencies_and_no_test_dependencies() {
     let bill = index(&std::fs::read_to_string(built("dist/sbom.cdx.json")).unwrap());
     assert_eq!(
         (&bill["bomFormat"], &bill["specVersion"]),
@@ -83,10 +82,10 @@ fn shell(command: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_two_replicas_run_on_two_nodes_and_prometheus_scrapes_both() {
+async fn both_operator_replicas_run_on_different_nodes_and_are_scraped() {
     with_namespace("shipped", async |ns| {
         let installation = ns.installation;
-        // Anew, since a test before this one may have emptied a node.
+        // Restarts the pods, because an earlier test may have drained a node.
         installation.restart_operator().await;
         installation.install().await;
         eventually("two replicas are left, on two nodes", DEADLINE, || async {
@@ -99,12 +98,12 @@ async fn the_two_replicas_run_on_two_nodes_and_prometheus_scrapes_both() {
             }
         })
         .await;
-        // By the guide's own scrape job.
+        // Prometheus uses the guide's scrape job.
         installation
-            .wait_answer("count(metric_autoscaler_leader)", |replicas| replicas >= 2.0)
+            .wait_result("count(metric_autoscaler_leader)", |replicas| replicas >= 2.0)
             .await;
         installation
-            .wait_answer("sum(metric_autoscaler_leader)", |leaders| (leaders - 1.0).abs() < 1e-9)
+            .wait_result("sum(metric_autoscaler_leader)", |leaders| (leaders - 1.0).abs() < 1e-9)
             .await;
     })
     .await;

@@ -1,4 +1,5 @@
-//! What one test acts in: a namespace with workloads of real pods, and a load. What goes wrong in it is kept as files.
+//! The namespace of one test, with workloads of real pods and a load. After a failure, the cluster's state is saved to
+//! files.
 
 use std::fs;
 use std::io;
@@ -8,26 +9,26 @@ use std::path::Path;
 use autoscaler_testkit::audit::{Mark, Request};
 use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::keep_logs;
-use autoscaler_testkit::wait::{eventually, patiently};
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use futures::FutureExt;
 use serde_json::Value;
 
 use crate::installation::{DEADLINE, Installation, installation, installed};
 
-/// Who the operator is to the API server.
+/// The operator's user name at the API server.
 pub(crate) const OPERATOR: &str = "system:serviceaccount:metric-autoscaler:metric-autoscaler";
 
-/// See the module.
+/// A test's namespace, and the start of its part of the audit log.
 pub(crate) struct TestNamespace {
     pub(crate) installation: &'static Installation,
     pub(crate) namespace: String,
-    /// Who the operator is to the API server: [`OPERATOR`], but for the one that looks after a namespace alone.
+    /// The operator's user name: [`OPERATOR`], unless the namespace has its own operator.
     operator: String,
     began: Mark,
 }
 
-/// Runs a test in a namespace of its own, with this version of the operator installed. Nothing that the operator asks may be
-/// refused for want of a right. Of a failure everything that the cluster knows is kept.
+/// Runs a test in its own namespace, with this version of the operator installed. Fails if RBAC denies any request of
+/// the operator.
 pub(crate) async fn with_namespace(name: &'static str, test: impl AsyncFnOnce(&TestNamespace)) {
     let checked = async |ns: &TestNamespace| {
         test(ns).await;
@@ -36,7 +37,7 @@ pub(crate) async fn with_namespace(name: &'static str, test: impl AsyncFnOnce(&T
     with_unchecked_namespace(name, checked).await;
 }
 
-/// The same for a test that itself checks what was refused.
+/// Like [`with_namespace`], for a test that checks denied requests itself.
 pub(crate) async fn with_unchecked_namespace(name: &'static str, test: impl AsyncFnOnce(&TestNamespace)) {
     let acts = async {
         let installation = installation().await;
@@ -53,18 +54,15 @@ pub(crate) async fn with_unchecked_namespace(name: &'static str, test: impl Asyn
     if let Err(failure) = AssertUnwindSafe(Box::pin(acts)).catch_unwind().await {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cluster").join(name);
         match keep(&directory).await {
-            Ok(()) => eprintln!(
-                "what there is to know of the cluster is kept in {}",
-                directory.display()
-            ),
-            // What failed first is what counts.
-            Err(error) => eprintln!("what there is to know of the cluster could not be kept: {error}"),
+            Ok(()) => eprintln!("the cluster's state is saved in {}", directory.display()),
+            // Only printed, so that the original failure is reported.
+            Err(error) => eprintln!("the cluster's state could not be saved: {error}"),
         }
-        // Else every later test that uninstalls would wait for its namespace to go.
+        // An unavailable APIService would block the deletion of namespaces in later tests.
         if let Some(installation) = installed()
             && let Err(error) = RealMetrics::unregister(&installation.cluster.plane).await
         {
-            eprintln!("the metrics APIs could not be taken away: {error}");
+            eprintln!("the metrics APIs could not be unregistered: {error}");
         }
         resume_unwind(failure);
     }
@@ -79,8 +77,8 @@ async fn keep(directory: &Path) -> io::Result<()> {
 }
 
 impl TestNamespace {
-    /// The same installation and time, in another namespace.
-    pub(crate) fn of(&self, namespace: &str) -> Self {
+    /// Returns a copy for another namespace.
+    pub(crate) fn in_namespace(&self, namespace: &str) -> Self {
         Self {
             namespace: namespace.to_owned(),
             operator: self.operator.clone(),
@@ -88,19 +86,19 @@ impl TestNamespace {
         }
     }
 
-    /// The same, as if it began now.
+    /// Returns a copy that sees only the requests from now on.
     pub(crate) fn since_now(&self) -> Self {
         Self {
             began: self.installation.audit.mark().unwrap(),
-            ..self.of(&self.namespace)
+            ..self.in_namespace(&self.namespace)
         }
     }
 
-    /// The same in a namespace with an operator of its own.
-    pub(crate) fn of_its_own(&self, namespace: &str) -> Self {
+    /// Returns a copy for a namespace that has its own operator.
+    pub(crate) fn with_own_operator(&self, namespace: &str) -> Self {
         Self {
             operator: format!("system:serviceaccount:{namespace}:metric-autoscaler"),
-            ..self.of(namespace)
+            ..self.in_namespace(namespace)
         }
     }
 
@@ -112,15 +110,15 @@ impl TestNamespace {
             .collect()
     }
 
-    /// Asserts that no right was missing since the test began.
+    /// Asserts that RBAC has denied no request since the test began.
     pub(crate) fn nothing_was_forbidden(&self) {
         let mut forbidden = self.requests();
         forbidden.retain(|request| request.is_forbidden);
         assert!(forbidden.is_empty(), "{forbidden:#?}");
     }
 
-    /// The counts that the operator has written to a workload since the test began, in their order.
-    pub(crate) fn sizes(&self, workload: &str) -> Vec<u32> {
+    /// Returns the replica counts that the operator has written to a workload since the test began, in order.
+    pub(crate) fn written_replicas(&self, workload: &str) -> Vec<u32> {
         let own = |request: &Request| {
             (request.namespace == self.namespace && request.name == workload).then_some(request.replicas)
         };
@@ -131,15 +129,15 @@ impl TestNamespace {
         written.filter_map(|request| own(&request)?).collect()
     }
 
-    /// `sum(load)` of this namespace, from outside of the cluster, once Prometheus knows it.
+    /// Sets this namespace's load, and waits until Prometheus has scraped it.
     pub(crate) async fn load(&self, value: f64) {
-        self.load_unseen(value);
+        self.set_load_without_waiting(value);
         let fits = |seen: f64| (seen - value).abs() < 1e-9;
-        self.installation.wait_answer(&self.query(), fits).await;
+        self.installation.wait_result(&self.query(), fits).await;
     }
 
-    /// The same, seen or not.
-    pub(crate) fn load_unseen(&self, value: f64) {
+    /// Sets the load without waiting for a scrape.
+    pub(crate) fn set_load_without_waiting(&self, value: f64) {
         self.installation
             .exporter
             .set(&format!("load{{namespace=\"{}\"}}", self.namespace), value);
@@ -149,7 +147,7 @@ impl TestNamespace {
         format!("sum(load{{namespace=\"{}\"}})", self.namespace)
     }
 
-    /// A workload of busybox's web server whose pods each show a load of their own.
+    /// Creates a workload whose pods each export their own load.
     pub(crate) async fn workload(&self, kind: &str, name: &str, replicas: u32) {
         let manifest = include_str!("manifests/workload.yaml")
             .replace("KIND", kind)
@@ -164,13 +162,13 @@ impl TestNamespace {
         self.installation.apply(&manifest.replace("# SERVICE", service)).await;
     }
 
-    /// An autoscaler on the load: 100 for each replica, 1 to 8, no windows.
+    /// Creates an autoscaler on the load: 100 per replica, 1 to 8 replicas, no stabilization windows.
     pub(crate) async fn autoscale(&self, kind: &str, name: &str) {
         self.autoscale_by(kind, name, &format!("query: '{}'", self.query()))
             .await;
     }
 
-    /// The same by another metric.
+    /// Like [`Self::autoscale`], with another `prometheus` block.
     pub(crate) async fn autoscale_by(&self, kind: &str, name: &str, prometheus: &str) {
         let manifest = include_str!("manifests/autoscaler.yaml")
             .replace("KIND", kind)
@@ -180,8 +178,8 @@ impl TestNamespace {
         self.installation.apply(&manifest).await;
     }
 
-    /// A `StatefulSet` `web` that follows a load of so many hundreds, and is where it should be.
-    pub(crate) async fn followed(&self, hundreds: u32) {
+    /// Creates an autoscaled StatefulSet `web` with a load for `hundreds` replicas, and waits until they are Ready.
+    pub(crate) async fn start_autoscaled_web(&self, hundreds: u32) {
         self.load(100.0 * f64::from(hundreds)).await;
         self.workload("StatefulSet", "web", 1).await;
         self.autoscale("StatefulSet", "web").await;
@@ -189,8 +187,8 @@ impl TestNamespace {
         self.wait_condition("web", "Ready", "True").await;
     }
 
-    /// More load for what [`TestNamespace::followed`] has made, and its pods.
-    pub(crate) async fn grow_to(&self, hundreds: u32) {
+    /// Raises the load of the StatefulSet from [`TestNamespace::start_autoscaled_web`], and waits for its pods.
+    pub(crate) async fn scale_up_to(&self, hundreds: u32) {
         self.load(100.0 * f64::from(hundreds)).await;
         self.wait_ready("StatefulSet", "web", hundreds).await;
     }
@@ -200,7 +198,7 @@ impl TestNamespace {
         self.installation.object(kind, &self.namespace, name).await.unwrap()
     }
 
-    /// Waits until so many pods of a workload are wanted, run and are ready, and no others are left.
+    /// Waits until a workload has exactly `replicas` pods, and all are Ready.
     pub(crate) async fn wait_ready(&self, kind: &str, name: &str, replicas: u32) {
         eventually(&format!("{kind} {name} has {replicas} pods"), DEADLINE, || async {
             let object = self.get(kind, name).await;
@@ -214,7 +212,7 @@ impl TestNamespace {
         .await;
     }
 
-    /// How many pods of a workload the kubelets run, and how many there are.
+    /// Returns the number of running pods and of all pods of a workload.
     async fn pods(&self, name: &str) -> (u32, u32) {
         let pods = self
             .installation
@@ -237,7 +235,7 @@ impl TestNamespace {
         .await
     }
 
-    /// An autoscaler of `v1beta1` that is called as its target, with these fields in the YAML of a flow mapping.
+    /// Creates a `v1beta1` autoscaler named after its target. `fields` are entries of a YAML flow mapping.
     pub(crate) async fn beta(&self, kind: &str, name: &str, fields: &str) {
         let manifest = format!(
             "apiVersion: metricautoscaler.dev/v1beta1\nkind: MetricAutoscaler\nmetadata: {{name: {name}, namespace: {}}}\n\
@@ -247,16 +245,16 @@ impl TestNamespace {
         self.installation.apply(&manifest).await;
     }
 
-    /// Waits until the status of an autoscaler has these words.
-    pub(crate) async fn wait_told(&self, name: &str, words: &str) {
-        patiently(&format!("{name} says {words:?}"), DEADLINE, || async {
+    /// Waits until the status of an autoscaler contains `words`.
+    pub(crate) async fn wait_status_contains(&self, name: &str, words: &str) {
+        eventually_slowly(&format!("{name} says {words:?}"), DEADLINE, || async {
             let status = self.get("metricautoscaler", name).await["status"].to_string();
             status.contains(words).then_some(()).ok_or(status)
         })
         .await;
     }
 
-    /// Takes the namespace away, so that the next test has the nodes for itself.
+    /// Deletes the namespace, to free the nodes for the next test.
     async fn end(&self) {
         let delete = ["delete", "namespace", &self.namespace, "--wait=false"];
         self.installation.kubectl(&delete).await;

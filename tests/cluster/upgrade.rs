@@ -1,40 +1,38 @@
-//! `docs/guide/upgrade.md`, word for word: from the version before to the chart, between revisions of the chart, and back. No field
-//! and no memory is lost.
+//! Runs the commands of `docs/guide/upgrade.md`: from the previous release to the chart, between chart revisions, and
+//! back. No field and no history may be lost.
 
+use acceptance::docs::marked;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use crate::installation::DEADLINE;
-use crate::page::section;
 use crate::test_namespace::{TestNamespace, with_unchecked_namespace};
 use crate::versions::{install_previous, led_by};
 
-const PAGE: &str = "docs/guide/upgrade.md";
-
 #[tokio::test]
-async fn to_the_chart_and_back_no_field_and_no_memory_is_lost() {
+async fn specs_and_history_survive_a_switch_to_helm_and_a_rollback() {
     with_unchecked_namespace("upgrade", async |ns| {
         let reader = &ns.installation.reader;
         install_previous(ns, "default").await;
         let remembered = hold_by_a_window(ns).await;
 
-        reader.follow(&section(PAGE, "From kubectl to Helm")).await;
+        reader.follow(&marked("kubectl-to-helm")).await;
         led_by(ns, false).await;
-        assert_eq!(memory(ns).await, remembered, "taken over by the chart");
+        assert_eq!(stored_history(ns).await, remembered, "taken over by the chart");
         let fields = "mode: Paused, metrics: [{prometheus: {query: up}, target: {value: 1}, dataChecks: Disabled}]";
         ns.beta("Deployment", "new", fields).await;
         let spec = ns.get("metricautoscaler", "new").await["spec"].take();
         assert_eq!(spec["metrics"][0]["dataChecks"], "Disabled");
 
-        reader.follow(&section(PAGE, "Upgrade")).await;
-        roll_back_under_newer_definitions(ns).await;
-        assert_eq!(memory(ns).await, remembered, "rolled back");
+        reader.follow(&marked("upgrade-helm")).await;
+        roll_back_under_newer_crd(ns).await;
+        assert_eq!(stored_history(ns).await, remembered, "rolled back");
 
         install_previous(ns, "manager").await;
-        assert_eq!(memory(ns).await, remembered, "under the version before");
-        reader.follow(&section(PAGE, "Go back")[1..]).await;
+        assert_eq!(stored_history(ns).await, remembered, "under the previous release");
+        reader.follow(&marked("clear-managed-fields")).await;
         assert_eq!(ns.get("metricautoscaler", "new").await["spec"], spec);
-        assert_eq!(ns.sizes("web"), [3]);
+        assert_eq!(ns.written_replicas("web"), [3]);
         ns.nothing_was_forbidden();
         ns.installation.uninstall_chart().await;
         reader.run("kubectl delete -f dist/crds.yaml").await;
@@ -50,7 +48,7 @@ helm install metric-autoscaler previous/*.tgz -n metric-autoscaler --create-name
 ";
 
 #[tokio::test]
-async fn an_upgrade_of_the_previous_chart_and_its_rollback_keep_the_history() {
+async fn chart_upgrade_and_rollback_keep_the_history() {
     with_unchecked_namespace("charts", async |ns| {
         let reader = &ns.installation.reader;
         ns.installation.uninstall().await;
@@ -58,36 +56,37 @@ async fn an_upgrade_of_the_previous_chart_and_its_rollback_keep_the_history() {
         led_by(ns, true).await;
         let remembered = hold_by_a_window(ns).await;
 
-        reader.follow(&section(PAGE, "Upgrade")).await;
+        reader.follow(&marked("upgrade-helm")).await;
         led_by(ns, false).await;
-        assert_eq!(memory(ns).await, remembered, "upgraded");
+        assert_eq!(stored_history(ns).await, remembered, "upgraded");
 
-        reader.follow(&section(PAGE, "Go back")[..1]).await;
+        reader.follow(&marked("rollback-helm")).await;
         led_by(ns, true).await;
-        assert_eq!(memory(ns).await, remembered, "rolled back");
-        assert_eq!(ns.sizes("web"), [3]);
+        assert_eq!(stored_history(ns).await, remembered, "rolled back");
+        assert_eq!(ns.written_replicas("web"), [3]);
         ns.installation.uninstall_chart().await;
         reader.run("kubectl delete -f dist/crds.yaml").await;
     })
     .await;
 }
 
-/// Only what is remembered keeps `web` at 3, for an hour. The interval is long, so that every handover is within one.
+/// Lowers the load so that only the stored history keeps `web` at 3, for an hour. The long interval makes every
+/// handover clean (R16).
 async fn hold_by_a_window(ns: &TestNamespace) -> Value {
-    ns.followed(3).await;
+    ns.start_autoscaled_web(3).await;
     edit(
         ns,
         json!({"intervalSeconds": 300, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 3600}}}),
     )
     .await;
     ns.load(100.0).await;
-    let remembered = memory(ns).await;
+    let remembered = stored_history(ns).await;
     assert!(remembered["history"].to_string().contains("c1>3@"), "{remembered}");
     remembered
 }
 
-/// The definitions have something that no revision of the chart has.
-async fn roll_back_under_newer_definitions(ns: &TestNamespace) {
+/// Checks that a Helm rollback keeps a CRD field that no chart revision has.
+async fn roll_back_under_newer_crd(ns: &TestNamespace) {
     let reader = &ns.installation.reader;
     let definition = "crd/metricautoscalers.metricautoscaler.dev";
     let newer = json!([{"op": "add", "path": "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/later", "value": {"type": "string"}}]);
@@ -95,7 +94,7 @@ async fn roll_back_under_newer_definitions(ns: &TestNamespace) {
         .run(&format!("kubectl patch {definition} --type=json -p '{newer}'"))
         .await;
     ns.installation.set_values(["env: {QUERY_TIMEOUT: 9}".to_owned()]).await;
-    reader.follow(&section(PAGE, "Go back")[..1]).await;
+    reader.follow(&marked("rollback-helm")).await;
     let found = reader
         .run(&format!(
             "kubectl -n metric-autoscaler get {definition} deployment/metric-autoscaler -o json"
@@ -104,15 +103,15 @@ async fn roll_back_under_newer_definitions(ns: &TestNamespace) {
     assert!(found.contains(r#""later": {"#) && !found.contains("QUERY_TIMEOUT"));
 }
 
-/// What whoever leads now makes of the past. An edit has it evaluated.
-async fn memory(ns: &TestNamespace) -> Value {
+/// Returns the history as the current leader sees it. An edit triggers the evaluation.
+async fn stored_history(ns: &TestNamespace) -> Value {
     let most = ns.get("metricautoscaler", "web").await["spec"]["maxReplicas"]
         .as_u64()
         .unwrap();
     let status = edit(ns, json!({"maxReplicas": most + 1})).await;
     let words = status["history"].as_str().unwrap().split(' ');
     let (window, history): (Vec<&str>, Vec<&str>) = words.partition(|word| word.starts_with('d'));
-    // The window goes on with time, but since when 3 was recommended stays: `d1-3@since+length`.
+    // The run's length grows with time, but its start stays: `d1-3@since+length`.
     let since = window
         .iter()
         .find_map(|run| run.split_once("3@")?.1.split('+').next())
@@ -120,7 +119,7 @@ async fn memory(ns: &TestNamespace) -> Value {
     json!({"history": history, "window": since, "decisions": status["decisions"], "desired": status["desiredReplicas"]})
 }
 
-/// The status after an edit.
+/// Patches the spec, and returns the status once the edit is evaluated.
 async fn edit(ns: &TestNamespace, spec: Value) -> Value {
     let patch = json!({"spec": spec}).to_string();
     ns.installation

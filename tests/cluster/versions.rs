@@ -1,7 +1,7 @@
-//! From the version before this one to this one, and back. Nothing is scaled for it but what the load asks for, and
-//! whoever leads, of either version, goes on where the other one was.
+//! Upgrades from the previous release, and rolls back. Only the load causes scaling, and each leader continues from the
+//! other version's state.
 //!
-//! The version before is the commit that the Makefile names, built and installed from its own files.
+//! The previous release is the commit that `.ci/image.mk` names, built and installed from its own files.
 
 use autoscaler_testkit::wait::eventually;
 
@@ -10,14 +10,14 @@ use crate::operator::{NAMESPACE, OPERATORS, Pod};
 use crate::test_namespace::{TestNamespace, with_namespace};
 
 #[tokio::test]
-async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
+async fn upgrade_and_rollback_cause_no_extra_scaling() {
     with_namespace("versions", async |ns| {
         install_previous(ns, "default").await;
-        // Objects of the version before, with a status and a memory that it has written.
-        ns.followed(3).await;
+        // The previous release writes the status and the history.
+        ns.start_autoscaled_web(3).await;
         let status = ns.get("metricautoscaler", "web").await["status"].clone();
 
-        // The new one comes up as a standby while the old one leads.
+        // The new version starts as a standby while the old one is the leader.
         let installation = ns.installation;
         installation.keep_both_versions(true).await;
         installation.reader.run("kubectl apply -k mine").await;
@@ -30,37 +30,37 @@ async fn an_upgrade_and_the_way_back_scale_only_what_the_load_asks_for() {
         ns.load(500.0).await;
         ns.wait_ready("StatefulSet", "web", 5).await;
         led_by(ns, true).await;
-        the_version_before_holds_what_is_new(ns).await;
+        previous_release_handles_new_fields(ns).await;
 
-        // It leads itself, and the old ones stand by.
+        // The new version becomes the leader, and the old pods are standbys.
         hand_over(ns).await;
         ns.load(400.0).await;
         ns.wait_ready("StatefulSet", "web", 4).await;
         led_by(ns, false).await;
-        this_version_takes_it_up(ns).await;
+        this_version_handles_new_fields(ns).await;
         installation.keep_both_versions(false).await;
         installation.install().await;
         led_by(ns, false).await;
         let upgraded = ns.get("metricautoscaler", "web").await["status"].clone();
         assert_eq!(upgraded["targetUID"], status["targetUID"]);
 
-        // And back: what the new one has written is read by the old one.
-        ns.load_unseen(600.0);
+        // Roll back: the old version reads the status that the new one has written.
+        ns.set_load_without_waiting(600.0);
         install_previous(ns, "default").await;
         led_by(ns, true).await;
         ns.wait_ready("StatefulSet", "web", 6).await;
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
         ns.wait_condition("web", "Ready", "True").await;
-        assert_eq!(ns.sizes("web"), [3, 5, 4, 6, 2]);
+        assert_eq!(ns.written_replicas("web"), [3, 5, 4, 6, 2]);
         ns.installation.install().await;
         led_by(ns, false).await;
     })
     .await;
 }
 
-/// The table of `docs/guide/upgrade.md`: the newer CRD with the older operator.
-async fn the_version_before_holds_what_is_new(ns: &TestNamespace) {
+/// Checks the rollback table of `docs/guide/upgrade.md`: the newer CRD with the older operator.
+async fn previous_release_handles_new_fields(ns: &TestNamespace) {
     let query = format!("query: '{}'", ns.query());
     let dotted = format!("prometheus: {{{query}, perPod: {{podLabel: k8s.pod.name}}}}");
     let unchecked = format!("prometheus: {{{query}}}, dataChecks: Disabled");
@@ -71,22 +71,22 @@ async fn the_version_before_holds_what_is_new(ns: &TestNamespace) {
         ns.workload("Deployment", name, 1).await;
         let metrics = format!("metrics: [{{{fields}, target: {{averageValue: 1k}}}}]");
         ns.beta("Deployment", name, &metrics).await;
-        ns.wait_told(name, reason).await;
-        assert_eq!(ns.sizes(name), Vec::<u32>::new());
+        ns.wait_status_contains(name, reason).await;
+        assert_eq!(ns.written_replicas(name), Vec::<u32>::new());
     }
 }
 
-async fn this_version_takes_it_up(ns: &TestNamespace) {
+async fn this_version_handles_new_fields(ns: &TestNamespace) {
     // The spec is valid now, and no series has that label.
-    ns.wait_told("dotted", "WrongResultType").await;
+    ns.wait_status_contains("dotted", "WrongResultType").await;
     let unchecked = ns.get("metricautoscaler", "unchecked").await;
     assert_eq!(unchecked["spec"]["metrics"][0]["dataChecks"], "Disabled");
     let delete = ["delete", "mas", "dotted", "unchecked", "--namespace", &ns.namespace];
     ns.installation.kubectl(&delete).await;
 }
 
-/// All pods of the version before end, and others replace them. Those have not watched the Lease for as long as the pod of this
-/// version, so it is the first that may take it. If only the leader ended, chance would decide.
+/// Deletes all pods of the previous release. Their replacements have watched the Lease for less time than the new
+/// version's pod, which therefore acquires it first. If only the leader were deleted, either version could win.
 async fn hand_over(ns: &TestNamespace) {
     eventually("this version leads", DEADLINE, || async {
         let leader = ns.installation.leader().await;
@@ -103,7 +103,7 @@ async fn hand_over(ns: &TestNamespace) {
     .await;
 }
 
-/// `kubectl apply -k` of a folder of that version's own `config/`, with its image.
+/// Runs `kubectl apply -k` on a folder of the previous release's `config/`, with that release's image.
 pub(crate) async fn install_previous(ns: &TestNamespace, folder: &str) {
     let overlay = ns.installation.cluster.directory().join("previous");
     let source = repository().join("dist/previous/source");
@@ -128,9 +128,9 @@ pub(crate) async fn install_previous(ns: &TestNamespace, folder: &str) {
     led_by(ns, true).await;
 }
 
-/// Waits until a pod of that version leads.
+/// Waits until the leader runs the previous release, or this version if `previous` is false.
 pub(crate) async fn led_by(ns: &TestNamespace, previous: bool) {
-    eventually(&format!("the version before leads: {previous}"), DEADLINE, || async {
+    eventually(&format!("the previous release leads: {previous}"), DEADLINE, || async {
         let leader = ns.installation.leader().await;
         if (leader.image == PREVIOUS) == previous {
             Ok(())

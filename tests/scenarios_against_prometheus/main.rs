@@ -1,7 +1,7 @@
-//! The series of every scenario, loaded into a real Prometheus: what `autoscaler-promql` reads there is what the
-//! scenarios compute from their notation. So the numbers in the scenario files are those of a real server.
+//! Loads the series of every scenario into a real Prometheus, and checks that `autoscaler-promql` gets the same
+//! readings there as the scenario runner computes. This shows that the numbers in the scenario files are realistic.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
+#![expect(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 
 mod remote_write;
 mod time_machine;
@@ -22,52 +22,53 @@ use tokio::time::Instant;
 
 use time_machine::TimeMachine;
 
-/// Scenarios are loaded so far apart that none sees the samples of another: probes look back up to six hours, and the
-/// longest scenario takes a few. Whole days, because subqueries take their steps at multiples of their length.
+/// The time between the starts of two scenarios, so that neither sees the other's samples. Probes look back up to six
+/// hours, and the longest scenario lasts a few. It is a whole day because subquery steps are aligned with the clock.
 const APART: SignedDuration = SignedDuration::from_hours(24);
 
-/// Off the beat of the samples, for the arithmetic between them.
-const OFF_BEAT: SignedDuration = SignedDuration::from_secs(7);
+/// An offset from the sample times, to test evaluations between two samples.
+const BETWEEN_SAMPLES: SignedDuration = SignedDuration::from_secs(7);
 
-/// A scenario with where it is loaded.
+/// A scenario and the time at which its series start in Prometheus.
 struct Loaded {
     name: String,
     scenario: Scenario,
     zero: SignedDuration,
 }
 
-/// One question: a metric of a scenario at a time.
-struct Question<'a> {
+/// One comparison: a metric of a scenario at one time.
+struct Comparison<'a> {
     loaded: &'a Loaded,
     metric: &'a Metric,
     at: SignedDuration,
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_real_prometheus_reads_what_the_scenarios_read() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn real_prometheus_gives_the_same_readings_as_the_scenarios() {
     let scenarios = scenarios();
     let server = server().await;
     for loaded in &scenarios {
         remote_write::load(&server.url(), &loaded.scenario.series, loaded.zero).await;
     }
     let machine = TimeMachine::start(server.address()).await;
-    let questions: Vec<_> = scenarios.iter().flat_map(questions).collect();
-    let answers = stream::iter(&questions)
-        .map(|question| question.compare(&machine))
+    let comparisons: Vec<_> = scenarios.iter().flat_map(comparisons).collect();
+    let results = stream::iter(&comparisons)
+        .map(|comparison| comparison.compare(&machine))
         .buffer_unordered(4);
-    let answers: Vec<(Vec<Reading>, Vec<String>)> = answers.collect().await;
+    let results: Vec<(Vec<Reading>, Vec<String>)> = results.collect().await;
 
-    let differences: Vec<&String> = answers.iter().flat_map(|(_, differences)| differences).collect();
+    let differences: Vec<&String> = results.iter().flat_map(|(_, differences)| differences).collect();
     assert!(
         differences.is_empty(),
         "{} differences: {differences:#?}",
         differences.len()
     );
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
-    for reading in answers.iter().flat_map(|(readings, _)| readings) {
+    for reading in results.iter().flat_map(|(readings, _)| readings) {
         *seen.entry(reading.class().as_str()).or_default() += 1;
     }
-    // Every class that an answer of a source that answers can have.
+    // The scenarios must cover every class of reading.
     let classes: Vec<&str> = seen.keys().copied().collect();
     assert_eq!(
         classes,
@@ -85,7 +86,7 @@ async fn a_real_prometheus_reads_what_the_scenarios_read() {
     assert!(seen.values().sum::<usize>() > 1000, "{seen:?}");
 }
 
-/// A server that takes samples of any time, and keeps them all in its head.
+/// Starts a server that accepts samples with any timestamp, and keeps them all in its head block.
 async fn server() -> Server {
     let options = PrometheusOptions::default()
         .with_arg("--web.enable-remote-write-receiver")
@@ -94,7 +95,7 @@ async fn server() -> Server {
     Server::start(options).await.unwrap()
 }
 
-/// The scenarios of all files that load anything.
+/// Returns all scenarios that have series.
 fn scenarios() -> Vec<Loaded> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
     let mut files = Vec::new();
@@ -121,21 +122,21 @@ fn scenarios() -> Vec<Loaded> {
     all
 }
 
-/// Each metric at each `at`, and a few seconds later.
-fn questions(loaded: &Loaded) -> impl Iterator<Item = Question<'_>> {
+/// Returns a comparison for each metric at each `at`, and another a few seconds later.
+fn comparisons(loaded: &Loaded) -> impl Iterator<Item = Comparison<'_>> {
     let ats = loaded.scenario.timeline.iter().filter_map(|entry| match entry {
         Entry::At(at) => Some(at.time),
         Entry::Event(_) => None,
     });
-    let instants = ats.flat_map(|at| [at, at + OFF_BEAT]);
+    let instants = ats.flat_map(|at| [at, at + BETWEEN_SAMPLES]);
     let metrics = &loaded.scenario.spec.metrics;
-    instants.flat_map(move |at| metrics.iter().map(move |metric| Question { loaded, metric, at }))
+    instants.flat_map(move |at| metrics.iter().map(move |metric| Comparison { loaded, metric, at }))
 }
 
-/// Three replicas that are all Ready; and one replica after a scale-down, of a kind that does not report readiness.
+/// Returns two workloads: three Ready replicas, and one replica after a scale-down of a kind without readiness.
 fn contexts(metric: &Metric) -> [ProbeContext; 2] {
     [(3, 3, 3), (1, 0, 4)].map(|(replicas, ready, before)| ProbeContext {
-        // A new client has not responded for a look-back, so it would prove no absence.
+        // A new client has not yet responded for a whole lookback, so it cannot prove that a series is absent.
         when_missing: Some(WhenMissing::Hold),
         when_nan: WhenNan::Hold,
         ..metric.context(Workload {
@@ -148,7 +149,7 @@ fn contexts(metric: &Metric) -> [ProbeContext; 2] {
     })
 }
 
-/// Removes what only a message shows, and a scenario does not compute.
+/// Removes the details that only messages show, because scenarios do not compute them.
 fn comparable(mut checked: Checked) -> Checked {
     if let Reading::Failed(failure) = &mut checked.reading {
         failure.detail = None;
@@ -161,8 +162,8 @@ fn comparable(mut checked: Checked) -> Checked {
     checked
 }
 
-impl Question<'_> {
-    /// Returns the scenario's readings, before and after the checks, and where the server's differ.
+impl Comparison<'_> {
+    /// Returns the scenario's readings before and after the checks, and their differences from the real server's.
     async fn compare(&self, machine: &TimeMachine) -> (Vec<Reading>, Vec<String>) {
         let Self { loaded, metric, at } = *self;
         let probes = Probes {
@@ -207,7 +208,7 @@ impl Question<'_> {
     }
 }
 
-/// The pods whose series a metric of every pod is read from.
+/// Returns the pod names for `perPod` metrics.
 fn pods() -> BTreeSet<String> {
     let name = |ordinal| format!("{}-{ordinal}", scenario::STATEFUL_SET);
     (0..20).map(name).collect()

@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use scenario::series::{Point, Series};
 use scenario::time;
 
-/// Writes series whose zero lies so long after that of virtual time.
+/// Writes the series, shifted in time by `zero`.
 pub(crate) async fn load(url: &str, series: &[Series], zero: SignedDuration) {
     let sample = |(at, point): &(SignedDuration, Point)| {
         let value = match point {

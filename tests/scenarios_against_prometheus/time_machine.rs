@@ -1,6 +1,5 @@
-//! A proxy that asks Prometheus about another time. The operator never sends a `time` (R5), and a client refuses to have
-//! one among its parameters; so the time is a part of the address here, and the client under test is the one of
-//! production.
+//! A proxy that evaluates Prometheus queries at a chosen time. The operator never sends the `time` parameter (R5), and
+//! its client rejects one. So the time is part of the proxy's URL, and the test can use the production client.
 
 use std::net::SocketAddr;
 
@@ -14,7 +13,7 @@ use jiff::SignedDuration;
 use scenario::time;
 use tokio::net::TcpListener;
 
-/// The proxy.
+/// A running proxy.
 pub(crate) struct TimeMachine {
     address: SocketAddr,
 }
@@ -26,7 +25,7 @@ struct Upstream {
 }
 
 impl TimeMachine {
-    /// Starts passing requests on. It ends with the test.
+    /// Starts the proxy. It stops when the test ends.
     pub(crate) async fn start(upstream: SocketAddr) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -41,7 +40,7 @@ impl TimeMachine {
         Self { address }
     }
 
-    /// The address of a source for which it is always then, by virtual time.
+    /// Returns a source URL whose queries are all evaluated at this virtual time.
     pub(crate) fn at(&self, time: SignedDuration) -> String {
         let milliseconds = time::timestamp(time).as_millisecond();
         format!("http://{}/at/{milliseconds}", self.address)
@@ -59,11 +58,11 @@ async fn pass_on(
         "http://{}/api/v1/query?{query}&time={seconds}.{rest:03}",
         upstream.address
     );
-    let answer = upstream.client.get(url).send().await.unwrap();
-    let status = StatusCode::from_u16(answer.status().as_u16()).unwrap();
+    let response = upstream.client.get(url).send().await.unwrap();
+    let status = StatusCode::from_u16(response.status().as_u16()).unwrap();
     (
         status,
         [(CONTENT_TYPE, "application/json")],
-        answer.text().await.unwrap(),
+        response.text().await.unwrap(),
     )
 }

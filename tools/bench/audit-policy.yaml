@@ -1,4 +1,4 @@
-# The requests of the contender, and no others.
+# Logs only the contender's requests.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived, ResponseStarted]

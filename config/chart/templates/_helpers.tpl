@@ -4,7 +4,7 @@ Objects keep their names whatever the release is called. config/guard knows the 
 installation for the whole cluster must fail instead of scaling everything twice.
 */}}
 
-{{/* (list $ "rbac/lease"): a file of config/, for the namespaces of this release. */}}
+{{/* (list $ "rbac/lease"): renders a file of config/ with the namespaces of this release. */}}
 {{- define "metric-autoscaler.config" -}}
 {{- $ := first . -}}
 {{- $text := $.Files.Get (printf "config/%s.yaml" (last .)) | required (printf "config/%s.yaml is missing" (last .)) -}}
@@ -14,12 +14,12 @@ installation for the whole cluster must fail instead of scaling everything twice
 {{ $text }}
 {{- end -}}
 
-{{/* A value as text. Helm reads numbers as floats, and would print the tenant 1234567 with an exponent. */}}
+{{/* Renders a value as text. Helm reads numbers as floats, and would print the tenant 1234567 with an exponent. */}}
 {{- define "metric-autoscaler.text" -}}
 {{ kindIs "string" . | ternary . (toJson .) }}
 {{- end -}}
 
-{{/* A map as the operator's variables have it: NAME=VALUE, one on each line. */}}
+{{/* Renders a map in the format of the operator's variables: NAME=VALUE, one on each line. */}}
 {{- define "metric-autoscaler.pairs" -}}
 {{- range $name, $value := . -}}
 {{ $name }}={{ include "metric-autoscaler.text" $value }}

@@ -1,4 +1,4 @@
-{{/* The variables that the values give. They stand in the pod itself, so that a wrong one never reaches a pod that works. */}}
+{{/* Renders the environment variables. They are part of the pod spec, so that a wrong value never reaches a running pod. */}}
 {{- define "metric-autoscaler.env" -}}
 {{- with .Values.prometheus }}
 PROMETHEUS_URL: {{ toJson .url }}
@@ -18,7 +18,7 @@ CREDENTIALS_DIR: /etc/members
 {{- end }}
 {{- end -}}
 
-{{/* Volumes, by where they are mounted. They are optional: the missing Secret of one team must not stop the operator of all. */}}
+{{/* Renders the volumes, keyed by mount path. They are optional, because one team's missing Secret must not stop the operator. */}}
 {{- define "metric-autoscaler.volumes" -}}
 {{- range $number, $name := .Values.secrets }}
 /etc/secrets/{{ $name }}: {name: secret-{{ $number }}, secret: {secretName: {{ quote $name }}, optional: true}}

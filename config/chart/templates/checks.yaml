@@ -1,14 +1,14 @@
-{{- /* Mistakes that the schema cannot name in a sentence. */}}
+{{- /* Checks for which the schema cannot give a clear message. */}}
 {{- $mounted := include "metric-autoscaler.volumes" . | fromYaml }}
 {{- $names := list }}
 {{- range append (.Values.sources | default list) .Values.prometheus }}
   {{- $names = append $names .name }}
   {{- if and .name (ne (eq (toString .name) "default") (empty .url)) }}
-    {{- fail (printf "source %s: every source needs a url, except default, which has that of prometheus.url" .name) }}
+    {{- fail (printf "source %s: every source needs a url, except default, which uses prometheus.url" .name) }}
   {{- end }}
   {{- $headers := print (.headers | default dict | keys) (get ($.Values.env | default dict) "PROMETHEUS_HEADER") }}
   {{- if or (regexMatch "://[^/]*@" (toString .url)) (lower $headers | contains "authorization") }}
-    {{- fail "values never hold a login: put it into a Secret, list that in secrets, and set bearerTokenFile or headerFiles" }}
+    {{- fail "values must not contain credentials: put them into a Secret, list it in secrets, and set bearerTokenFile or headerFiles" }}
   {{- end }}
   {{- range list .bearerTokenFile .caFile .clientCertificateFile .clientKeyFile | concat (.headerFiles | default dict | values) | compact }}
     {{- /* Kubernetes and the injectors of clouds and of Vault mount files by themselves. */}}
@@ -18,7 +18,7 @@
   {{- end }}
 {{- end }}
 {{- if and .Values.sources .Values.prometheus.url (not (has "default" $names)) }}
-  {{- fail "say who may use prometheus.url: add {name: default, namespaces: [...]} to sources" }}
+  {{- fail "list the namespaces that may use prometheus.url: add {name: default, namespaces: [...]} to sources" }}
 {{- end }}
 {{- if and .Values.namespaced (or .Values.members.guard .Values.members.clusterRights (without (.Values.members.namespaces | default list) .Release.Namespace)) }}
   {{- fail "namespaced installs nothing outside its namespace: leave out members.guard, members.clusterRights and other members.namespaces" }}

@@ -17,7 +17,7 @@
 {{- $binding := include "metric-autoscaler.config" (list . "rbac/operator_role_binding") | fromYaml }}
 {{- $objects := list (first $roles | fromYaml) $base $binding }}
 
-{{- /* As config/namespaced has them. */}}
+{{- /* The same changes as in config/namespaced. */}}
 {{- if .Values.namespaced }}
   {{- $membership := include "metric-autoscaler.config" (list . "rbac/membership_role") | splitList "\n---\n" | first | fromYaml }}
   {{- $_ := set $base "metadata" (dict "name" "metric-autoscaler-operator") }}

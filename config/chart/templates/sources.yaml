@@ -1,6 +1,6 @@
 {{- if .Values.sources }}
 {{- $sources := deepCopy .Values.sources }}
-{{- /* As in `prometheus`, an empty text means that a field is not set. */}}
+{{- /* As in `prometheus`, an empty string means that a field is not set. */}}
 {{- range $source := $sources }}
   {{- range $field, $value := . }}{{ if deepEqual $value "" }}{{ $_ := unset $source $field }}{{ end }}{{ end }}
 {{- end }}

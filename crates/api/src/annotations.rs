@@ -1,14 +1,14 @@
-//! What people write on a `MetricAutoscaler` besides its spec: what is to become of an operation on the members of its
-//! target, and the finalizer of the operator.
+//! The annotations with which users control a membership operation, and the operator's finalizer.
 
-/// Takes back the operation of this id, as long as it can be taken back (M14a).
+/// The annotation that aborts the operation with the given ID, if the operation can still be undone (M14a).
 pub const ABORT: &str = "metricautoscaler.dev/abort";
 
-/// Begins again at once after the operation of this id was taken back (M6, M14a).
+/// The annotation that skips the back-off after the operation with the given ID was aborted (M6, M14a).
 pub const RETRY: &str = "metricautoscaler.dev/retry";
 
-/// Lets the others forget these members, which were removed without a drain: names with commas between them (M10).
+/// The annotation that lets the operator make the cluster forget members that were removed without a drain. Its value
+/// is a comma-separated list of member names (M10).
 pub const FORGET: &str = "metricautoscaler.dev/forget";
 
-/// Held only while an operation is under way (M13).
+/// The finalizer that an autoscaler has while a membership operation is in progress (M13).
 pub const FINALIZER: &str = "metricautoscaler.dev/operation";

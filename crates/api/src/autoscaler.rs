@@ -1,8 +1,8 @@
-//! The `MetricAutoscaler` resource: what a user writes, with the bounds and rules the API server enforces.
+//! The `v1alpha1` `MetricAutoscaler` resource, with the bounds and validation rules that the API server enforces.
 //!
-//! The doc comments of the fields are the descriptions in the schema, read with `kubectl explain`: they are written for
-//! that reader. Defaults stand in the schema only for top-level scalars: a default inside a nested object would be added
-//! by the server to what a GitOps tool applied, and keep the two apart for ever.
+//! The doc comments of the fields become the CRD descriptions that `kubectl explain` shows, so they are written for
+//! users. Only top-level scalar fields have defaults in the schema. If a nested field had one, the API server would add
+//! it to objects that a GitOps tool applied, and the tool would report drift forever.
 
 #![expect(
     unreachable_pub,
@@ -10,9 +10,9 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
-#![expect(clippy::struct_field_names, reason = "they are those that users write")]
+#![expect(clippy::struct_field_names, reason = "the field names are part of the API")]
 #![expect(clippy::duplicated_attributes, reason = "each printcolumn has its own type and path")]
 
 use kube::{CustomResource, KubeSchema};
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::limits::{MAX_API_VERSION, MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_KIND, MAX_METRICS, MAX_OBJECT_NAME};
 use crate::{Behavior, Metric, MetricAutoscalerStatus};
 
-/// The workload to scale, the limits, and the metrics that decide.
+/// The workload to scale, its replica limits, and the metrics to scale on.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -35,7 +35,7 @@ use crate::{Behavior, Metric, MetricAutoscalerStatus};
     namespaced,
     status = "MetricAutoscalerStatus",
     derive = "PartialEq",
-    doc = "Keeps the number of replicas of one workload in step with the answers of PromQL queries.",
+    doc = "Scales one workload based on the results of PromQL queries.",
     printcolumn(
         name = "Kind",
         type_ = "string",
@@ -52,31 +52,31 @@ use crate::{Behavior, Metric, MetricAutoscalerStatus};
         name = "Targets",
         type_ = "string",
         json_path = ".status.targets",
-        description = "Each metric as value/target. (avg) means per replica or per pod. A metric that could not be read shows its state, such as <Missing>."
+        description = "The current value and the target value of each metric. (avg) means per replica or per pod. A metric that could not be read shows its state, such as <Missing>."
     ),
     printcolumn(
         name = "Min",
         type_ = "integer",
         json_path = ".spec.minReplicas",
-        description = "Lowest number of replicas."
+        description = "Minimum number of replicas."
     ),
     printcolumn(
         name = "Max",
         type_ = "integer",
         json_path = ".spec.maxReplicas",
-        description = "Highest number of replicas."
+        description = "Maximum number of replicas."
     ),
     printcolumn(
         name = "Replicas",
         type_ = "integer",
         json_path = ".status.currentReplicas",
-        description = "Replicas in the spec of the target when the operator last read it."
+        description = "The replica count in the spec of the target when the operator last read it."
     ),
     printcolumn(
         name = "Desired",
         type_ = "integer",
         json_path = ".status.desiredReplicas",
-        description = "Replicas that the operator decided on."
+        description = "The replica count that the operator decided on."
     ),
     printcolumn(
         name = "Mode",
@@ -88,27 +88,27 @@ use crate::{Behavior, Metric, MetricAutoscalerStatus};
         name = "Ready",
         type_ = "string",
         json_path = ".status.conditions[?(@.type=='Ready')].status",
-        description = "Whether the autoscaler can do its work."
+        description = "Whether the autoscaler is working."
     ),
     printcolumn(
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp",
-        description = "Time since it was created."
+        description = "Time since the autoscaler was created."
     ),
     printcolumn(
         name = "Reason",
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type=='Ready')].reason",
-        description = "Reason of the condition Ready."
+        description = "Reason of the Ready condition."
     ),
     printcolumn(
         name = "Limit",
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type=='ScalingLimited')].reason",
-        description = "Reason of the condition ScalingLimited: why the replicas differ from what the metrics ask for."
+        description = "Reason of the ScalingLimited condition: why the replica count differs from what the metrics recommend."
     )
 )]
 #[serde(rename_all = "camelCase")]
@@ -132,19 +132,19 @@ pub struct MetricAutoscalerSpec {
     #[x_kube(validation = Rule::new("self == oldSelf").message("scaleTargetRef is immutable: create a new MetricAutoscaler instead"))]
     pub scale_target_ref: ScaleTargetRef,
 
-    /// The lowest number of replicas, whatever the metrics say: at least 1, default 1. If a person scales the target to
-    /// 0, the autoscaler pauses and leaves the target at 0.
+    /// The minimum number of replicas: at least 1, default 1. If a user scales the target to 0, the autoscaler pauses
+    /// and leaves the target at 0.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = i32::MAX))]
     pub min_replicas: i32,
 
-    /// The highest number of replicas, whatever the metrics say. At least minReplicas.
+    /// The maximum number of replicas. Must be at least minReplicas.
     #[schemars(range(min = 1, max = i32::MAX))]
     pub max_replicas: i32,
 
-    /// Seconds from one evaluation to the next: 1 to 3600, default 15. The operator has its own minimum
-    /// (--min-interval, 5 seconds by default). It raises a shorter interval to this minimum, and the status says so. An
-    /// interval shorter than the scrape interval of the metrics has no advantage.
+    /// Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum
+    /// (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape
+    /// interval of the metrics has no advantage.
     #[serde(default = "fifteen")]
     #[schemars(range(min = 1, max = MAX_INTERVAL_SECONDS))]
     pub interval_seconds: i32,
@@ -153,15 +153,15 @@ pub struct MetricAutoscalerSpec {
     ///
     /// Active: the operator scales the target.
     ///
-    /// DryRun: the operator decides from the real replicas of the target, and reports the decision in the status. It
-    /// writes nothing to the target. Use this mode to compare with another autoscaler that is active.
+    /// DryRun: the operator computes the desired replicas from the target's actual replicas, and reports them in the
+    /// status. It never writes to the target. Use this mode to compare with another autoscaler that is active.
     ///
-    /// Paused: the operator measures nothing and decides nothing. The target keeps its replicas.
+    /// Paused: the operator reads no metrics and makes no decisions. The target keeps its replicas.
     #[serde(default)]
     pub mode: Mode,
 
-    /// The metrics that decide, 1 to 8 of them. Each metric proposes a number of replicas, and the largest proposal
-    /// wins. While a metric cannot be read, the target can scale up but not down. whenMissing and
+    /// The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation
+    /// wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and
     /// whenNaN can change this.
     ///
     /// Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query:
@@ -170,35 +170,36 @@ pub struct MetricAutoscalerSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub metrics: Vec<Metric>,
 
-    /// How fast the replicas may change. The shape, bounds and defaults are those of a HorizontalPodAutoscaler
-    /// (autoscaling/v2), so you can copy this part from one. Fractions must be quoted here.
+    /// Limits on how fast the replica count may change. The fields, bounds and defaults are those of a
+    /// HorizontalPodAutoscaler (autoscaling/v2), so you can copy this section from one. Unlike there, a fraction must
+    /// be written in quotes, such as "0.05".
     ///
     /// Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling
-    /// down: only after the metrics have asked for it for 300 seconds.
+    /// down: only after the metrics have recommended fewer replicas for 300 seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior: Option<Behavior>,
 
-    /// A waiting time after each change of the replicas. Default: none.
+    /// How long to wait after each change of the replica count. Default: no cooldown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cooldown: Option<Cooldown>,
 
-    /// A minimum number of replicas that applies when no metric could be read for some time. Default: none, so the
-    /// replicas are held.
+    /// A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the
+    /// target keeps its current replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<Fallback>,
 
-    /// For a StatefulSet whose pods are members of a cluster, such as brokers. The operator then changes the cluster by
-    /// one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster
-    /// before the next pod is added. Default: none, so the replicas are changed at once.
+    /// Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member
+    /// leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added.
+    /// Default: none, so the replica count is changed in one step.
     ///
-    /// An edit of this field takes back a leave or join that is under way, if that is still possible.
+    /// Editing this field aborts a leave or join that is in progress, if that is still possible.
     ///
     /// Example: `{profileName: vernemq}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
 }
 
-/// How members of a cluster leave and join.
+/// Settings for scaling a clustered application by one member at a time.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Membership {
@@ -211,7 +212,7 @@ pub struct Membership {
     pub profile_name: String,
 }
 
-/// Names the workload to scale.
+/// A reference to the workload to scale.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -243,13 +244,13 @@ pub struct ScaleTargetRef {
 }
 
 impl ScaleTargetRef {
-    /// The API group, empty for the core group, and the version.
+    /// Returns the API group (empty for the core group) and the version.
     pub fn group_version(&self) -> (&str, &str) {
         split_api_version(&self.api_version)
     }
 }
 
-/// The API group of an `apiVersion`, empty for the core group, and the version.
+/// Splits an `apiVersion` into the API group (empty for the core group) and the version.
 pub fn split_api_version(api_version: &str) -> (&str, &str) {
     api_version.split_once('/').unwrap_or(("", api_version))
 }
@@ -257,39 +258,39 @@ pub fn split_api_version(api_version: &str) -> (&str, &str) {
 /// What the operator does with its decisions.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Mode {
-    /// Decide, and scale the target.
+    /// The operator scales the target.
     #[default]
     Active,
-    /// Decide and report; write nothing to the target.
+    /// The operator reports the desired replicas, but never writes to the target.
     DryRun,
-    /// Neither measure nor decide.
+    /// The operator reads no metrics and makes no decisions.
     Paused,
 }
 
-/// A waiting time after each change of the replicas, in addition to the behavior.
+/// How long to wait after each change of the replica count. The limits in spec.behavior apply as well.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Cooldown {
-    /// After a scale up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Changes by hand
-    /// count too.
+    /// After a scale-up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Manual
+    /// scaling also starts the cooldown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_up_seconds: Option<i32>,
 
-    /// After any change of the replicas, the target does not scale down for this many seconds: 0 to 86400, default 0. Changes
-    /// by hand count too.
+    /// After any change of the replica count, the target does not scale down for this many seconds: 0 to 86400, default
+    /// 0. Manual scaling also starts the cooldown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_down_seconds: Option<i32>,
 
-    /// Only with minReplicas 0: the last replica goes when there has been no work for this many seconds: 0 to 86400.
-    /// Default: 300, or the stabilization window for scaling down if that is longer.
+    /// Seconds without work before the target is scaled to zero: 0 to 86400. Applies only with minReplicas 0. Default:
+    /// 300, or the scale-down stabilization window if that is longer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_to_zero_seconds: Option<i32>,
 }
 
-/// A minimum number of replicas for the time when the metrics fail. It can only scale the target up.
+/// A minimum number of replicas that applies while no metric can be read. It can only scale the target up.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Fallback {
@@ -297,7 +298,7 @@ pub struct Fallback {
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub after_seconds: i32,
 
-    /// The lowest number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps
+    /// The minimum number of replicas while the fallback applies: 1 to maxReplicas. A target with more replicas keeps
     /// them.
     #[schemars(range(min = 1, max = i32::MAX))]
     pub min_replicas: i32,

@@ -1,7 +1,7 @@
-//! `behavior`, in the shape and bounds of `autoscaling/v2`
+//! The `spec.behavior` types, with the fields and bounds of `autoscaling/v2`
 //! (`pkg/apis/autoscaling/validation/validation.go`, `pkg/apis/autoscaling/v2/defaults.go`).
 //!
-//! One difference is forced by the schema language: an unquoted fraction (`tolerance: 0.05`) is refused.
+//! Unlike in an HPA, an unquoted fraction (`tolerance: 0.05`) is rejected, because a CRD schema cannot allow it.
 
 #![expect(
     unreachable_pub,
@@ -16,7 +16,7 @@ use crate::IntOrQuantity;
 use crate::limits::{MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_WINDOW_SECONDS};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 
-/// How the replicas may change, per direction.
+/// Limits on how fast the replica count may change, for each direction.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Behavior {
@@ -30,18 +30,18 @@ pub struct Behavior {
     pub scale_down: Option<ScalingRules>,
 }
 
-/// Rules of one direction.
+/// The scaling rules for one direction.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ScalingRules {
-    /// How long a recommendation counts, in seconds: 0 to 3600. A recommendation is the number of replicas that the
-    /// metrics asked for at one evaluation. The target scales up only to the lowest recommendation
-    /// in this window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown.
+    /// Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas
+    /// that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this
+    /// window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_WINDOW_SECONDS))]
     pub stabilization_window_seconds: Option<i32>,
 
-    /// Which policy counts if there are several. Default Max.
+    /// Which policy applies if there are several. Default Max.
     ///
     /// Max: the policy that allows the largest change.
     ///
@@ -52,8 +52,8 @@ pub struct ScalingRules {
     #[schemars(with = "SelectPolicy")]
     pub select_policy: Option<SelectPolicy>,
 
-    /// How much the replicas may change within a period: 1 to 16 policies. Without this field, the default of scaleUp
-    /// or scaleDown applies.
+    /// Limits on how much the replica count may change within a period: 1 to 16 policies. If this field is omitted, the
+    /// default policies for this direction apply.
     ///
     /// Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,18 +62,19 @@ pub struct ScalingRules {
         .message("policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"))]
     pub policies: Option<Vec<ScalingPolicy>>,
 
-    /// How far a metric may be from its target value without a change in this direction, as a fraction of that value. A
-    /// quantity of 0 or above: 0.1 is 10 percent. Quote fractions: "0.05", or write 50m. Default 0.1.
+    /// How far a metric may deviate from its target value before the workload scales in this direction, as a fraction
+    /// of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: "0.05", or write 50m. Default 0.1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(NOT_NEGATIVE_RULE).message(NOT_NEGATIVE_MESSAGE))]
     pub tolerance: Option<IntOrQuantity>,
 }
 
-/// One policy: at most so many pods, or so many percent, within a period.
+/// A limit on the change within a period, in pods or in percent.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ScalingPolicy {
-    /// What value means: a number of pods (Pods), or a percentage of the replicas at the start of the period (Percent).
+    /// The unit of the value field. Pods means a number of pods. Percent means a percentage of the replicas at the
+    /// start of the period.
     pub r#type: PolicyType,
 
     /// The largest change within the period, in pods or percent: at least 1.
@@ -85,23 +86,23 @@ pub struct ScalingPolicy {
     pub period_seconds: i32,
 }
 
-/// What a policy counts.
+/// The unit of a scaling policy's value.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PolicyType {
-    /// Replicas.
+    /// A number of replicas.
     Pods,
-    /// Percent of the replicas at the start of the period.
+    /// A percentage of the replicas at the start of the period.
     Percent,
 }
 
-/// Which policy of several counts.
+/// The choice between several scaling policies.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum SelectPolicy {
-    /// The one that allows the most change.
+    /// The policy that allows the largest change.
     #[default]
     Max,
-    /// The one that allows the least change.
+    /// The policy that allows the smallest change.
     Min,
-    /// No change in this direction.
+    /// No scaling in this direction.
     Disabled,
 }

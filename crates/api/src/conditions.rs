@@ -1,8 +1,7 @@
-//! The conditions of a `MetricAutoscaler`: types, statuses, and how one is set.
+//! The status conditions of a `MetricAutoscaler`, and the function that sets them.
 //!
-//! The reasons stand in [`reason`], the one table of them, from which the constants, the reference documentation and the
-//! check in [`set_condition`] come. Types and reasons are the HPA's where it has a fitting one
-//! (`pkg/controller/podautoscaler/horizontal.go`).
+//! [`reason`] has the table of all reasons. Where the HPA has a condition type or a reason with the same meaning, its
+//! name is reused (`pkg/controller/podautoscaler/horizontal.go`).
 
 pub mod reason;
 
@@ -13,29 +12,28 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use crate::status::MAX_CONDITION_MESSAGE;
 
-/// One aspect of the state. The order is that of the status.
+/// The type of a status condition. The variants are in the order in which the status lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConditionType {
-    /// The spec is valid, the target is found and ours alone, and some metric can be read. Good when True: what `kubectl
-    /// wait`, Argo CD and Flux look for.
+    /// The spec is valid, the target exists, no other autoscaler scales it, and at least one metric can be read.
+    /// Normally True. `kubectl wait`, Argo CD and Flux check this condition.
     Ready,
-    /// Metrics are turned into a number of replicas. Good when True.
+    /// The operator computes the replica count from the metrics. Normally True.
     ScalingActive,
-    /// The target's replicas can be read and written. Good when True.
+    /// The operator can read and write the target's replicas. Normally True.
     AbleToScale,
-    /// A bound, a policy or a lock keeps the replicas from what the metrics ask for. Good when False, though True is often
-    /// no fault.
+    /// The replica count differs from what the metrics recommend, for example because of a bound, a policy or a data
+    /// check. Normally False, but True is often not a fault.
     ScalingLimited,
-    /// Every member of the cluster that the target is answers, and all are of one mind. Good when True. Only with
+    /// Every cluster member responds, and all report the same member list. Normally True. Set only with
     /// `spec.membership`.
     MembershipHealthy,
-    /// No member is on its way in or out. Good when True, though False is what a change of size looks like. Only with
-    /// `spec.membership`.
+    /// No member is joining or leaving. Normally True, and False during scaling. Set only with `spec.membership`.
     MembershipStable,
 }
 
 impl ConditionType {
-    /// All of them, in the order of the status.
+    /// All condition types, in the order in which the status lists them.
     pub const ALL: [Self; 6] = [
         Self::Ready,
         Self::ScalingActive,
@@ -45,7 +43,7 @@ impl ConditionType {
         Self::MembershipStable,
     ];
 
-    /// Those of every autoscaler, with or without `spec.membership`.
+    /// The condition types that every autoscaler has, with or without `spec.membership`.
     pub const OF_ALL: [Self; 4] = [
         Self::Ready,
         Self::ScalingActive,
@@ -53,7 +51,7 @@ impl ConditionType {
         Self::ScalingLimited,
     ];
 
-    /// The `type` of the condition.
+    /// Returns the value of the condition's `type` field.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ready => "Ready",
@@ -65,7 +63,7 @@ impl ConditionType {
         }
     }
 
-    /// What the condition is about, in one sentence.
+    /// Returns the description of the condition for the reference documentation.
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Ready => {
@@ -74,18 +72,18 @@ impl ConditionType {
             Self::ScalingActive => "The operator computes the number of replicas from the metrics.",
             Self::AbleToScale => "The operator can read and write the replicas of the target.",
             Self::ScalingLimited => {
-                "Something other than a normal stabilization window keeps the replicas from what the metrics ask for. This is often no fault."
+                "The replica count differs from what the metrics recommend, and a normal stabilization window is not the cause. This is often not a fault."
             }
             Self::MembershipHealthy => {
-                "With `spec.membership`: every member answers, and lists exactly the members that have pods."
+                "With `spec.membership`: every member responds, and lists exactly the members that have pods."
             }
             Self::MembershipStable => {
-                "With `spec.membership`: no member is leaving or joining. It is False during every scale up and scale down."
+                "With `spec.membership`: no member is leaving or joining. It is False during every scale-up and scale-down."
             }
         }
     }
 
-    /// The status when all is well.
+    /// Returns the status that the condition has on a healthy autoscaler.
     pub const fn good(self) -> Status {
         match self {
             Self::Ready
@@ -98,19 +96,19 @@ impl ConditionType {
     }
 }
 
-/// Whether a condition holds.
+/// The status of a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Status {
-    /// It holds.
+    /// The condition holds.
     True,
-    /// It does not.
+    /// The condition does not hold.
     False,
-    /// It is not known.
+    /// The operator does not know whether the condition holds.
     Unknown,
 }
 
 impl Status {
-    /// The `status` of the condition.
+    /// Returns the value of the condition's `status` field.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::True => "True",
@@ -120,25 +118,25 @@ impl Status {
     }
 }
 
-/// A condition as found now; [`set_condition`] adds since when.
+/// A newly evaluated condition. [`set_condition`] adds its `lastTransitionTime`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verdict {
-    /// Which condition.
+    /// The type of the condition.
     pub condition: ConditionType,
-    /// Whether it holds.
+    /// The status of the condition.
     pub status: Status,
-    /// Why, one of the constants of [`reason`].
+    /// One of the constants in [`reason`].
     pub reason: &'static str,
-    /// The reason with its numbers.
+    /// The human-readable explanation.
     pub message: String,
-    /// Generation of the spec that was judged.
+    /// The generation of the spec that was evaluated.
     pub observed_generation: Option<i64>,
 }
 
-/// Writes a verdict into the list: in the place of the last one of its type, in the order of [`ConditionType`].
+/// Adds or replaces a condition, and keeps the list in the order of [`ConditionType`].
 ///
-/// `lastTransitionTime` moves only when the status changes, not the reason, and has whole seconds like the server's
-/// copy, so that memory and what comes back compare equal.
+/// `lastTransitionTime` changes only when the status changes, not when only the reason does. The time is cut to whole
+/// seconds, so that the operator's copy equals the one that the API server returns.
 pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Timestamp) {
     debug_assert!(
         reason::is_documented(verdict.condition, verdict.status, verdict.reason),
@@ -175,7 +173,7 @@ pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Tim
     conditions.insert(place, condition);
 }
 
-/// The reason that stands for a reading which is not Fresh.
+/// Returns the condition reason for a reading, or `None` if the reading is fresh.
 pub const fn reason_of_reading(reading: &Reading) -> Option<&'static str> {
     match reading {
         Reading::Fresh { .. } => None,
@@ -192,7 +190,7 @@ pub const fn reason_of_reading(reading: &Reading) -> Option<&'static str> {
     }
 }
 
-/// The reason that stands for a query without a usable answer.
+/// Returns the condition reason for a failed query.
 pub const fn reason_of_failure(class: FailureClass) -> &'static str {
     match class {
         FailureClass::SourceNotConfigured => reason::SOURCE_NOT_CONFIGURED,
@@ -212,7 +210,7 @@ pub const fn reason_of_failure(class: FailureClass) -> &'static str {
     }
 }
 
-/// A text of at most so many characters, cut with an ellipsis.
+/// Truncates `text` to at most `limit` characters. A truncated text ends with an ellipsis.
 pub fn clip(text: String, limit: usize) -> String {
     if text.chars().count() <= limit {
         return text;
@@ -222,7 +220,7 @@ pub fn clip(text: String, limit: usize) -> String {
     clipped
 }
 
-/// Whether a reason of `MembershipStable` says that an operation waits for something that does not end by itself, as a rule.
+/// Returns whether a `MembershipStable` reason means that an operation is blocked and usually needs the user's help.
 pub fn needs_attention(reason: &str) -> bool {
     [
         reason::SHRINK_HELD,

@@ -1,7 +1,7 @@
-//! From a spec to the core's policy, with the defaults of `behavior` filled in.
+//! Converts a spec to the core's `Policy`, and fills in the defaults of `behavior`.
 //!
-//! The API server has checked all of this already, by the schema. It is checked once more because the schema installed
-//! may be older than this code: what slipped past is an error that names the field, never a panic (R23).
+//! The API server has already validated the spec. It is validated again here because the installed CRD may be older
+//! than this code. An invalid value gives an error that names the field, never a panic (R23).
 
 mod hpa;
 mod metrics;
@@ -19,14 +19,15 @@ use crate::{
     v1beta1,
 };
 
-/// Default of `cooldown.scaleToZeroSeconds`, unless the window is longer: for so long an HPA keeps its last replica.
-const SLEEPS_AFTER: i32 = 300;
+/// The default of `cooldown.scaleToZeroSeconds`, unless the scale-down window is longer. An HPA keeps its last replica
+/// for the same time.
+const DEFAULT_SCALE_TO_ZERO_SECONDS: i32 = 300;
 
-/// The policy of a spec of `v1alpha1`. `look_back` tells how far a metric's query looks back: that needs a parser of PromQL, which
-/// this crate is not.
+/// Converts a `v1alpha1` spec to a policy. `look_back` returns the lookback of a metric's query; the caller supplies it
+/// because this crate has no PromQL parser.
 pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&Metric) -> Seconds) -> Result<Policy, SpecError> {
     in_range("spec.minReplicas", spec.min_replicas, 1, i32::MAX)?;
-    within("spec.metrics", spec.metrics.len(), MAX_METRICS, "metrics")?;
+    check_count("spec.metrics", spec.metrics.len(), MAX_METRICS, "metrics")?;
     let look_back_of = |name: &str| {
         let metric = spec.metrics.iter().find(|metric| metric.name == name);
         metric.map_or(Seconds::ZERO, &look_back)
@@ -34,7 +35,7 @@ pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&Metric) -> Second
     v1beta1::policy(&spec.clone().into(), look_back_of)
 }
 
-/// The policy of a spec of either version.
+/// Converts a spec of either API version to a policy.
 pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
     let behavior = spec.behavior.clone().unwrap_or_default();
     membership(spec)?;
@@ -58,7 +59,8 @@ pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Second
     })
 }
 
-/// Only the pods of a `StatefulSet` have an order.
+/// Validates `spec.membership`. Membership needs a `minReplicas` of at least 1. The target must be a `StatefulSet`,
+/// because no other workload has ordered pods.
 fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     let target = &spec.scale_target_ref;
     if spec.membership.is_none() {
@@ -67,11 +69,14 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     if spec.min_replicas == 0 {
         return Err(SpecError::new(
             "spec.minReplicas",
-            "must be at least 1 with membership: the last member stays",
+            "must be at least 1 with membership: the last member cannot leave",
         ));
     }
     if target.group_version().0 != "apps" || target.kind != "StatefulSet" {
-        return Err(SpecError::new("spec.membership", "is only for a StatefulSet"));
+        return Err(SpecError::new(
+            "spec.membership",
+            "can be used only if the target is a StatefulSet",
+        ));
     }
     Ok(())
 }
@@ -90,7 +95,7 @@ fn bounds(spec: &v1beta1::Spec) -> Result<Bounds, SpecError> {
             .unwrap_or_default();
         let after = seconds(
             path,
-            given.unwrap_or(window.clamp(SLEEPS_AFTER, MAX_WINDOW_SECONDS)),
+            given.unwrap_or(window.clamp(DEFAULT_SCALE_TO_ZERO_SECONDS, MAX_WINDOW_SECONDS)),
             0,
             MAX_DAY_SECONDS,
         )?;
@@ -100,7 +105,7 @@ fn bounds(spec: &v1beta1::Spec) -> Result<Bounds, SpecError> {
     Bounds::new(min, max).map_err(|error| SpecError::new("spec.minReplicas", error.to_string()))
 }
 
-/// Missing parts of what is given are the defaults of the direction (`copyHPAScalingRules`).
+/// Converts the rules of one direction. Omitted fields get the defaults, as in the HPA's `copyHPAScalingRules`.
 fn rules(
     path: &str,
     given: Option<ScalingRules>,
@@ -136,7 +141,7 @@ fn rules(
 }
 
 fn rate_policies(path: &str, policies: &[ScalingPolicy]) -> Result<Vec<RatePolicy>, SpecError> {
-    within(path, policies.len(), MAX_POLICIES, "policies")?;
+    check_count(path, policies.len(), MAX_POLICIES, "policies")?;
     let convert = |(index, policy): (usize, &ScalingPolicy)| {
         let path = format!("{path}[{index}]");
         let ScalingPolicy {
@@ -206,7 +211,7 @@ fn in_range(path: &str, given: i32, min: i32, max: i32) -> Result<u32, SpecError
     }
 }
 
-fn within(path: &str, length: usize, max: usize, what: impl Display) -> Result<(), SpecError> {
+fn check_count(path: &str, length: usize, max: usize, what: impl Display) -> Result<(), SpecError> {
     if (1..=max).contains(&length) {
         return Ok(());
     }

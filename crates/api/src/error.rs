@@ -1,17 +1,17 @@
-//! What is wrong with a spec, and where.
+//! The error type for an invalid field of a spec.
 
-/// A field that cannot be used. The text is for the user: it becomes the message of `Ready=False/InvalidSpec`.
+/// The error for an invalid field. Users see its text in the `Ready` condition, with the reason `InvalidSpec`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{path}: {message}")]
 pub struct SpecError {
-    /// The field, such as `spec.metrics[1].target.value`.
+    /// The field's path, such as `spec.metrics[1].target.value`.
     pub path: String,
-    /// What is wrong with it.
+    /// The description of the problem.
     pub message: String,
 }
 
 impl SpecError {
-    /// An error at a field.
+    /// Creates an error for the field at `path`.
     pub fn new(path: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             path: path.into(),

@@ -1,18 +1,20 @@
-//! The custom resources that users and admins write, and the words that the operator answers with.
+//! The project's custom resources, and the conditions and reasons that the operator reports.
 //!
-//! - [`v1beta1`]: the autoscaler as people write it, with the metrics of a `HorizontalPodAutoscaler`.
+//! - [`v1beta1`]: the autoscaler version that users write. It also accepts the metrics of a `HorizontalPodAutoscaler`.
 //!   [`v1beta1::Spec`] has all its fields.
-//! - [`MetricAutoscaler`]: the same in `v1alpha1`, with PromQL queries alone; its doc comments are the text of `kubectl explain`.
-//! - [`annotations`]: what people write on it besides.
-//! - [`MembershipProfile`]: how one kind of clustered system lets members go and takes them in.
-//! - [`conditions`]: every condition type and reason, with what it means and what to do.
-//! - [`parse()`]: from an object off the wire to the resource, one bad object at a time.
-//! - [`convert`]: from what was written to the core's policy, or an error that names the field.
-//! - [`schema`]: the `CustomResourceDefinition`s exactly as they are installed.
+//! - [`MetricAutoscaler`]: the `v1alpha1` autoscaler, which has only PromQL metrics. Its doc comments are the text of
+//!   `kubectl explain`.
+//! - [`annotations`]: the annotations that users can set on an autoscaler.
+//! - [`MembershipProfile`]: the description of how members leave and join one kind of clustered application.
+//! - [`conditions`]: every condition type and reason, with its meaning and the action to take.
+//! - [`parse()`]: parses an untyped object, so that one invalid object does not affect the others.
+//! - [`convert`]: converts a spec to the core's policy, or returns an error that names the invalid field.
+//! - [`schema`]: the CRDs exactly as they are installed.
 //!
-//! An optional field is an `Option` with `skip_serializing_if`, and [`convert`] checks each bound again.
+//! Every optional field is an `Option` with `skip_serializing_if`. [`convert`] checks the bounds of each field again,
+//! in case the installed CRD is older.
 //!
-//! Nothing here talks to a cluster.
+//! This crate does no I/O.
 
 pub mod annotations;
 pub mod autoscaler;
@@ -39,9 +41,9 @@ pub use profile::{MembershipProfile, MembershipProfileSpec, MembershipProfileSta
 pub use quantity::IntOrQuantity;
 pub use status::{MembershipStatus, MetricAutoscalerStatus, MetricStatus, OperationStatus};
 
-/// The API group of every resource of ours.
+/// The API group of all the project's resources.
 pub const GROUP: &str = "metricautoscaler.dev";
-/// The version in which objects are stored. People write [`v1beta1`].
+/// The API version in which objects are stored. Users write their manifests in [`v1beta1`].
 pub const VERSION: &str = "v1alpha1";
 /// The kind of the autoscaler.
 pub const KIND: &str = "MetricAutoscaler";

@@ -1,56 +1,56 @@
-//! Every bound of the spec, once: the schema enforces it at the API server, and [`convert`](crate::convert) again, for an
-//! older schema may have let something pass.
+//! The bounds of all spec fields. The API server enforces them through the CRD. [`convert`](crate::convert) checks them
+//! again, because an older CRD may have accepted an invalid value.
 
-/// Most metrics of one autoscaler.
+/// The maximum number of metrics in one autoscaler.
 pub const MAX_METRICS: usize = 8;
-/// Longest name of a metric: a DNS label.
+/// The maximum length of a metric name, which is a DNS label.
 pub const MAX_METRIC_NAME: usize = 63;
-/// Longest query in characters; longer ones could exhaust the stack of a parser (R5a).
+/// The maximum length of a query in characters. A longer query could overflow the parser's stack (R5a).
 pub const MAX_QUERY: usize = 4096;
-/// Longest name of a Prometheus label.
+/// The maximum length of a Prometheus label name.
 pub const MAX_LABEL_NAME: usize = 128;
-/// Longest value of one.
+/// The maximum length of a Prometheus label value.
 pub const MAX_LABEL_VALUE: usize = 1024;
-/// Most rate policies in one direction.
+/// The maximum number of scaling policies in one direction.
 pub const MAX_POLICIES: usize = 16;
-/// Most entries of each part of the selector of a metric.
+/// The maximum number of entries in each part of a metric's selector.
 pub const MAX_SELECTOR_ENTRIES: usize = 16;
-/// Longest quantity in characters.
+/// The maximum length of a quantity in characters.
 pub const MAX_QUANTITY: usize = 32;
 
-/// Longest interval: an hour.
+/// The maximum evaluation interval: one hour.
 pub const MAX_INTERVAL_SECONDS: i32 = 3600;
-/// Longest stabilization window, as in `autoscaling/v2`.
+/// The maximum stabilization window, as in `autoscaling/v2`.
 pub const MAX_WINDOW_SECONDS: i32 = 3600;
-/// Longest period of a rate policy, as in `autoscaling/v2`.
+/// The maximum period of a scaling policy, as in `autoscaling/v2`.
 pub const MAX_PERIOD_SECONDS: i32 = 1800;
-/// Longest cooldown, fallback delay, sample age and look-back: a day.
+/// The maximum cooldown, fallback delay, sample age and lookback: one day.
 pub const MAX_DAY_SECONDS: i32 = 86_400;
 
-/// Longest `apiVersion`: a group of 253 characters, a slash, a version of 63.
+/// The maximum length of an `apiVersion`: a group of 253 characters, a slash, and a version of 63.
 pub const MAX_API_VERSION: usize = 317;
-/// Longest kind.
+/// The maximum length of a `kind`.
 pub const MAX_KIND: usize = 63;
-/// Longest name of an object.
+/// The maximum length of an object name.
 pub const MAX_OBJECT_NAME: usize = 253;
 
-/// Longest template of a profile in characters: a name, a path, a body.
+/// The maximum length of a profile's template (a name, a path or a body) in characters.
 pub const MAX_TEMPLATE: usize = 1024;
-/// Most members that are remembered as forgotten.
+/// The maximum number of forgotten members that the status records.
 pub const MAX_FORGOTTEN: usize = 32;
-/// Longest expression of a profile in characters.
+/// The maximum length of a profile's CEL expression in characters.
 pub const MAX_EXPRESSION: usize = 512;
-/// Most parts of a query of a profile.
+/// The maximum number of URL query parameters in a profile's request.
 pub const MAX_QUERY_PARTS: usize = 16;
-/// Most gates, and most steps, of a profile.
+/// The maximum number of gates in a profile. The same limit applies to its drain steps.
 pub const MAX_STEPS: usize = 8;
-/// Most sizes that a profile lists.
+/// The maximum number of allowed member counts that a profile can list.
 pub const MAX_ALLOWED_SIZES: usize = 32;
-/// Longest name of a credential.
+/// The maximum length of a credential's name.
 pub const MAX_CREDENTIAL_NAME: usize = 63;
-/// Longest name of the header that carries it.
+/// The maximum length of the name of the HTTP header that carries a credential.
 pub const MAX_HEADER_NAME: usize = 64;
-/// How long the reply to an act is waited for at most: VerneMQ's own HTTP server waits no longer.
+/// The maximum timeout of a request that changes a member. VerneMQ's own HTTP server has the same limit.
 pub const MAX_ACT_SECONDS: i32 = 60;
-/// Longest name of a source of queries: a DNS label.
+/// The maximum length of a Prometheus source's name, which is a DNS label.
 pub const MAX_SOURCE_NAME: usize = 63;

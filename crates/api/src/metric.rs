@@ -1,4 +1,4 @@
-//! One metric of a `MetricAutoscaler`: where its number comes from and what it is compared with.
+//! One metric of a `v1alpha1` `MetricAutoscaler`: its query and its target value.
 
 #![expect(
     unreachable_pub,
@@ -14,12 +14,12 @@ use crate::IntOrQuantity;
 use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_QUERY};
 use crate::quantity::{POSITIVE_MESSAGE, POSITIVE_RULE};
 
-/// One metric: a source, and a target to keep it at.
+/// A metric to scale on: its source and its target value.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.prometheus)").message("a metric needs a source: set prometheus.query"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)")
-    .message("with perPod, set target.averageValue: what each pod should carry"))]
+    .message("with perPod, set target.averageValue: the target value for each pod"))]
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
     /// label of at most 63 characters, such as publish-rate.
@@ -28,19 +28,19 @@ pub struct Metric {
         .message("name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"))]
     pub name: String,
 
-    /// The PromQL query that gives the number. A metric without it is refused.
+    /// The PromQL query that returns the metric's value. Required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prometheus: Option<PrometheusQuery>,
 
-    /// What the number is compared with. Set exactly one of value and averageValue.
+    /// The target value of the metric. Set exactly one of value and averageValue.
     pub target: MetricTarget,
 
-    /// What it means when the query answers with no series at all. Default Hold.
+    /// How to treat a query result with no series. Default Hold.
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. The operator believes this only if Prometheus has answered and scraped targets (it has
-    /// an up series) for one look-back of the query: see lookBackSeconds. It does not believe it while a scrape target that had the
+    /// Zero: there is no load. This applies only if Prometheus has been responding, and has had an up series, for the
+    /// query's whole lookback (see lookBackSeconds). It does not apply while a scrape target that supplied the query's
     /// series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops
     /// looks like no load.
     ///
@@ -49,34 +49,33 @@ pub struct Metric {
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
-    /// What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is
-    /// always work: it blocks scaling down, and keeps the last replica.
+    /// How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as
+    /// load: it blocks scaling down, and keeps the last replica.
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh
-    /// series behind every selector are enough.
+    /// Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector
+    /// of the query has fresh series, no up series is needed.
     #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
 }
 
-/// A PromQL query that answers with one number, or with one for each pod.
+/// A PromQL query that returns one number, or one number for each pod.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PrometheusQuery {
-    /// The query, 1 to 4096 characters and at most 4096 bytes. The answer
-    /// must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or
-    /// set perPod. A counter needs a rate. Its range must hold at least four scrapes: `[5m]` if Prometheus scrapes once
-    /// a minute.
+    /// The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series.
+    /// If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose
+    /// range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
     ///
     /// Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
     #[schemars(length(min = 1, max = MAX_QUERY))]
     pub query: String,
 
-    /// The highest allowed age of the newest sample behind the query, in seconds: 1 to 86400. The operator checks it
-    /// before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A
-    /// few scrape intervals are a good choice. Default: the look-back of the query (see lookBackSeconds).
+    /// The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before
+    /// it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few
+    /// scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
@@ -88,12 +87,12 @@ pub struct PrometheusQuery {
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub look_back_seconds: Option<i32>,
 
-    /// Set this if the query answers with one series for each pod. Two labels of the series name the pod. Without
-    /// perPod, the answer must be one number.
+    /// Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without
+    /// perPod, the result must be one number.
     ///
-    /// Pods of other workloads do not count. For a pod that has not started or has no series, the operator assumes the
-    /// value that makes the change smaller. Before a scale down, a pod that is younger than the range of the
-    /// query counts as exactly at averageValue.
+    /// Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the
+    /// value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range
+    /// of the query counts as if its value were exactly averageValue.
     ///
     /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -101,7 +100,7 @@ pub struct PrometheusQuery {
     pub per_pod: Option<PerPod>,
 }
 
-/// Which labels tell whose series it is.
+/// The labels that identify the pod of a series.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct PerPod {
@@ -111,41 +110,41 @@ pub struct PerPod {
     #[x_kube(validation = Rule::new(LABEL_RULE).message(LABEL_MESSAGE))]
     pub pod_label: Option<String>,
 
-    /// Label with the namespace of the pod. It is needed because the pods of a StatefulSet have the same names in every
-    /// namespace. Default: namespace.
+    /// Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods
+    /// with the same name. Default: namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_LABEL_NAME))]
     #[x_kube(validation = Rule::new(LABEL_RULE).message(LABEL_MESSAGE))]
     pub namespace_label: Option<String>,
 }
 
-/// What the API server demands of the name of a label.
+/// The CEL rule that validates a label name.
 const LABEL_RULE: &str = r"self.matches('^[^\\x00-\\x20\\x7f]+$')";
-/// What it says otherwise.
+/// The API server's message when `LABEL_RULE` fails.
 const LABEL_MESSAGE: &str =
     "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces";
 
 impl PerPod {
-    /// The label with the pod's name.
+    /// Returns the label that holds the pod's name.
     pub fn pod_label(&self) -> &str {
         self.pod_label.as_deref().unwrap_or("pod")
     }
 
-    /// The label with its namespace.
+    /// Returns the label that holds the pod's namespace.
     pub fn namespace_label(&self) -> &str {
         self.namespace_label.as_deref().unwrap_or("namespace")
     }
 }
 
 impl PrometheusQuery {
-    /// The oldest age at which the newest sample may back a change of size: as given, else as far as the query looks back.
+    /// Returns the maximum age of the newest sample: `maxSampleAgeSeconds` if it is set, otherwise `look_back`.
     pub fn max_sample_age(&self, look_back: Seconds) -> Seconds {
         self.max_sample_age_seconds
             .and_then(|given| u32::try_from(given).ok())
             .map_or(look_back, Seconds::new)
     }
 
-    /// The look-back that the user gives, in place of the one read from the query.
+    /// Returns `lookBackSeconds`, which overrides the lookback derived from the query.
     pub fn look_back(&self) -> Option<Seconds> {
         self.look_back_seconds
             .and_then(|given| u32::try_from(given).ok())
@@ -153,24 +152,25 @@ impl PrometheusQuery {
     }
 }
 
-/// What a metric is compared with: exactly one of value and averageValue.
+/// The target value of a metric. Set exactly one of value and averageValue.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.value) != has(self.averageValue)")
-    .message("set exactly one of value (the query's answer itself) and averageValue (the answer divided by the replicas)"))]
+    .message("set exactly one of value (the query's result itself) and averageValue (the result divided by the replicas)"))]
 pub struct MetricTarget {
-    /// Keeps the answer of the query itself at this amount: the replicas change with the ratio of the answer to this
-    /// amount. Use it for answers that fall when there are more replicas, such as a latency or a utilization. A total,
-    /// such as the length of a queue, needs averageValue. With value, the replicas would multiply up to maxReplicas.
+    /// The target value for the query's result itself: the replica count is multiplied by result / value. Use it for
+    /// results that fall when there are more replicas, such as a latency or a utilization. Use averageValue for a
+    /// total, such as the length of a queue. Otherwise the replica count would keep growing until it reaches
+    /// maxReplicas.
     ///
     /// A quantity above 0: 20, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(POSITIVE_RULE).message(POSITIVE_MESSAGE))]
     pub value: Option<IntOrQuantity>,
 
-    /// Keeps the answer divided by the number of replicas at this amount: replicas = answer / averageValue, rounded up.
-    /// Use it for totals, such as the requests per second of the whole workload or the length of a queue. With prometheus.perPod, the operator
-    /// keeps the average of the pods at this amount.
+    /// The target value for the query's result divided by the number of replicas: replicas = result / averageValue,
+    /// rounded up. Use it for totals, such as the requests per second of the whole workload or the length of a queue.
+    /// With prometheus.perPod, it is the target value for the average of the pods.
     ///
     /// A quantity above 0: 100, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -178,24 +178,24 @@ pub struct MetricTarget {
     pub average_value: Option<IntOrQuantity>,
 }
 
-/// What an empty answer means.
+/// How to treat an empty query result.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum WhenMissing {
-    /// Nothing is known: do not scale down.
+    /// The load is unknown, so the target does not scale down.
     #[default]
     Hold,
-    /// No load.
+    /// There is no load.
     Zero,
-    /// The metric does not take part.
+    /// The decision is made without this metric.
     Ignore,
 }
 
-/// What NaN or -Inf means.
+/// How to treat a result of NaN or -Inf.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum WhenNan {
-    /// Nothing is known: do not scale down.
+    /// The load is unknown, so the target does not scale down.
     #[default]
     Hold,
-    /// No load.
+    /// There is no load.
     Zero,
 }

@@ -1,10 +1,10 @@
-//! From an object as the API server sent it to what is wanted and what is remembered, leniently: one bad object must never stop
-//! the others, so a watch takes objects untyped and parses each by itself (R23).
+//! Parses the spec and status of an untyped autoscaler object. The watch receives untyped objects and parses each
+//! separately, so that one invalid object cannot stop the others (R23).
 //!
-//! - A metric of a kind that this version does not know is kept, with nothing but its name.
-//! - Everything else of a spec that does not parse is an error that names the field.
-//! - A status is read whatever is wrong with the spec, field by field: what does not parse is left out and reported, and the
-//!   others are kept, above all an operation on a member that is under way (M9).
+//! - A metric of a kind that this version does not know is kept, with only its name.
+//! - Any other invalid part of a spec gives an error that names the invalid field.
+//! - The status is parsed field by field, even if the spec is invalid. An invalid field is dropped and reported. The
+//!   other fields are kept. This matters most for a membership operation in progress (M9).
 
 use kube::core::DynamicObject;
 use serde::de::DeserializeOwned;
@@ -12,16 +12,17 @@ use serde_json::{Map, Value, json};
 
 use crate::{MetricAutoscalerSpec, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef, SpecError};
 
-/// One object, as far as it can be read.
+/// The parts of an autoscaler object that could be parsed.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Parsed<Spec = MetricAutoscalerSpec> {
-    /// What is wanted, or what is wrong with it.
+    /// The spec, or the error that names its invalid field.
     pub spec: Result<Spec, SpecError>,
-    /// What is to be scaled, even where the rest of the spec cannot be read.
+    /// The `scaleTargetRef`, which is available even if the rest of the spec is invalid.
     pub reference: Option<ScaleTargetRef>,
-    /// What is remembered.
+    /// The status, without its invalid fields.
     pub status: Option<MetricAutoscalerStatus>,
-    /// Why something of the status was left out: what it remembered is lost, so history is uncertain (R16).
+    /// The error for the first invalid status field. That field's data is lost, so the operator cannot trust the stored
+    /// history (R16).
     pub status_error: Option<SpecError>,
 }
 
@@ -30,7 +31,7 @@ pub fn parse(object: &DynamicObject) -> Parsed {
     parse_as(object, &["prometheus"])
 }
 
-/// Parses one object of a version whose metrics have these sources.
+/// Parses an object of any version. `sources` lists the metric source fields that the version knows.
 pub(crate) fn parse_as<Spec: DeserializeOwned>(object: &DynamicObject, sources: &[&str]) -> Parsed<Spec> {
     let spec = object.data.get("spec");
     let reference = spec.and_then(|spec| spec.get("scaleTargetRef"));
@@ -49,7 +50,7 @@ pub(crate) fn parse_as<Spec: DeserializeOwned>(object: &DynamicObject, sources: 
     }
 }
 
-/// The status without the fields that do not parse, and the error of the first of them.
+/// Returns the status without its invalid fields, and the error for the first of them.
 fn read_status(status: &Value) -> (Option<MetricAutoscalerStatus>, Option<SpecError>) {
     let mut first_error = None;
     let mut readable = Map::new();
@@ -62,7 +63,7 @@ fn read_status(status: &Value) -> (Option<MetricAutoscalerStatus>, Option<SpecEr
             Err(error) => {
                 first_error.get_or_insert(error);
                 if field == "operation" {
-                    readable.insert(field.clone(), json!(what_is_left_of(value)));
+                    readable.insert(field.clone(), json!(readable_operation_fields(value)));
                 }
             }
         }
@@ -74,8 +75,9 @@ fn read_status(status: &Value) -> (Option<MetricAutoscalerStatus>, Option<SpecEr
     }
 }
 
-/// That there is an operation must never be forgotten: without what it goes by it cannot be read, and so nothing is done.
-fn what_is_left_of(operation: &Value) -> OperationStatus {
+/// Returns the readable fields of an invalid `status.operation`, because the operator must still know that an operation
+/// is in progress. If the `record` field is unreadable, the operator neither continues nor aborts the operation.
+fn readable_operation_fields(operation: &Value) -> OperationStatus {
     let text = |field: &str| operation.get(field).and_then(Value::as_str).map(ToOwned::to_owned);
     let word = |field: &str| text(field).unwrap_or_default();
     OperationStatus {
@@ -91,8 +93,8 @@ fn what_is_left_of(operation: &Value) -> OperationStatus {
     }
 }
 
-/// Leaves of a metric without a known source only its name: neither its source nor the shape of its target is ours to
-/// judge.
+/// Removes everything except the name from each metric of an unknown kind, because this version cannot validate the
+/// other fields.
 fn reduce_unknown_metrics(mut spec: Value, sources: &[&str]) -> Value {
     for metric in spec
         .get_mut("metrics")
@@ -115,12 +117,12 @@ fn at<T: DeserializeOwned>(root: &str, value: Value) -> Result<T, SpecError> {
             "." => root.to_owned(),
             path => format!("{root}.{path}"),
         };
-        SpecError::new(path, in_the_words_of_the_api(&error.inner().to_string()))
+        SpecError::new(path, with_api_type_names(&error.inner().to_string()))
     })
 }
 
-/// Serde names Rust's types; a user knows those of the API.
-fn in_the_words_of_the_api(message: &str) -> String {
+/// Replaces the Rust type names in a serde error with the API's type names.
+fn with_api_type_names(message: &str) -> String {
     let message = message
         .replace("expected i32", "expected an integer")
         .replace("expected i64", "expected an integer");

@@ -1,8 +1,8 @@
-//! The `MembershipProfile` resource: how one kind of clustered system lets a member go and takes one in, as data.
+//! The `MembershipProfile` resource, which describes how members leave and join one kind of clustered application.
 //!
-//! Only shapes and bounds stand here. What the templates and expressions mean is `docs/reference/profiles.md`; they are
-//! compiled, under bounds, by `autoscaler-member-client`, and the status says whether that worked. Every list is ordered, and so
-//! are the parts of a query: to VerneMQ their order matters.
+//! This module has only the fields and their bounds. `docs/reference/profiles.md` explains the templates and
+//! expressions. `autoscaler-member-client` compiles them, and the profile's status reports any errors. Every list keeps
+//! its order. The URL query parameters are a list too, because their order matters to VerneMQ.
 
 #![expect(
     unreachable_pub,
@@ -10,7 +10,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 #![expect(clippy::duplicated_attributes, reason = "each printcolumn has its own type and path")]
 
@@ -30,7 +30,7 @@ pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 
 use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_STEPS, MAX_TEMPLATE};
 
-/// How the operator asks the members of one kind of cluster, and how members leave and are forgotten.
+/// How the operator queries the members of one kind of cluster, and how it removes a member.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -52,14 +52,14 @@ use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_S
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp",
-        description = "Time since it was created."
+        description = "Time since the profile was created."
     ),
     printcolumn(
         name = "Message",
         type_ = "string",
         priority = 1,
         json_path = ".status.conditions[?(@.type=='Accepted')].message",
-        description = "Why the profile cannot be used: each wrong field, and what is wrong with it."
+        description = "Why the profile cannot be used: each invalid field and its error."
     )
 )]
 #[serde(rename_all = "camelCase")]
@@ -67,46 +67,46 @@ pub struct MembershipProfileSpec {
     /// The name of a member, and how the operator reaches it.
     pub member: MemberAccess,
 
-    /// Which members belong to the cluster, and whether it is healthy. The operator asks every member, because an
-    /// isolated member can give another answer than the rest.
+    /// The queries for the cluster's member list and health. The operator sends them to every member, because an
+    /// isolated member can respond differently from the rest.
     pub membership: MembershipQuestions,
 
-    /// What a member says about itself while it leaves or joins. Default: nothing. The operator then knows
-    /// only that a stopped member serves no clients.
+    /// The queries for the state of a member that is leaving or joining. Default: none. Without them, the operator
+    /// considers a member free of clients only once it has stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectQuestions>,
 
-    /// Additional conditions that must be true before a member leaves. Default: none. The operator always checks these
-    /// conditions: all pods are Ready, all members agree and are healthy, a quorum remains, no rollout runs, and the
-    /// PodDisruptionBudgets have room.
+    /// Additional conditions that must be true before a member leaves. Default: none. The operator always checks that
+    /// all pods are Ready, all members agree and are healthy, a quorum remains, no rollout is in progress, and the
+    /// PodDisruptionBudgets allow a disruption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<ProfileGate>", length(min = 1, max = MAX_STEPS))]
     pub gates: Option<Vec<ProfileGate>>,
 
-    /// The steps that make a member leave, in this order. Default: none. The operator then only waits until `drained`
-    /// is true.
+    /// The steps that make a member leave, in this order. Default: none. Without steps, the operator only waits until
+    /// the `drained` query returns true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<ProfileStep>", length(min = 1, max = MAX_STEPS))]
     pub drain: Option<Vec<ProfileStep>>,
 
-    /// The proof that the member has left the cluster. The operator asks every other member, and all must confirm it.
-    /// If the expression tests a list in the answer, it must also test that the list is not empty.
+    /// The query that proves that the member has left the cluster. The operator sends it to every other member, and all
+    /// must confirm. If the expression tests a list in the response, it must also test that the list is not empty.
     pub drained: Question,
 
-    /// A number that changes while a member leaves. The leaving member or Prometheus gives it. It must be 0 for a
-    /// member without data. If it stays the same for times.stallSeconds, the member is stuck. Default: only the steps
-    /// show progress.
+    /// A query that measures the progress of a drain. It goes to the leaving member or to Prometheus, and returns a
+    /// number that changes while the member leaves. The number must be 0 for a member without data. If it stays the
+    /// same for times.stallSeconds, the drain counts as stuck. Default: only completed steps count as progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Question>,
 
-    /// The request that makes the other members forget a member whose pod is gone but which they still list. Default:
-    /// none. The others then forget it by themselves, or a person must remove it.
+    /// The request that makes the other members forget a member. It is sent if they still list a member whose pod is
+    /// gone. Default: none. The other members must then forget that member by themselves, or a user must remove it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forget: Option<Act>,
 
-    /// The allowed sizes of the cluster. The operator rounds the wanted size up to an allowed one. If there is none up
-    /// to maxReplicas, it rounds down. On the way, the cluster has each size in between for a short time. Default: any
-    /// size.
+    /// The allowed member counts. The operator rounds the desired replicas up to an allowed count. If that would exceed
+    /// maxReplicas, it rounds down instead. During scaling, the cluster briefly passes through the counts in between.
+    /// Default: any count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizes: Option<SizeRule>,
 
@@ -116,12 +116,12 @@ pub struct MembershipProfileSpec {
     ///
     /// Majority: the cluster needs more than half of its members. If there are only two, none can leave.
     ///
-    /// MajorityOrOne: the same, but one of two members can leave.
+    /// MajorityOrOne: like Majority, but one of two members can leave.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "QuorumRule")]
     pub quorum: Option<QuorumRule>,
 
-    /// How long things take, and how long the operator waits.
+    /// The timeouts and delays of membership operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<ProfileTimes>,
 }
@@ -142,7 +142,7 @@ pub struct MemberAccess {
     pub port: i32,
 
     /// Name of the container in which the member runs. The member counts as stopped when this container is not running
-    /// and the port refuses connections. If the name is left out or matches no container, the operator looks at all
+    /// and the port refuses connections. If the name is omitted or matches no container, the operator checks all
     /// containers of the pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_METRIC_NAME))]
@@ -152,7 +152,7 @@ pub struct MemberAccess {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential: Option<CredentialRule>,
 
-    /// Certificates for requests by HTTPS. Default: none, so the operator uses HTTP.
+    /// Certificates for HTTPS requests. Default: none, so the operator uses HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsRule>,
 }
@@ -174,12 +174,13 @@ pub struct CredentialRule {
         .message("header must be the name of an HTTP header: letters, digits and '-'"))]
     pub header: String,
 
-    /// Whether the operator sends requests without the secret if the file does not exist. Default false: no requests.
+    /// Whether the operator sends requests without the secret if the file does not exist. Default false: it then sends
+    /// no requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub optional: Option<bool>,
 }
 
-/// Which certificate a member must have, and which one the operator shows.
+/// The certificates for HTTPS requests to members: the trusted CAs, and the operator's client certificate.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct TlsRule {
@@ -188,50 +189,51 @@ pub struct TlsRule {
     ///
     /// NAMESPACE.NAME.ca.crt: the certificate authorities that the operator trusts.
     ///
-    /// NAMESPACE.NAME.tls.crt and NAMESPACE.NAME.tls.key: the operator's own certificate and key. They are only needed
-    /// if members ask for a client certificate.
+    /// NAMESPACE.NAME.tls.crt and NAMESPACE.NAME.tls.key: the operator's own certificate and key. They are needed only
+    /// if members require a client certificate.
     #[schemars(length(min = 1, max = MAX_CREDENTIAL_NAME))]
     #[x_kube(validation = Rule::new(NAME_RULE).message(NAME_MESSAGE))]
     pub name: String,
 
-    /// The DNS name that the certificate of a member must be valid for: a template with the variables of member.name.
-    /// The operator does not look the name up, because it calls the IP of the pod. Default:
+    /// The DNS name that a member's certificate must be valid for: a template with the variables of member.name. The
+    /// operator does not resolve the name, because it connects to the pod's IP. Default:
     /// `$(pod).$(service).$(namespace).svc.$(domain)`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_TEMPLATE))]
     pub server_name: Option<String>,
 }
 
-/// What each member says about the cluster.
+/// The queries for each member's view of the cluster.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipQuestions {
-    /// The members that the asked member lists. The expression gives a list of names. An empty list does not count as
-    /// an answer.
+    /// The query for a member's list of cluster members. The expression returns a list of names. An empty list does not
+    /// count as a valid response.
     pub members: Question,
 
-    /// Whether the cluster is healthy, as the asked member sees it.
+    /// The query for whether a member considers the cluster healthy.
     pub healthy: Question,
 }
 
-/// What a member says about itself.
+/// The queries for the state of a member that is leaving or joining.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct SubjectQuestions {
-    /// Whether the member has no clients (or no data) left. Without this field, a member that has left keeps its pod until
-    /// the member is stopped.
+    /// The query that shows whether the member has no clients (or no data) left. Without this field, the operator
+    /// removes the pod of a member that has left only after the member has stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<Question>,
 
-    /// Whether the member may be leaving for good, because a step that commits has begun. It is leaving if any of these
-    /// questions is true. It is not leaving if all of them are false. Without this field, the operator always assumes
-    /// that such a step may have had an effect. Required if a step commits and is not repeatable.
+    /// The queries that show whether a commit (a step that cannot be undone) has begun to take effect on the member.
+    /// The member counts as leaving if any result is true, and as not leaving if all are false. Without this field, the
+    /// operator always assumes that a commit may have taken effect. Required if a step has commits: true and is not
+    /// repeatable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Question>", length(min = 1, max = MAX_STEPS))]
     pub leaving: Option<Vec<Question>>,
 
-    /// Whether the operator may remove the pod of an idle member although the pod is Ready. Set it to true only if a client
-    /// loses nothing when the member that it uses stops, because the member only forwards requests. It requires `idle`.
+    /// Whether the operator may remove the pod of an idle member although the pod is Ready. Set it to true only if the
+    /// member merely forwards requests, so that its clients lose nothing when it stops. It requires the `idle` field.
     /// Default false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub may_stay_ready: Option<bool>,
@@ -255,17 +257,17 @@ pub struct ProfileGate {
     #[schemars(with = "GateAt")]
     pub at: Option<GateAt>,
 
-    /// The question of the gate. The gate is open if the answer of everyone who is asked is true. While an answer is
+    /// The gate's query. The gate is open if the result is true for every member that is queried. While a result is
     /// unknown, the gate is closed.
     pub ask: Question,
 }
 
-/// When a gate is asked.
+/// The times at which a gate must be open.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum GateAt {
-    /// Before the first act.
+    /// Only before the first step.
     Start,
-    /// Before every act.
+    /// Before every step, until a step that cannot be undone has begun.
     #[default]
     Always,
 }

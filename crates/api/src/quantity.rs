@@ -1,6 +1,6 @@
 //! A quantity as users write it: an integer, or a string such as `60m`.
 //!
-//! `k8s-openapi` has such a type too, but it carries forty lines of description into every field that uses it.
+//! The type from `k8s-openapi` is not used, because it adds forty lines of description to every field that has it.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -12,17 +12,18 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::limits::MAX_QUANTITY;
 
-/// What the API server demands of a target.
+/// The CEL rule that validates a target value.
 ///
-/// A number is compared as one, and a text is read once: up to 1.33 the server reckons with the longest text there can be wherever
-/// something is made a text, and refuses the definition for its cost.
+/// The rule compares an integer directly, and never converts it to a string. Up to Kubernetes 1.33, the API server
+/// estimates the cost of that conversion from the maximum string length, and would reject the CRD as too expensive. A
+/// string is parsed only once.
 pub const POSITIVE_RULE: &str = "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))";
-/// What it says otherwise.
+/// The API server's message when [`POSITIVE_RULE`] fails.
 pub const POSITIVE_MESSAGE: &str =
     "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")";
-/// What the API server demands of a tolerance.
+/// The CEL rule that validates a tolerance or an activation value.
 pub const NOT_NEGATIVE_RULE: &str = "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))";
-/// What it says otherwise.
+/// The API server's message when [`NOT_NEGATIVE_RULE`] fails.
 pub const NOT_NEGATIVE_MESSAGE: &str =
     "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")";
 
@@ -36,7 +37,7 @@ pub enum IntOrQuantity {
 }
 
 impl IntOrQuantity {
-    /// The amount, or why the text is none.
+    /// Parses the value as a quantity.
     pub fn parse(&self) -> Result<Quantity, ParseQuantityError> {
         match self {
             Self::Int(units) => Ok(Quantity::from_units(*units)),
@@ -95,7 +96,7 @@ impl serde::de::Visitor<'_> for Visitor {
     }
 
     fn visit_u64<E>(self, units: u64) -> Result<Self::Value, E> {
-        // Beyond i64 the amount is capped in any case; Kubernetes has no larger integers.
+        // Kubernetes has no integers above `i64::MAX`, and `Quantity` would cap such a value anyway.
         Ok(IntOrQuantity::Int(i64::try_from(units).unwrap_or(i64::MAX)))
     }
 
@@ -114,7 +115,7 @@ impl JsonSchema for IntOrQuantity {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        // Without maxLength the rules on quantities are over the API server's cost budget.
+        // Without `maxLength`, the CEL rules for quantities would exceed the API server's cost budget.
         json_schema!({ "x-kubernetes-int-or-string": true, "maxLength": MAX_QUANTITY })
     }
 }

@@ -1,46 +1,46 @@
-//! The `CustomResourceDefinition`s as they are installed: what the derive makes, with its rough edges taken off.
+//! Generates the CRDs as they are installed: the output of kube's derive macro, with these changes.
 //!
-//! - An optional field is neither `nullable` nor has `null` among its values: then the API server prunes an explicit null
-//!   and applies the default, as it does for its own kinds.
-//! - Bounds that are whole numbers are written as such, and an integer that has them has no format besides: the server
-//!   would say "Checked value must be of type integer with format int32" where the bound is a sentence.
-//! - The items of a list are described by the list: `kubectl explain` prints one text behind the other.
-//! - Descriptions are paragraphs, not lines of source code.
+//! - Optional fields are not `nullable`, and enums do not contain `null`. The API server then prunes an explicit null
+//!   and applies the default, as it does for built-in kinds.
+//! - Integer bounds have no decimal point, and a bounded integer has no `format`. Otherwise the API server reports
+//!   "Checked value must be of type integer with format int32" instead of the bound.
+//! - List items have no description, because `kubectl explain` would append it to the list's description.
+//! - Line breaks within a description's paragraphs are removed.
 
 use kube::CustomResourceExt;
 use serde_json::Value;
 
 use crate::{MembershipProfile, MetricAutoscaler, v1beta1};
 
-/// How the description of a field begins that is in the definition only to be refused or ignored.
+/// The text that begins the description of an HPA-only field. The CRD declares such a field only to reject or ignore
+/// it.
 pub const ONLY_OF_AN_HPA: &str = "Only in a HorizontalPodAutoscaler.";
 
-/// The definition of [`MetricAutoscaler`], exactly what stands in `crds/`: `v1alpha1`, in which all objects are stored, and
-/// `v1beta1`.
+/// Returns the [`MetricAutoscaler`] CRD exactly as it is in `crds/`, with the versions `v1alpha1` and `v1beta1`.
 ///
-/// Were they stored as `v1beta1`, an older definition could not be applied again: the API server refuses one that lacks a version
-/// in which something may be stored.
+/// `v1alpha1` is the storage version so that a rollback can apply the older CRD. The API server rejects a CRD that
+/// lacks a version in which objects may be stored.
 pub fn custom_resource_definition() -> Value {
     let mut definition = definition::<MetricAutoscaler>();
     let mut stored = definition["spec"]["versions"][0].take();
-    let newer = v1beta1::definition::beside(&mut stored);
+    let newer = v1beta1::crd::v1beta1_version(&mut stored);
     definition["spec"]["versions"] = Value::Array(vec![stored, newer]);
-    smooth(&mut definition);
+    normalize(&mut definition);
     definition
 }
 
-/// The definition of [`MembershipProfile`], exactly what stands in `crds/`.
+/// Returns the [`MembershipProfile`] CRD exactly as it is in `crds/`.
 pub fn profile_definition() -> Value {
     definition::<MembershipProfile>()
 }
 
 fn definition<Kind: CustomResourceExt>() -> Value {
-    let mut definition = serde_json::to_value(Kind::crd()).expect("a definition has only string keys");
-    smooth(&mut definition);
+    let mut definition = serde_json::to_value(Kind::crd()).expect("a CRD has only string keys");
+    normalize(&mut definition);
     definition
 }
 
-fn smooth(value: &mut Value) {
+fn normalize(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             if fields.get("nullable") == Some(&Value::Bool(true)) {
@@ -57,18 +57,18 @@ fn smooth(value: &mut Value) {
                     ("enum", Value::Array(values)) => values.retain(|value| !value.is_null()),
                     ("minimum" | "maximum", bound) => *bound = whole(bound),
                     ("description", Value::String(text)) => *text = paragraphs(text),
-                    (_, field) => smooth(field),
+                    (_, field) => normalize(field),
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(smooth),
+        Value::Array(items) => items.iter_mut().for_each(normalize),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }
 
-/// `3600.0` as `3600`.
+/// Converts a bound such as `3600.0` to the integer `3600`.
 fn whole(bound: &Value) -> Value {
-    // Every bound of ours is a whole number far below 2^53, so its text up to the point is exact.
+    // All bounds in the CRDs are integers far below 2^53, so the digits before the decimal point are exact.
     let text = bound.to_string();
     match text.strip_suffix(".0").map(str::parse::<i64>) {
         Some(Ok(whole)) => Value::from(whole),
@@ -76,7 +76,7 @@ fn whole(bound: &Value) -> Value {
     }
 }
 
-/// Lines joined, blank lines kept.
+/// Joins the lines of each paragraph, and keeps the blank lines between paragraphs.
 fn paragraphs(text: &str) -> String {
     text.split("\n\n")
         .map(|paragraph| paragraph.replace('\n', " "))

@@ -1,12 +1,12 @@
-//! What a user reads: the status, laid out for `kubectl describe`.
+//! The status of a `MetricAutoscaler`, laid out for `kubectl describe`.
 //!
-//! `kubectl describe` sorts keys alphabetically and prints lists of objects without a separator. So each field's name
-//! decides its place, an entry of `currentMetrics` begins with its name (no other key of it sorts before), and texts for
-//! people are lists of one-line strings. `summary` and `targets` come last, right above the events.
+//! `kubectl describe` sorts keys alphabetically, and prints lists of objects without a separator. So a field's name
+//! determines its position: `name` sorts first in an entry of `currentMetrics`, and `summary` and `targets` come last,
+//! right above the events. Human-readable lists are lists of one-line strings.
 //!
-//! Times are absolute, so that nothing moves by itself (R24), and in whole seconds, as Kubernetes writes them; the times
-//! that decisions rest on live inside `history`, with milliseconds (R17). The operator applies the status whole, from the one
-//! struct below: a field left out of a server-side apply is deleted (R21).
+//! Times are absolute, so that the status does not change as time passes (R24), and have whole seconds, as usual in
+//! Kubernetes. The times that decisions depend on are stored in `history`, with milliseconds (R17). The operator always
+//! applies the whole status, because server-side apply deletes omitted fields (R21).
 
 #![expect(
     unreachable_pub,
@@ -14,7 +14,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -24,40 +24,46 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_TEMPLATE};
 
-/// Longest `summary` in characters.
+/// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;
-/// Longest `targets` in characters.
+/// The maximum length of `targets` in characters.
 pub const MAX_TARGETS: usize = 512;
-/// Most lines of `decisions`.
+/// The maximum number of lines in `decisions`.
 pub const MAX_DECISIONS: usize = 5;
-/// Longest line of `decisions` in characters.
+/// The maximum length of a line of `decisions` in characters.
 pub const MAX_DECISION: usize = 1024;
-/// Longest `history` in characters. The largest that the core can write, else a status would be refused for ever: two
-/// windows of 64 runs of 46 characters, 64 changes of 39, two marks of 80 for each of 8 metrics, and a few words, 9,800
-/// in all. With counts of up to four digits it stays below 8,192.
+/// The maximum length of `history` in characters. The largest history that the core can write must fit, or the API
+/// server would reject the status forever.
+///
+/// That history has about 9,800 characters. It consists of two windows of 64 entries (46 characters each), 64 changes
+/// (39 each), two timestamps with a name (80 each) for each of 8 metrics, and a few words. With replica counts of up to
+/// four digits, it stays below 8,192.
 pub const MAX_HISTORY: usize = 12_288;
-/// Longest `readiness` in characters: the name of a revision, and eight counts with their times.
+/// The maximum length of `status.readiness` in characters. The field holds a revision name, and eight replica counts
+/// with their times.
 pub const MAX_READINESS: usize = 512;
-/// Longest entry of `sources` in characters.
+/// The maximum length of an entry of `sources` in characters.
 pub const MAX_SOURCE: usize = 128;
-/// Longest `reason` of a metric in characters.
+/// The maximum length of a metric's `reason` in characters.
 pub const MAX_METRIC_REASON: usize = 512;
-/// Longest `operation.record` in characters: with UIDs of 36, about 800 pods. What is longer is not begun.
+/// The maximum length of `operation.record` in characters: about 800 pods with 36-character UIDs. The operator does not
+/// start an operation with a longer record.
 pub const MAX_RECORD: usize = 32_768;
-/// Longest `operation.profile` in characters. An operation with a longer one is not begun.
+/// The maximum length of `operation.profile` in characters. The operator does not start an operation with a longer
+/// profile.
 pub const MAX_STORED_PROFILE: usize = 32_768;
-/// Longest sentence about an operation in characters.
+/// The maximum length of `operation.doing` and `membership.lastResult` in characters.
 pub const MAX_DOING: usize = 1024;
-/// Longest `message` of a condition in characters, as in every Kubernetes condition.
+/// The maximum length of a condition's `message` in characters, as in every Kubernetes condition.
 pub const MAX_CONDITION_MESSAGE: usize = 32_768;
 
-/// What the operator measured and decided, what limits it, and when the replicas may change next. Only the operator
-/// writes the status.
+/// The latest readings and decisions, what limits scaling, and when the replica count may change next. Only the
+/// operator writes the status.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricAutoscalerStatus {
-    /// Since when the target has no replicas because there is no work. Absent while it has replicas, and while a
-    /// person has scaled it to 0: that is a pause.
+    /// When the operator scaled the target to zero because there was no work. Absent while the target has replicas, and
+    /// if a user has scaled it to 0, which pauses the autoscaler.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub asleep_since: Option<Time>,
@@ -75,7 +81,7 @@ pub struct MetricAutoscalerStatus {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub current_metrics: Vec<MetricStatus>,
 
-    /// Replicas in the spec of the target when the operator last read it.
+    /// The replica count in the spec of the target when the operator last read it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current_replicas: Option<i32>,
 
@@ -84,23 +90,23 @@ pub struct MetricAutoscalerStatus {
     #[schemars(length(max = MAX_DECISIONS), inner(length(max = MAX_DECISION)))]
     pub decisions: Vec<String>,
 
-    /// Replicas that the operator decided on. They differ from currentReplicas while a change is being made, if a
-    /// change is refused, or if mode is DryRun.
+    /// The replica count that the operator decided on. It differs from currentReplicas while a change is in progress,
+    /// if a change is rejected, or if mode is DryRun.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub desired_replicas: Option<i32>,
 
-    /// What the operator must remember after a restart: past recommendations and changes, in a compact format.
+    /// Past recommendations and changes, in a compact format. The operator restores them after a restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_HISTORY))]
     pub history: Option<String>,
 
-    /// Since when the target has replicas and no work. Only with minReplicas 0.
+    /// The time since which the target has had replicas but no work. Set only if minReplicas is 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub idle_since: Option<Time>,
 
     /// Replicas of the target when this status was written. After a restart, the operator compares them with the target
-    /// to notice a change that others made meanwhile.
+    /// to detect a change that another writer made in the meantime.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_replicas: Option<i32>,
 
@@ -109,24 +115,24 @@ pub struct MetricAutoscalerStatus {
     #[schemars(schema_with = "time")]
     pub last_scale_time: Option<Time>,
 
-    /// What the operator remembers of operations that have ended. In an operation, one member leaves or joins, or
-    /// the others forget one whose pod is gone. Absent without spec.membership.
+    /// The state that the operator keeps between membership operations. In an operation, one member leaves or joins, or
+    /// the other members forget a member whose pod is gone. Absent without spec.membership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipStatus>,
 
-    /// The earliest time at which a change that now waits can be made. Absent if no change waits, or if the end of the
-    /// wait is unknown.
+    /// The earliest time at which a delayed change can be made. Absent if no change is delayed, or if the end of the
+    /// delay is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub next_change_time: Option<Time>,
 
-    /// Since when the count of Ready replicas has been too low and not rising. The summary says why. Absent
-    /// for the first two minutes.
+    /// The time since which too few replicas have been Ready, without their number rising. status.summary gives the
+    /// cause. This field is absent for the first two minutes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub not_ready_since: Option<Time>,
 
-    /// When the operator observed what this status says. It writes the status when something changes, not at every
+    /// When the operator observed the state in this status. It writes the status when something changes, not at every
     /// evaluation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
@@ -136,12 +142,13 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// The operation that is under way: one member leaves, joins or is forgotten. Absent if there is none.
+    /// The membership operation in progress: one member is leaving, joining or being forgotten. Absent if there is
+    /// none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<OperationStatus>,
 
-    /// The peak number of Ready replicas, and since when there have been fewer. With it the operator
-    /// tells broken replicas from new ones, also after a restart. In a compact format, and only with a value target.
+    /// The peak number of Ready replicas, and since when there have been fewer, in a compact format. The operator uses
+    /// it to distinguish broken replicas from new ones, even after a restart. Set only if a metric uses target.value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_READINESS))]
     pub readiness: Option<String>,
@@ -152,17 +159,18 @@ pub struct MetricAutoscalerStatus {
     #[schemars(length(max = MAX_METRICS), inner(length(max = MAX_SOURCE)))]
     pub sources: Vec<String>,
 
-    /// The state in one sentence.
+    /// The state of the autoscaler in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_SUMMARY))]
     pub summary: Option<String>,
 
-    /// UID of the target that the history belongs to. If the target is deleted and created again, a new history begins.
+    /// UID of the target that the history belongs to. If the target is deleted and recreated, a new history begins.
     #[serde(default, rename = "targetUID", skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub target_uid: Option<String>,
 
-    /// Each metric as value/target, such as 173/100 (avg). kubectl get shows it as a column.
+    /// The current value and the target value of each metric, such as 173/100 (avg). kubectl get shows this field as a
+    /// column.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_TARGETS))]
     pub targets: Option<String>,
@@ -176,47 +184,53 @@ pub struct MetricStatus {
     #[schemars(length(min = 1, max = MAX_METRIC_NAME))]
     pub name: String,
 
-    /// Replicas that this metric alone asks for. Absent if the metric could not be read.
+    /// Replicas that this metric alone recommends. Absent if the metric could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposal: Option<i32>,
 
-    /// Fresh, or why the number cannot be trusted: Stale, Missing, NotANumber, TooMany, Partial or Failed.
+    /// The quality of the reading. Fresh means that the value can be trusted. Otherwise: Stale, Missing, NotANumber,
+    /// TooMany, Partial or Failed.
     #[schemars(length(min = 1, max = 63))]
     pub reading: String,
 
-    /// What is wrong with the reading or with the query. Examples: there was no answer in time, or the operator cannot
-    /// check the age and coverage of the series.
+    /// What is wrong with the reading or with the query. Examples: the query timed out, or the operator cannot check
+    /// the age and coverage of the series.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_METRIC_REASON))]
     pub reason: Option<String>,
 
-    /// Since when the reading has been in this state. Of a Fresh reading: since when it has lacked the load of some pods.
+    /// Since when the reading has been in this state. For a Fresh reading: since when the data of some pods has been
+    /// missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub since: Option<Time>,
 
-    /// The target of the metric, as a quantity. Absent if this version of the operator does not know this kind of
+    /// The target value of the metric, as a quantity. Absent if this version of the operator does not know this kind of
     /// metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub target: Option<String>,
 
-    /// Value: the answer of the query itself is compared with the target.
+    /// What is compared with the metric's target value.
     ///
-    /// AverageValue: the answer divided by the replicas is compared with the target. With perPod, it is the average of
-    /// the measured pods. Utilization: what the pods use, in percent of what they request.
+    /// Value: the query's result itself.
+    ///
+    /// AverageValue: the result divided by the replicas. With perPod, the average of the measured pods.
+    ///
+    /// Utilization: the pods' usage, in percent of their requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub target_type: Option<String>,
 
-    /// The value that is compared with the target, as a quantity. With AverageValue it is already divided by the
-    /// replicas. With perPod it is the average of the measured pods. Absent if there is no value.
+    /// The metric's current value, as a quantity. With AverageValue it is already divided by the replicas. With perPod
+    /// it is the average of the measured pods. Absent if there is no value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub value: Option<String>,
 }
 
-/// The operation under way. `record` is what the operator goes by; the rest is for people.
+/// The membership operation in progress. The operator continues it from the `record` field. The other fields are for
+/// users.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct OperationStatus {
@@ -225,7 +239,7 @@ pub struct OperationStatus {
     #[schemars(schema_with = "time")]
     pub began: Option<Time>,
 
-    /// What the operator does and what it waits for, in one sentence.
+    /// What the operator is doing and what it is waiting for, in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_DOING))]
     pub doing: Option<String>,
@@ -238,7 +252,7 @@ pub struct OperationStatus {
     #[schemars(length(max = 63))]
     pub kind: String,
 
-    /// The member, by its name in the cluster.
+    /// The member's name in the cluster.
     #[schemars(length(max = 1024))]
     pub member: String,
 
@@ -264,38 +278,39 @@ pub struct OperationStatus {
     pub since: Option<Time>,
 }
 
-/// What the operator remembers between operations.
+/// The state that the operator keeps between membership operations.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipStatus {
-    /// When the last scale down was taken back.
+    /// When the last scale-down was aborted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub aborted_at: Option<Time>,
 
-    /// Generation of the spec when the last scale down was taken back. After an edit of the spec, the next scale down can
+    /// Generation of the spec when the last scale-down was aborted. After an edit of the spec, the next scale-down can
     /// begin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aborted_generation: Option<i64>,
 
-    /// How many scale downs in a row were taken back. After three, no other begins until a person edits the spec or
-    /// sets the annotation metricautoscaler.dev/retry.
+    /// How many scale-downs in a row were aborted. After three, the operator starts no more until a user edits the spec
+    /// or sets the annotation metricautoscaler.dev/retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub aborts: Option<i32>,
 
-    /// How many members the cluster had when they last listed each other. A member that is being removed does not count. If the
-    /// target has fewer replicas than this, members were removed without a drain.
+    /// The member count when all members last agreed on the member list. A member that is being removed does not count.
+    /// If the target has fewer replicas than this, members were removed without a drain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<i32>,
 
-    /// Names in the annotation metricautoscaler.dev/forget that have had their effect. Each name works once. To repeat
-    /// it, remove the name and add it again.
+    /// The member names in the annotation metricautoscaler.dev/forget that the operator has already processed. It
+    /// processes each name only once. To have a member forgotten again, remove its name from the annotation and add it
+    /// again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_FORGOTTEN), inner(length(max = MAX_TEMPLATE)))]
     pub forgotten: Vec<String>,
 
-    /// The number of replicas that the operator moves to, one member after the other.
+    /// The replica count that the operator is scaling to, one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<i32>,
 
@@ -310,7 +325,7 @@ pub struct MembershipStatus {
     pub last_result: Option<String>,
 
     /// Ordinals of members that were forgotten while other members were down. The cluster may still assign data to
-    /// them. So the operator makes the others forget them again when no member is down.
+    /// them, so the operator repeats the forget request once no member is down.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_FORGOTTEN))]
     pub unrepaired: Vec<i32>,
@@ -320,7 +335,8 @@ fn time(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "format": "date-time" })
 }
 
-/// A list of `metav1.Condition`, in the bounds that `k8s.io/apimachinery/pkg/apis/meta/v1/types.go` names.
+/// Returns the schema of a list of `metav1.Condition`, with the bounds from
+/// `k8s.io/apimachinery/pkg/apis/meta/v1/types.go`.
 pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "array",
@@ -337,7 +353,7 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
                     "format": "date-time",
                 },
                 "message": {
-                    "description": "Details of the reason, with its numbers.",
+                    "description": "A human-readable explanation of the reason.",
                     "type": "string",
                     "maxLength": MAX_CONDITION_MESSAGE,
                 },
@@ -375,7 +391,7 @@ mod tests {
 
     use super::*;
 
-    /// The largest history that the core keeps, in the core's own text form.
+    /// Returns the largest history that the core can store, in its encoded form.
     fn largest_history() -> String {
         let (count, time) = (i32::MAX, 9_999_999_999_999_i64);
         let run = |mark: char, at: i64| format!(" {mark}{}-{count}@{at}+3600000", count - 1);
@@ -400,10 +416,10 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_history_fits() {
+    fn largest_history_fits_into_the_status() {
         let text = largest_history();
         let encoded = History::decode(&text).unwrap().encode();
-        assert!(encoded.len() > 9_000, "not the largest: {encoded}");
+        assert!(encoded.len() > 9_000, "the test history is too short: {encoded}");
         assert!(encoded.len() <= MAX_HISTORY, "{}", encoded.len());
     }
 }

@@ -1,13 +1,13 @@
-//! `metricautoscaler.dev/v1beta1`, the version to write: every metric of a `HorizontalPodAutoscaler` (`autoscaling/v2`) in its
-//! own shape, beside PromQL queries. Whoever changes `apiVersion` and `kind` of one has a `MetricAutoscaler`.
+//! `metricautoscaler.dev/v1beta1`, the version that users write. It accepts PromQL queries and every metric type of a
+//! `HorizontalPodAutoscaler` (`autoscaling/v2`), so an HPA manifest only needs a new `apiVersion` and `kind`.
 //!
-//! An object of `v1alpha1` is one of `v1beta1` too, word for word: the API server converts nothing, and stores all of them as
-//! `v1alpha1` ([`crate::schema`]).
+//! Every valid `v1alpha1` object is also valid as `v1beta1`. The API server needs no conversion, and stores all objects
+//! as `v1alpha1` ([`crate::schema`]).
 
-pub(crate) mod definition;
+pub(crate) mod crd;
 mod metric;
 mod names;
-mod renamed;
+mod obsolete;
 pub(crate) mod source;
 mod spec;
 
@@ -32,11 +32,10 @@ use crate::{Behavior, Cooldown, Fallback, Membership, MetricAutoscalerStatus, Mo
 /// The name of this version.
 pub const VERSION: &str = "v1beta1";
 
-/// Where an export of `autoscaling/v1` has all metrics but CPU.
+/// The annotation in which an HPA exported as `autoscaling/v1` keeps all metrics other than CPU.
 const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
 
-/// The workload to scale, the limits, and the metrics that decide: the fields of release 0.1.0. Newer fields are only in
-/// [`Spec`].
+/// The `v1beta1` spec as of release 0.1.0. Newer fields are only in [`Spec`].
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -54,10 +53,10 @@ const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
 pub struct MetricAutoscalerSpec {
     /// The workload to scale.
     pub scale_target_ref: ScaleTargetRef,
-    /// The lowest number of replicas. With 0 the target sleeps while there is nothing to do.
+    /// The minimum number of replicas. With 0, the target is scaled to zero while there is no work.
     #[serde(default = "one")]
     pub min_replicas: i32,
-    /// The highest number of replicas.
+    /// The maximum number of replicas.
     pub max_replicas: i32,
     /// Seconds from one evaluation to the next.
     #[serde(default = "fifteen")]
@@ -65,25 +64,26 @@ pub struct MetricAutoscalerSpec {
     /// What the operator does with its decisions.
     #[serde(default)]
     pub mode: Mode,
-    /// The metrics that decide; none: 80 percent of the CPU that the pods request, as with a `HorizontalPodAutoscaler`.
+    /// The metrics to scale on. If empty, the autoscaler aims at 80 percent CPU utilization, like a
+    /// `HorizontalPodAutoscaler`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
-    /// How fast the replicas may change.
+    /// Limits on how fast the replica count may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior: Option<Behavior>,
-    /// A waiting time after each change.
+    /// How long to wait after each change of the replica count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cooldown: Option<Cooldown>,
-    /// A floor for when no metric could be read for a while.
+    /// A minimum replica count that applies when no metric has been readable for some time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<Fallback>,
-    /// How members of a cluster leave and join.
+    /// Settings for scaling a clustered application by one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
 }
 
 impl MetricAutoscalerSpec {
-    /// The metrics with their names: those given, and those made from the source.
+    /// Returns each metric with its name. A metric without a name gets one derived from its source.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
         named_metrics(&self.metrics)
     }
@@ -100,7 +100,7 @@ fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
     if metrics.is_empty() {
         metrics.push(Metric::default_cpu());
     }
-    names::of(&metrics).into_iter().zip(metrics).collect()
+    names::generate(&metrics).into_iter().zip(metrics).collect()
 }
 
 impl From<crate::MetricAutoscalerSpec> for MetricAutoscalerSpec {
@@ -140,18 +140,20 @@ pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
 fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
     let mut parsed = parse_as(object, &metric::SOURCES);
     let has_metrics = object.data.pointer("/spec/metrics/0").is_some();
-    // No rule of a definition sees annotations, and the default would take the place of these metrics in silence.
+    // Reject an HPA that was exported as `autoscaling/v1` with its metrics in an annotation. Otherwise the default CPU
+    // metric would silently replace them. The CRD cannot check this, because CEL rules cannot read annotations.
     if object.annotations().contains_key(METRICS_OF_V1) && parsed.spec.is_ok() && !has_metrics {
         let why = format!(
-            "is empty, and the annotation {METRICS_OF_V1} is not read: export the HPA by kubectl get hpa.v2.autoscaling"
+            "is empty, and the metrics in the annotation {METRICS_OF_V1} are not supported: export the HPA again with \
+             kubectl get hpa.v2.autoscaling"
         );
         parsed.spec = Err(SpecError::new("spec.metrics", why));
     }
     parsed
 }
 
-/// The policy of a spec. `look_back` tells how far the query of a metric looks back: that needs a parser of PromQL, which this
-/// crate is not.
+/// Converts a spec to a policy. `look_back` returns the lookback of the named metric's query; the caller supplies it
+/// because this crate has no PromQL parser.
 pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
     Spec::from(spec.clone()).policy(look_back)
 }

@@ -1,8 +1,7 @@
-//! How long one decision takes: three metrics, one of them of a hundred pods, ten rate policies, and as much memory as a history
-//! can hold.
+//! Benchmarks one decision with three metrics (one of them for 100 pods), ten rate policies and a full history.
 //!
-//! The aim is 20 us: a tick of ten thousand autoscalers is then 0.2 s of one core. `docs/benchmarks.md` has the figure. Nothing fails
-//! by it, because how fast the machine is proves nothing about the code.
+//! The goal is 20 us, so that 10,000 autoscalers take 0.2 s of one core. `docs/benchmarks.md` has the measured time. No
+//! test enforces the goal, because the result depends on the machine.
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples, WarmUp};
 use autoscaler_core::policy::GROWTH_SETTLE;
@@ -18,38 +17,38 @@ fn main() {
     divan::main();
 }
 
-/// Replicas, and so pods.
+/// The number of replicas and pods.
 const REPLICAS: u32 = 100;
 
-/// One decision: holding, as nearly all are.
+/// Measures a decision that keeps the replica count, which is the most common case.
 #[divan::bench]
 fn hold(bencher: Bencher<'_, '_>) {
-    run(bencher, &Case::of(100));
+    run(bencher, &Case::new(100));
 }
 
-/// One decision to grow.
+/// Measures a decision to scale up.
 #[divan::bench]
-fn grow(bencher: Bencher<'_, '_>) {
-    run(bencher, &Case::of(160));
+fn scale_up(bencher: Bencher<'_, '_>) {
+    run(bencher, &Case::new(160));
 }
 
-/// One decision to shrink, which windows and policies hold back.
+/// Measures a scale-down that the stabilization window and the rate policies hold back.
 #[divan::bench]
-fn shrink(bencher: Bencher<'_, '_>) {
-    run(bencher, &Case::of(40));
+fn scale_down(bencher: Bencher<'_, '_>) {
+    run(bencher, &Case::new(40));
 }
 
-/// The sentence for people.
+/// Measures formatting the summary of a decision.
 #[divan::bench]
 fn explain(bencher: Bencher<'_, '_>) {
-    let decision = Case::of(40).decide();
+    let decision = Case::new(40).decide();
     bencher.bench(|| explain::summary(divan::black_box(&decision)));
 }
 
-/// The memory as text and back.
+/// Measures encoding and decoding the history.
 #[divan::bench]
 fn store_and_load(bencher: Bencher<'_, '_>) {
-    let history = Case::of(100).history;
+    let history = Case::new(100).history;
     bencher.bench(|| History::decode(&divan::black_box(&history).encode()));
 }
 
@@ -64,8 +63,8 @@ struct Case {
 }
 
 impl Case {
-    /// So much of the target is used, in percent.
-    fn of(percent: i64) -> Self {
+    /// Creates a case in which the load is `percent` percent of the target value.
+    fn new(percent: i64) -> Self {
         let policy = policy();
         let history = history(&policy);
         Self {
@@ -81,10 +80,10 @@ impl Case {
 }
 
 fn at(seconds: i64) -> Timestamp {
-    Timestamp::from_second(1_795_348_800 + seconds).expect("a time of this century")
+    Timestamp::from_second(1_795_348_800 + seconds).expect("the timestamp is in range")
 }
 
-/// Five policies a direction, with windows.
+/// Returns a policy with a stabilization window and five rate policies in each direction.
 fn policy() -> Policy {
     let policies = || {
         (1..=5)
@@ -100,7 +99,7 @@ fn policy() -> Policy {
     let metric = |(number, kind): (usize, TargetKind)| {
         let name = format!("metric-{number}");
         MetricPolicy {
-            target: Some(Target::new(&name, kind, Quantity::from_units(100)).expect("above zero")),
+            target: Some(Target::new(&name, kind, Quantity::from_units(100)).expect("the target value is positive")),
             name,
             when_missing: WhenMissing::Hold,
             when_nan: WhenNan::Hold,
@@ -109,7 +108,7 @@ fn policy() -> Policy {
         }
     };
     Policy {
-        bounds: Bounds::new(Replicas::new(1), Replicas::new(1_000)).expect("in order"),
+        bounds: Bounds::new(Replicas::new(1), Replicas::new(1_000)).expect("min is below max"),
         metrics: metrics.into_iter().enumerate().map(metric).collect(),
         scale_up: rules(ScalingRules::default_scale_up()),
         scale_down: rules(ScalingRules::default_scale_down()),
@@ -164,7 +163,7 @@ fn observation(percent: i64) -> Observation {
     }
 }
 
-/// Thirty changes up and thirty down, and a window full of recommendations.
+/// Returns a history with 30 scale-ups, 30 scale-downs and full stabilization windows.
 fn history(policy: &Policy) -> History {
     let mut history = History::default();
     history.last_replicas = Some(Replicas::new(REPLICAS));

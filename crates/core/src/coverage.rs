@@ -1,7 +1,7 @@
-//! The data checks of version 0.1.0, kept for its callers.
+//! The data checks of version 0.1.0, kept for API compatibility.
 //!
-//! The operator uses `autoscaler_promql::checks` instead, which shares the functions about times and ranges, and
-//! [`ended::without_ended`].
+//! The operator uses `autoscaler_promql::checks` instead. Those checks still use this module's functions for offsets
+//! and ranges, and [`ended::without_ended`].
 
 pub mod ended;
 
@@ -11,12 +11,15 @@ use jiff::SignedDuration;
 
 use crate::{Evidence, FailureClass, PartialCause, Reading, Replicas};
 
-/// Beyond this range its past fill is not looked at: that reads two more ranges of every series.
+/// The longest range for which a probe compares the sample count with earlier counts. Longer ranges are skipped,
+/// because the comparison reads two more ranges of every series.
 const LONGEST_FILL: SignedDuration = SignedDuration::from_hours(1);
 
-/// How far back a scrape target that is down now is looked for among those that had series: a loss that lasts longer than the
-/// look-back must not become the new normal. It is found if it had its series for about as long as it has been down.
-const HAD_SERIES: [SignedDuration; 10] = [
+/// The offsets at which a probe checks whether a scrape target that is now down had series.
+///
+/// The offsets reach back for hours, so that an outage longer than the lookback still counts as data loss. The probe
+/// finds a scrape target only if its series existed for about as long as the outage has lasted.
+const SERIES_OFFSETS: [SignedDuration; 10] = [
     SignedDuration::from_mins(1),
     SignedDuration::from_mins(2),
     SignedDuration::from_mins(5),
@@ -29,59 +32,68 @@ const HAD_SERIES: [SignedDuration; 10] = [
     SignedDuration::from_hours(6),
 ];
 
-/// How long ago a scrape target that is down now may have had the series of a query; what is newer than the look-back shows by itself.
+/// Returns the offsets at which to check whether a scrape target that is now down had the query's series.
+///
+/// No offset is shorter than the lookback, because the query still sees newer series.
 pub fn had_series(look_back: SignedDuration) -> BTreeSet<SignedDuration> {
-    let longer = HAD_SERIES.map(|ago| ago.max(look_back));
+    let longer = SERIES_OFFSETS.map(|ago| ago.max(look_back));
     longer.into_iter().chain([look_back]).collect()
 }
 
-/// The same, where the series are gone and that is to count as no load (R4).
+/// Returns the offsets at which to look for earlier series. That check is needed before an empty result may count as
+/// zero load (R4).
 pub fn had_series_before_the_absence(look_back: SignedDuration) -> BTreeSet<SignedDuration> {
-    HAD_SERIES.into_iter().chain([look_back]).collect()
+    SERIES_OFFSETS.into_iter().chain([look_back]).collect()
 }
 
-/// How long ago series may have been there that a failed scrape had taken away as their range began. Series that merely come
-/// and go, as those of queues that are empty at times, are not meant: held against the reading, they would keep a target from
-/// ever shrinking.
+/// Returns the offsets at which to look for series that existed before the range, but were interrupted by a failed
+/// scrape when the range began.
+///
+/// The check ignores series that come and go without a failed scrape, such as those of a queue that is sometimes empty.
+/// They would otherwise block every scale-down.
 pub fn had_series_before_the_range(range: SignedDuration) -> BTreeSet<SignedDuration> {
-    HAD_SERIES.into_iter().filter(|ago| *ago > range).collect()
+    SERIES_OFFSETS.into_iter().filter(|ago| *ago > range).collect()
 }
 
-/// When a scrape target was down whose range is short by more than a tenth: at its beginning, and still a tenth later. A gap in the
-/// middle of a range is bridged by a rate.
+/// Returns the two offsets at which to check `up`. If a scrape target was down at both, the first tenth of the range
+/// has no samples from it.
+///
+/// A gap in the middle of the range does not matter, because `rate()` bridges it.
 pub fn down_as_it_began(range: SignedDuration) -> [SignedDuration; 2] {
     [range, range - range / 10]
 }
 
-/// Whether it is looked at how well a range was filled before.
+/// Returns whether the range is short enough for a probe to compare its sample count with earlier counts.
 pub fn is_fill_looked_at(range: SignedDuration) -> bool {
     range <= LONGEST_FILL
 }
 
-/// What coverage is compared with.
+/// The limits and replica counts that a [`Coverage`] is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Expected {
-    /// The largest age of the newest sample (`maxSampleAgeSeconds`).
+    /// The maximum age of the newest sample (`maxSampleAgeSeconds`).
     pub max_sample_age: SignedDuration,
-    /// Replicas of the target now.
+    /// The target's current replica count.
     pub replicas: Replicas,
-    /// Replicas that the target had before.
+    /// The target's recent replica counts.
     pub replicas_before: ReplicasBefore,
-    /// Ready pods of the target, where a selector may be expected to cover all of them.
+    /// The number of Ready pods, if each of them is expected to have a series.
     pub ready: Option<Replicas>,
 }
 
-/// The largest counts that a target may have come down from.
+/// The target's highest recent replica counts. They show whether a scale-down explains missing data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReplicasBefore {
-    /// While there were pods whose series a query's look-back still finds: fewer replicas explain fewer series.
+    /// The highest replica count among the times that the query's lookback still covers. If the count is lower now,
+    /// fewer series are expected.
     pub with_series: Replicas,
-    /// While there were pods that a scrape may just have failed of: fewer replicas explain scrape targets that are down now.
+    /// The highest replica count of the recent period in which removed pods may still be scraped. If the count is lower
+    /// now, some scrape targets are expected to be down.
     pub with_targets: Replicas,
 }
 
 impl ReplicasBefore {
-    /// Both are the same.
+    /// Creates a value with both counts set to `replicas`.
     pub const fn of(replicas: Replicas) -> Self {
         Self {
             with_series: replicas,
@@ -90,54 +102,55 @@ impl ReplicasBefore {
     }
 }
 
-/// What was found behind one selector of a query.
+/// The probe result for one selector of a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
-    /// Age of the newest sample; `None` if there is no series.
+    /// The age of the newest sample, or `None` if there is no series.
     pub age: Option<SignedDuration>,
-    /// Series now.
+    /// The current number of series.
     pub now: u64,
-    /// Series one look-back of the query ago.
+    /// The number of series one query lookback ago.
     pub before: u64,
-    /// Series one look-back of this selector ago, which is shorter where the query has a longer range elsewhere.
+    /// The number of series one lookback ago, using this selector's own lookback. The query's lookback is longer if
+    /// another selector has a longer range.
     pub old: u64,
-    /// Of the series now, how many are back after their scrape target was down as the range began: a sum of rates reads low until it is
-    /// full again.
+    /// The number of current series whose scrape target was down at the start of the range. A sum of their rates is too
+    /// low until the range is full again.
     pub back: u64,
-    /// Scrape targets that had such series within the last hours and are down now (`up` is 0).
+    /// The number of scrape targets that had matching series in the last hours and are now down (`up` is 0).
     pub down: u64,
-    /// Of the target's own pods, how many have a series; 0 means that the selector is about something else.
+    /// The number of the target's pods that have a series. 0 means that the selector does not match these pods.
     pub own_pods: u64,
-    /// How far the selector looks back, if it needs all of that filled: an instant value does not.
+    /// The range that the selector's samples must fill, or `None` for an instant selector.
     pub over: Option<SignedDuration>,
-    /// How well its range is filled.
+    /// The number of samples in the range, now and earlier.
     pub fill: Fill,
 }
 
-/// How well a range is filled.
+/// A measure of how completely the samples of a selector fill its range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fill {
-    /// There is no range, or one too long to look behind.
+    /// The samples were not counted, because the selector has no range or the range is too long.
     NotAsked,
-    /// Samples of the best-filled series.
+    /// The sample counts of the series with the most samples.
     Samples {
-        /// Within the range now.
+        /// The number of samples in the range now.
         now: u64,
-        /// The most that the range held before.
+        /// The highest number of samples that the range held recently.
         lately: u64,
     },
-    /// The question failed.
+    /// The query for the sample counts failed.
     Unknown(FailureClass),
 }
 
-/// Judges a number by what was found behind each selector of its query. A reading without a number stays what it is. One with a warning
-/// stays a part of the load, unless it is too old as well.
+/// Classifies a reading as Fresh, Stale, Partial or Missing from the probe results of its selectors.
 ///
-/// A number that rests on no series at all (`… or vector(0)`, with the series gone) is Missing, so that it counts as
-/// zero only where the user's `whenMissing` says so (R4).
+/// A reading without a value is returned unchanged. A reading with a warning stays Partial, unless it is also Stale. A
+/// value with no series behind it (`… or vector(0)`) is Missing, so it counts as zero only if `whenMissing` allows that
+/// (R4).
 #[deprecated(
     since = "0.2.0",
-    note = "it takes untidy data for lost data; use autoscaler_promql::checks"
+    note = "it mistakes irregular data for lost data; use autoscaler_promql::checks"
 )]
 pub fn judge(reading: Reading, coverages: &[Coverage], expected: &Expected) -> Reading {
     let (value, is_warned) = match reading {
@@ -148,8 +161,8 @@ pub fn judge(reading: Reading, coverages: &[Coverage], expected: &Expected) -> R
         } => (value, true),
         other => return other,
     };
-    let rests_on_nothing = |coverage: &Coverage| coverage.now == 0 && coverage.before == 0;
-    if !is_warned && coverages.iter().all(rests_on_nothing) {
+    let has_no_series = |coverage: &Coverage| coverage.now == 0 && coverage.before == 0;
+    if !is_warned && coverages.iter().all(has_no_series) {
         return Reading::Missing { source_proven: false };
     }
     let limit = expected.max_sample_age;
@@ -171,7 +184,7 @@ pub fn judge(reading: Reading, coverages: &[Coverage], expected: &Expected) -> R
 }
 
 impl Coverage {
-    /// Why only a part of the load is covered.
+    /// Returns the reason why the selector covers only part of the load, if there is one.
     fn gap(&self, expected: &Expected) -> Option<PartialCause> {
         let Self {
             age: _,
@@ -190,7 +203,8 @@ impl Coverage {
         if down > expected.removed() {
             return Some(PartialCause::TargetsDown { down });
         }
-        // A tenth is the default tolerance.
+        // Up to 10 % of the series may have a gap at the start of the range. An error of 10 % is within the default
+        // tolerance.
         let lacks = back.saturating_mul(10) > now;
         if let Some(look_back) = over.filter(|_| now > 0 && (old == 0 || fill.is_short() || lacks)) {
             return Some(PartialCause::YoungSeries { look_back });
@@ -207,15 +221,17 @@ impl Coverage {
 }
 
 impl Expected {
-    /// How many scrape targets may be down because their replicas were removed.
+    /// Returns how many scrape targets may be down because their replicas were removed.
     fn removed(&self) -> u64 {
         let before = self.replicas_before.with_targets;
         u64::from(before.get().saturating_sub(self.replicas.get()))
     }
 
-    /// How many series there should be, given how many there were and how many replicas have gone since. That holds for any
-    /// selector, since one of the target's own series need not tell their pods. So for one look-back after a shrink as large a
-    /// share of other series (the exporters of a queue) may go unnoticed; a longer stabilization window covers that time.
+    /// Returns the expected number of series: `before`, reduced in proportion to the replicas removed since then.
+    ///
+    /// This applies to every selector, because the target's own series may have no `pod` label. So for one lookback
+    /// after a scale-down, losing the same share of other series (such as a queue's exporters) can go unnoticed. A
+    /// longer stabilization window covers that time.
     fn explained(&self, before: u64) -> u64 {
         let now = u128::from(self.replicas.get());
         let then = u128::from(self.replicas_before.with_series.get());
@@ -227,20 +243,21 @@ impl Expected {
 }
 
 impl Fill {
-    /// A range is short of samples if more than one and more than a tenth of them are lacking. One more or less is where
-    /// the scrapes happen to fall, and a tenth is the default tolerance: a number that is lower by no more does not shrink
-    /// a target by itself.
+    /// Returns whether the range lacks more than one sample and more than a tenth of its samples.
     ///
-    /// What is believed of a series that began within the range reads at least, by the extrapolation of `rate()`
-    /// (`extrapolatedRate` in Prometheus' `promql/functions.go`):
+    /// Scrape timing alone can cost one sample. A tenth is the default tolerance, so an error of that size does not
+    /// cause a scale-down by itself.
+    ///
+    /// For a series that began within the range, the table shows the lowest accepted result. It follows from the
+    /// extrapolation of `rate()` (`extrapolatedRate` in Prometheus' `promql/functions.go`):
     ///
     /// | samples in a full range | 3 | 4 | 5 | 10 | 20 | 60 | 300 |
     /// |---|---|---|---|---|---|---|---|
-    /// | believed from | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
-    /// | reads at least | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
+    /// | fewest samples accepted | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
+    /// | lowest result | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
     ///
-    /// Up to ten samples that lasts for one scrape interval, right after a time in which the reading was `YoungSeries`. A
-    /// stabilization window remembers that time by the present count, so only a shorter window can shrink on it.
+    /// With up to ten samples, the error lasts for one scrape interval, right after the reading was `YoungSeries`. The
+    /// stabilization window still holds the current count from that time, so only a shorter window allows a scale-down.
     fn is_short(self) -> bool {
         match self {
             Self::Samples { now, lately } => {

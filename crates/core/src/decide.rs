@@ -1,19 +1,18 @@
-//! The pipeline, a method and a file for each step:
+//! The decision pipeline. Each step is a method in its own file:
 //!
-//! 1. **read** each metric, **propose** a count for it, **merge** to the largest (R1 to R11), and **estimate** the load of
-//!    pods without data (R2);
-//! 2. **remember** it (R13 to R16);
-//! 3. **bound** it (R12);
-//! 4. **have it probed** if it asks for a change within the bounds: neither that nor what a window remembers of it rests on
-//!    readings whose age and coverage nobody has asked for (R1, R2);
-//! 5. **stabilize** behind the windows (R13), and **fall asleep** where 0 is the minimum and there is no work (R25);
-//! 6. **limit the rate** by the policies of `behavior`;
-//! 7. **cool down** after a change (R19);
-//! 8. **lock** shrinking (R2, R17, R18).
+//! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
+//!    **Estimate** the load of pods without data (R2).
+//! 2. **Remember** the recommendation in the history (R13 to R16).
+//! 3. **Bound** it by `minReplicas` and `maxReplicas` (R12).
+//! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
+//! 5. **Stabilize** it with the windows (R13). **Scale to zero** if the minimum is 0 and there is no work (R25).
+//! 6. **Limit the rate** with the policies of `behavior`.
+//! 7. **Cool down** after a change (R19).
+//! 8. **Lock** scaling down (R2, R17, R18).
 //!
-//! Precedence (R12): paused > bounds > locks > cooldown > rate limit > window. A count outside the bounds is corrected
-//! first and unconditionally; every later step moves between that corrected count (`base`) and the count asked for, and
-//! a later step overrides an earlier one.
+//! The precedence is: paused > bounds > locks > cooldown > rate limit > window (R12). A replica count outside the
+//! bounds is always corrected first. Every later step returns a count between the corrected count (`base`) and the
+//! recommendation, and overrides the steps before it.
 
 mod bound;
 mod cool_down;
@@ -34,15 +33,15 @@ use crate::decision::{Asked, Trail};
 use crate::history::{LastReplica, Sleep};
 use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing};
 
-/// Decides how many replicas there should be now.
+/// Decides how many replicas the target should have now.
 ///
-/// `history` is the memory as it was stored; the decision carries the memory to store next. A change that is made
-/// because of the decision is recorded by [`History::record_change`] once it has really been made.
+/// `history` is the stored history, and the decision contains the history to store next. After scaling the target, the
+/// caller must record the change with [`History::record_change`].
 pub fn decide(policy: &Policy, observation: &Observation, history: &History, now: Timestamp) -> Decision {
     decide_with(policy, observation, &Details::default(), history, now)
 }
 
-/// The same for a policy that needs more than the observation: one with targets in percent of several resources, or one that sleeps.
+/// Decides like [`decide`], with the extra inputs that utilization targets of several resources or scale to zero need.
 pub fn decide_with(
     policy: &Policy,
     observation: &Observation,
@@ -52,7 +51,7 @@ pub fn decide_with(
 ) -> Decision {
     let mut pipeline = Pipeline::new(policy, observation, details, history, now);
     if observation.replicas == Replicas::ZERO {
-        if pipeline.finds_it_asleep() {
+        if pipeline.is_scaled_to_zero() {
             return pipeline.wake();
         }
         pipeline.history.sleep = Sleep::default();
@@ -63,51 +62,58 @@ pub fn decide_with(
         return pipeline.finish(Replicas::ZERO);
     }
     pipeline.history.sleep.since = None;
-    pipeline.notice_changes();
+    pipeline.detect_changes();
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(merged.proposal);
     let wanted = pipeline.remember(&merged, estimate.lasting).max(estimate.now);
     let bounded = pipeline.bound(wanted);
-    let is_idle = pipeline.note_idleness();
-    // Without a probe, the next reading would end the hold and start a countdown that can never finish.
+    let is_idle = pipeline.update_idle_timer();
+    // Request a probe if a data check held the replica count at the previous evaluation. Otherwise an unprobed reading
+    // would release that hold, and the wait before a scale to zero would restart each time that a probe finds the cause
+    // again.
     let was_held = !history.not_fresh_since.is_empty() || !history.estimated_since.is_empty();
     let counts_down_again = was_held && pipeline.history.sleep.idle_since.is_some();
     let is_unverified = (bounded != pipeline.base || is_idle || counts_down_again) && read::any_unprobed(observation);
     if is_unverified || is_idle && pipeline.would_wake().is_none() {
         pipeline.needs_probe = true;
-        // Only the probe can end an estimate.
+        // Keep the start times of the estimates, because only a probe can show that the missing pods have data again.
         pipeline.history.estimated_since.clone_from(&history.estimated_since);
         let held = pipeline.base;
         return pipeline.finish(held);
     }
     let stable = pipeline.stabilize(bounded);
-    let wished = if is_idle { pipeline.fall_asleep(stable) } else { stable };
-    let limited = pipeline.limit_rate(wished);
+    let desired = if is_idle {
+        pipeline.scale_to_zero(stable)
+    } else {
+        stable
+    };
+    let limited = pipeline.limit_rate(desired);
     let cooled = pipeline.cool_down(limited);
     let allowed = pipeline.lock(cooled);
     pipeline.finish(allowed)
 }
 
-/// Something that lets the count not move at all.
+/// A limit that prevents any change of the replica count.
 struct Hold {
-    /// Its end, if that is fixed.
+    /// The time when the hold ends, if known.
     until: Option<Timestamp>,
 }
 
-/// One decision under way. Each step is a method in a file of its own.
+/// The state of one decision in progress. Each step is a method in its own file.
 struct Pipeline<'a> {
     policy: &'a Policy,
     observation: &'a Observation,
     details: &'a Details,
     now: Timestamp,
-    /// `spec.replicas`: what ratios are taken of.
+    /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
-    /// The present count, corrected into the bounds: what a hold holds.
+    /// The current replica count, clamped to the bounds. A limit that blocks scaling keeps the target at this count.
     base: Replicas,
     history: History,
     trail: Trail,
     needs_probe: bool,
-    /// Metrics of every pod whose samples reach back to before replicas were removed, and until when (R10).
+    /// The per-pod metrics whose samples predate the last scale-down, each with the time at which newer samples are
+    /// expected (R10).
     lagging: BTreeMap<String, Timestamp>,
 }
 
@@ -140,7 +146,7 @@ impl<'a> Pipeline<'a> {
         Direction::between(self.base, wanted)
     }
 
-    /// Leaves a line if the count was moved, and passes the count on.
+    /// Records the limit in the decision's `Trail` if it changed the count, and returns the allowed count.
     fn limited(&mut self, limit: Limit) -> Replicas {
         let allowed = limit.allowed;
         if limit.wanted != limit.allowed {
@@ -152,7 +158,7 @@ impl<'a> Pipeline<'a> {
     fn finish(mut self, desired: Replicas) -> Decision {
         self.history.last_replicas = Some(self.current);
         self.history.acting = self.observation.standing == Standing::Acts && self.trail.asked != Asked::Disabled;
-        self.needs_probe |= self.doubts_a_steady_reading();
+        self.needs_probe |= self.steady_reading_needs_probe();
         let is_corrected = |finding: &Finding| matches!(finding.cause, Cause::LateSamples { result: Some(_), .. });
         self.history.has_late_samples = self.trail.findings.iter().any(is_corrected);
         let next_change = if self.needs_probe || desired != self.current {
@@ -174,20 +180,23 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    /// The earliest time at which the count may move, if that is fixed: the latest end of all that holds it now. What
-    /// would hold it behind a window counts too: else the time told would move when the window ends (R24).
+    /// Returns the earliest time at which the replica count may change, if known. That is when the last blocking limit
+    /// ends.
+    ///
+    /// This includes limits that take effect only once the stabilization window has passed. Otherwise the reported time
+    /// would move when the window ends (R24).
     fn next_change(&self) -> Option<Timestamp> {
         let mut limits = self.trail.limits.iter().filter(|limit| !limit.cause.is_bound());
         let direction = self.direction_to(limits.clone().next()?.wanted)?;
-        // What merely shortens the change is no reason to wait.
-        let told = limits.by_ref().filter(|limit| limit.allowed == self.base);
-        let held = told
+        // Skip limits that only make the change smaller, because they do not delay it.
+        let blocking = limits.by_ref().filter(|limit| limit.allowed == self.base);
+        let held = blocking
             .map(|limit| Hold { until: limit.until })
-            .chain(self.rests_until(direction).map(|ends| Hold { until: Some(ends) }))
+            .chain(self.cooldown_end(direction).map(|ends| Hold { until: Some(ends) }))
             .chain(self.locked(direction))
             .map(|hold| hold.until)
             .reduce(|one, other| Some(one?.max(other?)))??;
-        self.refilled(direction, held)
+        self.budget_available_at(direction, held)
     }
 }
 

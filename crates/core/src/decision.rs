@@ -1,4 +1,4 @@
-//! The outcome of one decision, with its reasons as data.
+//! The result of one decision, with its reasons as structured data.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -7,255 +7,257 @@ use crate::ratio::Ratio;
 pub use crate::replicas::{Direction, Rescale};
 use crate::{Finding, History, Quantity, Reading, Replicas, Rollout, Seconds};
 
-/// What to do, why, and what to remember.
+/// The desired replica count, the reasons for it, and the history to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
-    /// When it was made.
+    /// The time of the decision.
     pub at: Timestamp,
-    /// The count found.
+    /// The observed replica count.
     pub current: Replicas,
-    /// The count wanted now, after every limit.
+    /// The desired replica count, after all limits.
     pub desired: Replicas,
-    /// What shaped the count.
+    /// The reasons for the desired count.
     pub trail: Trail,
-    /// Readings must be probed before this may become a change: probe, then decide again (R1).
+    /// Whether the caller must probe the readings and decide again before the count may change (R1).
     pub needs_probe: bool,
-    /// The earliest time at which the change that is held back may come, if that time is fixed (R24).
+    /// The earliest time at which a delayed change may happen, if known (R24).
     pub next_change: Option<Timestamp>,
-    /// The memory after this evaluation; a change made because of it is recorded separately.
+    /// The history after this evaluation. It lacks the replica change that this decision asks for: the caller records
+    /// that once it is made.
     pub history: History,
 }
 
-/// The reasons of a decision as data. Text is made of it in [`crate::explain`] only.
+/// The reasons for a decision, as structured data. Only [`crate::explain`] turns them into text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Trail {
-    /// Somebody else changed the count since we last looked.
+    /// A change of the replica count by another writer since the last evaluation.
     pub foreign_change: Option<Rescale>,
-    /// What each metric told, in the user's order.
+    /// The result of each metric, in the order of the spec.
     pub metrics: Vec<MetricStep>,
-    /// What all of them together ask for.
+    /// The combined recommendation of all metrics.
     pub asked: Asked,
-    /// The present count was outside the bounds, and the nearest one within them takes its place.
+    /// The change to `minReplicas` or `maxReplicas`, if the current count was outside these bounds.
     pub corrected: Option<Rescale>,
-    /// What held the count back or moved it, in the order of the pipeline.
+    /// The limits that changed the recommendation, in pipeline order.
     pub limits: Vec<Limit>,
-    /// The limits and causes that [`Trail::limits`] and the readings cannot express.
+    /// Further limits and causes, for which [`Trail::limits`] and the readings have no variant.
     pub findings: Vec<Finding>,
 }
 
-/// How many pods there are of each kind.
+/// The number of pods in each category of a per-pod metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PodCounts {
-    /// Measured in full.
+    /// Pods with a complete sample.
     pub measured: usize,
-    /// Measured, but younger than the time that their sample covers.
+    /// Pods that have a sample, but are younger than the time that the sample covers.
     pub young: usize,
-    /// Not started, or not ready where that counts.
+    /// Pods that have not started, or are not Ready where the metric requires that.
     pub unready: usize,
-    /// Running, without a sample.
+    /// Running pods without a sample.
     pub missing: usize,
 }
 
-/// What the metrics together ask for.
+/// The combined recommendation of all metrics.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Asked {
-    /// Nothing: every metric is absent, and told to be ignored.
+    /// There is no recommendation, because every metric is missing and has `whenMissing: Ignore`.
     #[default]
     Nothing,
-    /// They are not asked: a person paused the workload by `spec.replicas` 0, whatever `minReplicas` says.
+    /// The metrics were not evaluated, because the user paused the workload by setting `spec.replicas` to 0.
     Disabled,
     /// The largest proposal.
     Merged {
-        /// Whose it is, as an index into [`Trail::metrics`].
+        /// The index of the winning metric in [`Trail::metrics`].
         winner: usize,
-        /// The count.
+        /// The recommended replica count.
         proposal: Replicas,
     },
     /// No metric can be read.
     Unread {
-        /// Since when.
+        /// The start of the outage.
         since: Timestamp,
-        /// The floor of the fallback, if there is one.
+        /// The fallback minimum, if `fallback` is set.
         floor: Option<Floor>,
     },
 }
 
-/// `fallback.minReplicas`, once nothing could be read for long enough.
+/// The minimum that `fallback` imposes after a long metric outage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Floor {
-    /// The least there is then.
+    /// The value of `fallback.minReplicas`.
     pub replicas: Replicas,
-    /// From when on.
+    /// The time from which the minimum applies.
     pub from: Timestamp,
 }
 
 impl Floor {
-    /// Whether it is in force at this time.
+    /// Returns whether the fallback minimum applies at the given time.
     pub(crate) fn is_in_force(self, at: Timestamp) -> bool {
         self.from <= at
     }
 }
 
-/// What one metric contributed.
+/// One metric's contribution to a decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MetricStep {
-    /// Its name.
+    /// The metric's name.
     pub metric: String,
-    /// What it told.
+    /// The metric's reading.
     pub reading: Reading,
-    /// What it is compared with; none for a metric of a kind that this version does not know.
+    /// The metric's target value, or `None` if this version does not know the kind of metric.
     pub target: Option<Target>,
-    /// The count it asks for and how that was found, if it asks for one.
+    /// The metric's recommendation, if it makes one.
     pub proposal: Option<Proposal>,
-    /// The pods behind it, for a metric of every pod.
+    /// The pod counts, for a per-pod metric.
     pub pods: Option<PodCounts>,
-    /// How its state is used.
+    /// The reading's role in the decision.
     pub part: Part,
 }
 
-/// How the state of a reading is used.
+/// The role of a reading in a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
-    /// As it stands.
+    /// The reading's value is used as the load.
     Counts,
-    /// As no load, because the policy says so and the source has proven that it would know (R4).
+    /// The reading counts as 0, because `whenMissing` or `whenNaN` is `Zero` and the source is known to work (R4).
     AssumedZero,
-    /// Not at all, because the policy says so.
+    /// The reading is left out, for example because of `whenMissing: Ignore`.
     Ignored,
-    /// It may justify growth, never a shrink.
+    /// The reading can cause a scale-up, but blocks scaling down.
     BlocksShrink {
-        /// Since when it is not Fresh.
+        /// The time since which the reading has not been Fresh.
         since: Timestamp,
     },
 }
 
-/// A count that one metric asks for.
+/// The replica count that one metric recommends, and how it was computed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proposal {
-    /// The count.
+    /// The recommended replica count.
     pub replicas: Replicas,
-    /// Load relative to the target at the present count.
+    /// The load divided by the target value, at the current replica count.
     pub ratio: Ratio,
-    /// Load that is compared: the value itself, or its share per replica.
+    /// The load that is compared with the target value: the total, or the average per replica.
     pub compared: Quantity,
-    /// How the count follows from the ratio.
+    /// The way in which the load compares with the target value.
     pub basis: Basis,
 }
 
-/// How a proposal follows from its ratio.
+/// The way in which the load compares with the target value, which explains the proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Basis {
-    /// Close enough to the target to be left alone.
+    /// The load is within the tolerance of the target value.
     WithinTolerance,
-    /// More load than the target.
+    /// The load is above the target value.
     AboveTarget,
-    /// Less load than the target.
+    /// The load is below the target value.
     BelowTarget,
-    /// More load than the target, but replicas that are starting may already be the answer (R8).
+    /// The load is above the target value, but the replicas that are still starting may cover it (R8).
     AwaitsReplicas,
 }
 
-/// What held a count back or moved it, with the count wanted before and the one allowed after.
+/// A limit that changed the recommended replica count.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Limit {
-    /// The count before this limit.
+    /// The replica count before this limit.
     pub wanted: Replicas,
-    /// The count after it.
+    /// The replica count after this limit.
     pub allowed: Replicas,
-    /// Which limit.
+    /// The kind of limit.
     pub cause: LimitCause,
-    /// When it ends, if that time is fixed.
+    /// The time when the limit ends, if known.
     pub until: Option<Timestamp>,
 }
 
-/// Which limit.
+/// The kind of a [`Limit`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LimitCause {
-    /// A metric that is not Fresh forbids shrinking (R11).
+    /// A metric that is not Fresh blocks scaling down (R11).
     MetricNotFresh {
-        /// The metric; the first of several.
+        /// The name of the first such metric.
         metric: String,
-        /// What it told.
+        /// The metric's reading.
         reading: Reading,
-        /// Since when.
+        /// The time since which the metric has not been Fresh.
         since: Timestamp,
     },
     /// The stabilization window holds an earlier recommendation.
     Window {
-        /// Growth or shrinking.
+        /// The direction that is limited.
         direction: Direction,
-        /// Its length.
+        /// The length of the window.
         window: Seconds,
-        /// The window holds because memory was lost, not because of what was recommended (R16).
+        /// Whether the window limits the count because part of the history was lost, and not because of a known
+        /// recommendation (R16).
         uncertain: bool,
     },
     /// The rate policies of `behavior`.
     Rate {
-        /// Growth or shrinking.
+        /// The direction that is limited.
         direction: Direction,
     },
-    /// `selectPolicy: Disabled`: nothing moves in this direction, however long one waits.
+    /// `selectPolicy: Disabled` turns off scaling in this direction.
     Disabled {
-        /// Growth or shrinking.
+        /// The direction that is disabled.
         direction: Direction,
     },
     /// The cooldown after a change.
     Cooldown {
-        /// Growth or shrinking.
+        /// The direction that is limited.
         direction: Direction,
-        /// Its length.
+        /// The length of the cooldown.
         length: Seconds,
     },
-    /// A rollout is under way (R18).
+    /// A rollout is in progress (R18).
     Rollout(Rollout),
-    /// The clocks of operator and API server are apart (R17).
+    /// The clocks of the operator and the API server differ (R17).
     ClockSkew {
-        /// How far.
+        /// The difference between the clocks.
         skew: SignedDuration,
     },
     /// A gap in the data of a metric that cannot be probed (R2).
     DataGap {
-        /// The metric.
+        /// The metric's name.
         metric: String,
-        /// The gap is not proven: nobody looked (R16).
+        /// Whether the gap is only suspected, because the operator could not observe the metric (R16).
         uncertain: bool,
     },
-    /// The samples of a metric of every pod reach back to before replicas were removed: what those carried does not show in
-    /// the others' yet (R10).
+    /// The samples of a per-pod metric predate the last scale-down, so they lack the removed pods' load (R10).
     AwaitsSamples {
-        /// The metric.
+        /// The metric's name.
         metric: String,
     },
-    /// `minReplicas`.
+    /// The recommendation is below `minReplicas`.
     Min,
-    /// `maxReplicas`.
+    /// The recommendation is above `maxReplicas`.
     Max,
 }
 
 impl LimitCause {
-    /// `minReplicas` or `maxReplicas`.
+    /// Returns whether the limit is `minReplicas` or `maxReplicas`.
     pub fn is_bound(&self) -> bool {
         matches!(self, Self::Min | Self::Max)
     }
 
-    /// A stabilization window that holds what was recommended.
+    /// Returns whether the limit is a stabilization window that holds a known recommendation, as opposed to lost
+    /// history.
     pub fn is_stabilization(&self) -> bool {
         matches!(self, Self::Window { uncertain: false, .. })
     }
 }
 
 impl Decision {
-    /// The change to make, if one may be made now.
+    /// Returns the current and desired replica counts, if they differ.
     pub fn change(&self) -> Option<(Replicas, Replicas)> {
         (self.desired != self.current).then_some((self.current, self.desired))
     }
 
-    /// The limit that had the last word, if any limit had one.
+    /// Returns the limit that was applied last, if any.
     pub fn limit(&self) -> Option<&Limit> {
         self.trail.limits.last()
     }
 
-    /// All limits, in the order of the pipeline.
+    /// Returns all limits, in pipeline order.
     pub fn limits(&self) -> impl DoubleEndedIterator<Item = &Limit> {
         self.trail.limits.iter()
     }
@@ -265,12 +267,12 @@ impl Decision {
         self.trail.findings.iter().filter(|finding| finding.is_about(metric))
     }
 
-    /// What each metric contributed, in the user's order.
+    /// Returns each metric's contribution, in the order of the spec.
     pub fn metrics(&self) -> impl ExactSizeIterator<Item = &MetricStep> {
         self.trail.metrics.iter()
     }
 
-    /// The metric that asks for the most replicas.
+    /// Returns the metric that recommends the most replicas.
     pub fn winner(&self) -> Option<&MetricStep> {
         match self.trail.asked {
             Asked::Merged { winner, .. } => self.trail.metrics.get(winner),
@@ -278,7 +280,7 @@ impl Decision {
         }
     }
 
-    /// The count before any limit, and the metric that asked for it.
+    /// Returns the winning metric's name and its recommendation before any limit.
     pub fn merged(&self) -> Option<(&str, Replicas)> {
         match self.trail.asked {
             Asked::Merged { winner, proposal } => Some((self.trail.metrics.get(winner)?.metric.as_str(), proposal)),
@@ -286,7 +288,7 @@ impl Decision {
         }
     }
 
-    /// The floor of the fallback, if it is in force.
+    /// Returns the fallback minimum, if it applies now.
     pub fn floor(&self) -> Option<Replicas> {
         match self.trail.asked {
             Asked::Unread { floor, .. } => Some(floor.filter(|floor| floor.is_in_force(self.at))?.replicas),
@@ -294,24 +296,24 @@ impl Decision {
         }
     }
 
-    /// Whether the target has no replicas for want of work, be it that it wakes now (R25).
+    /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).
     pub const fn is_asleep(&self) -> bool {
         self.history.sleep.is_asleep()
     }
 
-    /// Whether it is asleep, and no replica is to come.
+    /// Returns whether the target is scaled to zero and this decision does not wake it.
     pub fn stays_asleep(&self) -> bool {
         self.is_asleep() && self.change().is_none()
     }
 
-    /// Whether the target is paused by its own `spec.replicas: 0`.
+    /// Returns whether the user paused the target by setting `spec.replicas` to 0.
     pub fn is_disabled(&self) -> bool {
         self.trail.asked == Asked::Disabled
     }
 }
 
 impl MetricStep {
-    /// Since when this metric forbids shrinking, if it does.
+    /// Returns since when this metric has blocked scaling down, if it does.
     pub const fn blocks_since(&self) -> Option<Timestamp> {
         match self.part {
             Part::BlocksShrink { since } => Some(since),
@@ -319,7 +321,7 @@ impl MetricStep {
         }
     }
 
-    /// Whether replicas that are starting may already be the answer (R8).
+    /// Returns whether the replicas that are still starting may cover this metric's load (R8).
     pub fn awaits_replicas(&self) -> bool {
         self.proposal
             .is_some_and(|proposal| proposal.basis == Basis::AwaitsReplicas)
@@ -348,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_metric_blocks_scaling_down_only_where_its_part_says_so() {
+    fn only_a_metric_that_blocks_scale_down_reports_when_the_block_began() {
         let since = Timestamp::UNIX_EPOCH;
         assert_eq!(step(Part::BlocksShrink { since }, None).blocks_since(), Some(since));
         for part in [Part::Counts, Part::AssumedZero, Part::Ignored] {
@@ -357,24 +359,24 @@ mod tests {
     }
 
     #[test]
-    fn r8_a_metric_awaits_replicas_only_where_its_proposal_rests_on_that() {
+    fn r8_metric_waits_for_starting_replicas_only_if_its_proposal_says_so() {
         assert!(step(Part::Counts, Some(Basis::AwaitsReplicas)).awaits_replicas());
         assert!(!step(Part::Counts, Some(Basis::AboveTarget)).awaits_replicas());
         assert!(!step(Part::Counts, None).awaits_replicas());
     }
 
     #[test]
-    fn a_window_is_stabilization_unless_it_stands_for_what_is_not_known() {
+    fn limit_counts_as_stabilization_only_if_a_window_holds_a_known_recommendation() {
         let window = |uncertain| LimitCause::Window {
             direction: Direction::Down,
             window: Seconds::new(60),
             uncertain,
         };
-        let of = [window(false), window(true), LimitCause::Min, LimitCause::Max];
+        let causes = [window(false), window(true), LimitCause::Min, LimitCause::Max];
         assert_eq!(
-            of.each_ref().map(LimitCause::is_stabilization),
+            causes.each_ref().map(LimitCause::is_stabilization),
             [true, false, false, false]
         );
-        assert_eq!(of.each_ref().map(LimitCause::is_bound), [false, false, true, true]);
+        assert_eq!(causes.each_ref().map(LimitCause::is_bound), [false, false, true, true]);
     }
 }

@@ -1,7 +1,6 @@
-//! The one place where a decision becomes text: conditions, events, log lines and status all say the same thing.
+//! Turns a decision into text. Conditions, events, log lines and the status all take their wording from this module.
 //!
-//! It answers "why N?" ([`summary`], [`metric`]) and "why not N+1?" ([`limit`]), with the numbers, in Kubernetes' words:
-//! replicas are scaled up and down.
+//! [`summary`] and [`metric`] explain the replica count. [`limit`] explains why the count is not higher or lower.
 
 mod causes;
 mod limits;
@@ -25,9 +24,9 @@ pub use metrics::{
 };
 pub use sleep::last_replica;
 
-/// One sentence: what is done, what asks for it, what stands in its way.
+/// Explains a decision in one sentence: the action, the metric that drives it, and the limit that applies.
 pub fn summary(decision: &Decision) -> String {
-    let mut text = act(decision);
+    let mut text = action(decision);
     if decision.is_disabled() {
         text.push_str(": the target has spec.replicas 0, which pauses autoscaling");
         return text;
@@ -35,18 +34,18 @@ pub fn summary(decision: &Decision) -> String {
     if let Some(asleep) = sleep::summary(decision) {
         return asleep;
     }
-    let limit = telling_limit(decision);
+    let limit = main_limit(decision);
     let estimates = || decision.trail.findings.iter().filter(|finding| finding.limit.is_some());
     if let Some((_, wanted)) = decision.merged().filter(|(_, wanted)| *wanted != decision.desired)
         && (limit.is_some() || estimates().next().is_some())
         && sleep::idle(decision).is_none()
     {
-        put(&mut text, format_args!(", wants {wanted}"));
+        put(&mut text, format_args!(" instead of {wanted}"));
     }
     if let Some(reason) = reason(decision) {
         put(&mut text, format_args!(": {reason}"));
     }
-    let limit = limit.filter(|limit| !is_told_already(decision, limit));
+    let limit = limit.filter(|limit| !is_named_by_reason(decision, limit));
     let blocker = limit.and_then(|limit| match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. } if decision.findings(metric).next().is_some() => Some(metric),
         _ => None,
@@ -58,10 +57,11 @@ pub fn summary(decision: &Decision) -> String {
     if let Some(limit) = limit.filter(|_| blocker.is_none()) {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
-    if let Some(from) = multiplied_in_vain(decision) {
+    if let Some(from) = runaway_start(decision) {
         let to = decision.current;
         let hint = format!(
-            "; still above its target since {from} became {to} replicas: a total, such as the length of a queue, needs averageValue"
+            "; the metric is still above its target value after scaling up from {from} to {to}: if it is a total, \
+             such as a queue length, use averageValue"
         );
         text.push_str(&hint);
     }
@@ -74,11 +74,14 @@ pub fn summary(decision: &Decision) -> String {
     text
 }
 
-/// From how many replicas a `value` target has multiplied them without coming down to its amount. A latency falls with more replicas,
-/// a total does not.
-fn multiplied_in_vain(decision: &Decision) -> Option<Replicas> {
-    // As many growths in a row, and as many times the replicas; fewer where the maximum ends them.
-    let often = if decision.limits().any(|limit| limit.cause == LimitCause::Max) {
+/// Detects runaway scaling: a metric with a `value` target is still too high after several scale-ups in a row. Returns
+/// the replica count before the first of them.
+///
+/// More replicas lower a latency but not a total, so the user has probably chosen the wrong target type.
+fn runaway_start(decision: &Decision) -> Option<Replicas> {
+    // Scaling is runaway after this many scale-ups in a row, if they also multiplied the replicas by this number. The
+    // threshold is lower at `maxReplicas`, because that bound ends the scale-ups early.
+    let threshold = if decision.limits().any(|limit| limit.cause == LimitCause::Max) {
         2
     } else {
         3
@@ -89,21 +92,21 @@ fn multiplied_in_vain(decision: &Decision) -> Option<Replicas> {
         .proposal
         .is_some_and(|proposal| proposal.basis == Basis::AboveTarget);
     let changes = decision.history.changes.as_slice().iter().rev();
-    let ours = changes.take_while(|change| {
+    let scale_ups = changes.take_while(|change| {
         change.cause == ChangeCause::Ours && change.to > change.from && change.from > Replicas::ZERO
     });
-    let (count, from) = ours.fold((0, decision.current), |(count, _), change| (count + 1, change.from));
-    let is_often = count >= often && decision.current.get() >= from.get().saturating_mul(often);
-    (is_value && is_above && is_often).then_some(from)
+    let (count, from) = scale_ups.fold((0, decision.current), |(count, _), change| (count + 1, change.from));
+    let is_runaway = count >= threshold && decision.current.get() >= from.get().saturating_mul(threshold);
+    (is_value && is_above && is_runaway).then_some(from)
 }
 
-/// The summary of what would be done if it were not a dry run.
+/// Returns the [`summary`] with a prefix that marks it as a dry run.
 pub fn dry_run(decision: &Decision) -> String {
     format!("dry run, nothing is written: {}", summary(decision))
 }
 
-/// "holding at 3", "scaling up from 3 to 6".
-fn act(decision: &Decision) -> String {
+/// Describes the action, such as "holding at 3" or "scaling up from 3 to 6".
+fn action(decision: &Decision) -> String {
     let (from, to) = (decision.current, decision.desired);
     match Direction::between(from, to) {
         None => format!("holding at {to}"),
@@ -111,16 +114,18 @@ fn act(decision: &Decision) -> String {
     }
 }
 
-/// The limit to tell: the last that still binds; a bound only where nothing else does.
-fn telling_limit(decision: &Decision) -> Option<&Limit> {
+/// Returns the limit that the summary names: the last one that applies. `minReplicas` or `maxReplicas` is named only if
+/// no other limit applies.
+fn main_limit(decision: &Decision) -> Option<&Limit> {
     decision
         .limits()
         .rfind(|limit| !limit.cause.is_bound())
         .or_else(|| decision.limits().rfind(|limit| limit.cause.is_bound()))
 }
 
-/// The reason has said it: that of a correction names the bound, that of a metric which blocks scaling down itself.
-fn is_told_already(decision: &Decision, limit: &Limit) -> bool {
+/// Returns whether [`reason`] already names this limit, so that the summary need not repeat it. That is the case for a
+/// bound that the replica count had violated, and for a blocking metric that also has the largest proposal.
+fn is_named_by_reason(decision: &Decision, limit: &Limit) -> bool {
     let winner = decision.winner().map(|winner| winner.metric.as_str());
     match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. } => winner == Some(metric),
@@ -136,21 +141,22 @@ fn is_told_already(decision: &Decision, limit: &Limit) -> bool {
     }
 }
 
-/// What asks for the count: a correction, the metric that won, or that nothing could be read.
+/// Explains where the desired replica count comes from: a bound that the current count violates, the metric with the
+/// largest proposal, or the lack of a usable metric.
 pub fn reason(decision: &Decision) -> Option<String> {
-    let asked = match decision.trail.asked {
+    let recommended = match decision.trail.asked {
         Asked::Merged { .. } => sleep::idle(decision).or_else(|| Some(metric_of(decision, decision.winner()?))),
         Asked::Unread { since, floor } => Some(metrics::unread(decision, since, floor)),
         Asked::Nothing | Asked::Disabled => None,
     };
     let corrected = decision.trail.corrected.map(corrected);
-    match (corrected, asked) {
-        (Some(corrected), Some(asked)) => Some(format!("{corrected}; {asked}")),
-        (corrected, asked) => corrected.or(asked),
+    match (corrected, recommended) {
+        (Some(corrected), Some(recommended)) => Some(format!("{corrected}; {recommended}")),
+        (corrected, recommended) => corrected.or(recommended),
     }
 }
 
-/// That the replicas are outside the bounds: "1 is below minReplicas (2)".
+/// Describes a replica count outside the bounds, such as "1 is below minReplicas (2)".
 pub fn corrected(Rescale { from, to }: Rescale) -> String {
     if from > to {
         format!("{from} is above maxReplicas ({to})")
@@ -159,7 +165,8 @@ pub fn corrected(Rescale { from, to }: Rescale) -> String {
     }
 }
 
-/// Why a change to this count is made: what asks for it, what cut it short, and that another count was written.
+/// Explains a change of the replica count to `stored`: its cause, the limit that made it smaller, and whether admission
+/// control altered it.
 pub fn why(decision: &Decision, stored: Replicas) -> String {
     let mut text = reason(decision).unwrap_or_default();
     let cut = decision
@@ -172,12 +179,12 @@ pub fn why(decision: &Decision, stored: Replicas) -> String {
     text
 }
 
-/// A change of ours to the count that was stored, as a line of the list of decisions.
+/// Formats a change by the operator as a line of `status.decisions`. `stored` is the count that the API server stored.
 pub fn change(decision: &Decision, stored: Replicas) -> String {
     change_line(decision, stored, "")
 }
 
-/// A change that a dry run does not make, likewise.
+/// Formats the change that a dry run would make as a line of `status.decisions`.
 pub fn change_of_dry_run(decision: &Decision) -> String {
     change_line(decision, decision.desired, " (dry run)")
 }
@@ -190,29 +197,29 @@ fn change_line(decision: &Decision, to: Replicas, how: &str) -> String {
     line(change, decision.at, how, &why(decision, to))
 }
 
-/// Any change of ours, likewise.
+/// Formats a line of `status.decisions`. `how` is an optional suffix of the replica counts, such as " (dry run)".
 pub fn line(Rescale { from, to }: Rescale, at: Timestamp, how: &str, why: &str) -> String {
     format!("{} {from} -> {to}{how}: {why}", time(at))
 }
 
-/// That the API server has stored another count than was written, if it has.
+/// Returns a note if the API server stored a different replica count than the operator requested.
 fn altered(decision: &Decision, stored: Replicas) -> String {
     if stored == decision.desired {
         return String::new();
     }
     format!(
-        "; {} were written, and admission control made {stored} of them",
+        "; the operator requested {}, and admission control changed that to {stored}",
         decision.desired
     )
 }
 
-/// A change by somebody else, likewise; with who it was, if that is known.
+/// Formats a change by another writer as a line of `status.decisions`, with the writer's name if it is known.
 pub fn foreign_change(Rescale { from, to }: Rescale, at: Timestamp, by: Option<&str>) -> String {
     let by = by.map_or(String::new(), |by| format!(" ({by})"));
-    format!("{} {from} -> {to} by somebody else{by}", time(at))
+    format!("{} {from} -> {to} by another writer{by}", time(at))
 }
 
-/// A change to the count that was stored: "scaled up from 3 to 6 at 2026-11-22T12:00:00Z".
+/// Describes a completed change, such as "scaled up from 3 to 6 at 2026-11-22T12:00:00Z".
 pub fn rescaled(decision: &Decision, stored: Replicas) -> String {
     let (from, at) = (decision.current, time(decision.at));
     let direction = Direction::between(from, stored).map_or("", Direction::as_str);
@@ -222,62 +229,62 @@ pub fn rescaled(decision: &Decision, stored: Replicas) -> String {
     )
 }
 
-/// That nobody can say how many replicas there should be.
+/// Returns the message that the replica count stays because no metric is usable. [`reason`] has the details.
 pub fn unread(decision: &Decision) -> String {
-    let why = reason(decision).unwrap_or_default();
-    format!("nothing scales up or down: {why}")
+    format!("no metric is usable, so the replicas stay at {}", decision.desired)
 }
 
-/// What the metrics ask for, where no limit is worth telling.
+/// Describes the metrics' recommendation when no limit applies, or only a stabilization window does.
 pub fn asked(decision: &Decision) -> String {
     if let Some(idle) = sleep::idle(decision) {
         return idle;
     }
     match decision.merged() {
         Some((_, wanted)) if wanted == decision.desired => {
-            format!("the metrics ask for {wanted}, and nothing limits it")
+            format!("the metrics recommend {wanted}, and no limit applies")
         }
         Some((_, wanted)) => match decision.limits().find(|limit| limit.cause.is_bound()) {
             Some(bound) => format!(
-                "the metrics ask for {wanted}, {}, and a stabilization window holds {}",
+                "the metrics recommend {wanted}, {}, and a stabilization window holds {}",
                 limit(bound),
                 decision.desired
             ),
             None => format!(
-                "the metrics ask for {wanted}, and nothing but a stabilization window holds {}",
+                "the metrics recommend {wanted}, and only a stabilization window holds {}",
                 decision.desired
             ),
         },
-        None => "no metric asks for anything".to_owned(),
+        None => "no metric has a recommendation".to_owned(),
     }
 }
 
-/// A fight over the replicas (R22), with who the other writer is, if that is known.
+/// Describes a conflict over `spec.replicas` (R22), with the other writer's name if it is known.
 pub fn contended(contention: Contention, by: Option<&str>) -> String {
     format!(
-        "{} undid the operator's changes of spec.replicas {} times within ten minutes: the metrics change nothing until {}",
+        "{} reverted the operator's changes to spec.replicas {} times within ten minutes: scaling on metrics is suspended until {}",
         by.unwrap_or("another writer"),
         contention.reversals,
         time(contention.until)
     )
 }
 
-/// That the minimum is restored all the same: "1 is below minReplicas (2), which is restored at 2026-11-22T12:00:00Z".
+/// Returns the message that announces when the operator will scale up to `minReplicas` despite a conflict (R22). For
+/// example: "1 is below minReplicas (2), which is restored at 2026-11-22T12:00:00Z".
 pub fn restoration(Restoration { change, at }: Restoration) -> String {
     format!("{}, which is restored at {}", corrected(change), time(at))
 }
 
-/// A point in time, cut to the second as Kubernetes writes times.
+/// Formats a timestamp in whole seconds, as Kubernetes does.
 pub fn time(at: Timestamp) -> String {
     whole_seconds(at).to_string()
 }
 
-/// The same instant without its fraction of a second, as Kubernetes stores it.
+/// Truncates a timestamp to whole seconds, as Kubernetes stores it.
 pub fn whole_seconds(at: Timestamp) -> Timestamp {
     Timestamp::from_second(at.as_second()).unwrap_or(at)
 }
 
-/// A length of time in seconds, with a decimal below ten.
+/// Formats a duration in seconds, with one decimal if it is below ten seconds.
 pub fn span(length: SignedDuration) -> String {
     let tenths = length.as_millis().div_euclid(100);
     if tenths.unsigned_abs() < 100 && tenths % 10 != 0 {

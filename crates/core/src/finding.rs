@@ -1,4 +1,5 @@
-//! The limits and causes that were added after version 0.1.0, whose enums cannot gain variants.
+//! The limits and causes that were added after version 0.1.0. They have their own types, because released enums cannot
+//! gain variants.
 //!
 //! A caller passes findings in [`Details`](crate::Details). The decision applies them, and reports them in its
 //! [`Trail`](crate::Trail).
@@ -8,15 +9,15 @@ use jiff::{SignedDuration, Timestamp};
 use crate::replicas::Rescale;
 use crate::{Failure, Quantity, Replicas};
 
-/// A cause, with the metric that it concerns and its effect on the decision.
+/// A problem that a check found, with the metric that it concerns and its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Finding {
     /// The name of the metric, unless the cause concerns the whole autoscaler.
     pub metric: Option<String>,
-    /// What was found.
+    /// The problem that the check found.
     pub cause: Cause,
-    /// Since when the cause has applied, if the decision keeps that time.
+    /// The time since which the cause has applied, if the history tracks it.
     pub since: Option<Timestamp>,
     /// The replica count without and with this cause, if the cause limits the count.
     pub limit: Option<Rescale>,
@@ -39,7 +40,8 @@ impl Finding {
     }
 }
 
-/// The reason why a replica count is held, limited or corrected. A `selector` is one of the query's, as PromQL.
+/// The reason why a replica count is held, limited or corrected. Each `selector` field holds a PromQL selector
+/// of the query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Cause {
@@ -56,10 +58,10 @@ pub enum Cause {
         selector: String,
         /// The age of its newest sample.
         age: SignedDuration,
-        /// The query's own result, if it has one.
+        /// The query's uncorrected result, if it has one.
         result: Option<Quantity>,
     },
-    /// Scrape targets other than the target's pods had series of a selector, and are down (R2).
+    /// Scrape targets that had series of a selector are down (R2). They are not pods of the scaled workload.
     TargetDown {
         /// The selector.
         selector: String,
@@ -67,10 +69,10 @@ pub enum Cause {
         target: String,
         /// The number of scrape targets.
         count: usize,
-        /// The latest end of the hold, if known.
+        /// The time at which this cause stops blocking a scale-down at the latest, if known.
         until: Option<Timestamp>,
     },
-    /// Pods of the target supply a selector, and are not scraped (R2).
+    /// Pods of the target are not being scraped, although the query uses their series (R2).
     UnscrapedPods {
         /// The selector.
         selector: String,
@@ -84,13 +86,13 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
-    /// Ready pods have turned unready, and the query leaves them out (R2).
+    /// Pods that were Ready have become unready, and the query's result leaves out their load (R2).
     UnreadyPods {
         /// The selector.
         selector: String,
         /// The number of pods.
         count: Replicas,
-        /// The latest end of the hold.
+        /// The time at which this cause stops blocking a scale-down at the latest.
         until: Timestamp,
     },
     /// The samples of a selector do not fill its range (R2).
@@ -105,40 +107,41 @@ pub enum Cause {
         /// One of the selectors.
         selector: String,
     },
-    /// The result includes series that have ended or only just begun (R2a).
+    /// The result counts some load twice, because it includes series that have ended or only just begun (R2a).
     CountedTwice {
         /// The selector.
         selector: String,
-        /// The query's own result.
+        /// The query's uncorrected result.
         result: Quantity,
-        /// The result that counts for a scale-up.
+        /// The corrected result, which is used for a scale-up.
         corrected: Quantity,
     },
     /// The result is a constant of the query, such as `vector(0)`, with no series behind it (R4).
     DefaultResult,
-    /// The source has not responded for a whole look-back yet, so an absence does not count as no load (R4).
+    /// The source has not yet been responding for a whole lookback, so an empty result does not count as zero load
+    /// (R4).
     SourceUnproven {
-        /// The look-back.
+        /// The query's lookback.
         look_back: SignedDuration,
     },
-    /// The source lacks `up` series now or one look-back ago, so an absence does not count as no load (R4).
+    /// The source lacks `up` series now or one lookback ago, so an empty result does not count as zero load (R4).
     NoScrapeTargets {
-        /// The look-back.
+        /// The query's lookback.
         look_back: SignedDuration,
     },
-    /// An absence counts as 0, but no `up` series shows whether the sender of the series has failed (R4).
+    /// An empty result counts as 0, but no `up` series shows whether the sender of the series has failed (R4).
     UnknownSender {
         /// The selector.
         selector: String,
     },
-    /// The result is `+Inf`, which is work (R4).
+    /// The result is `+Inf`, which counts as pending work (R4).
     Infinite,
     /// The query has had no series for six hours, so nothing shows that it could wake the target (R25).
     NeverSeen {
         /// The query's first selector.
         selector: String,
     },
-    /// The query could not wake the target (R25).
+    /// The query's result could not rise while the target has no pods, so it could not wake the target (R25).
     CannotWake {
         /// The reason, as a clause that names the selector.
         reason: String,

@@ -1,21 +1,26 @@
-//! What a decision may remember, in exactly the form in which it is stored, but for one mark that lives until the next
-//! decision.
+//! The state that carries over from one decision to the next.
 //!
-//! The HPA keeps its windows and rate budgets in process memory: a restart resets the budgets and restarts the windows.
-//! Here memory is one short text in the object's status ([`History::encode`]), bounded, and decisions are computed from
-//! that form and never from something richer (R13), so that a restart or a change of leader never makes a shrink
-//! earlier or a step larger (R16).
+//! The HPA keeps its stabilization windows and recent changes in process memory, so a restart resets them. This
+//! operator stores them in the autoscaler's status, as a short text of bounded length ([`History::encode`]). Decisions
+//! use exactly what is stored (R13). So a restart or a change of leader never makes a scale-down earlier or a change
+//! larger (R16).
 //!
-//! After an interruption a hold says `HistoryUncertain` where recommendations were missed. What is known but for its time
-//! is told as always: a change of size without a status was made at the start (R15), the open run may have gone on until
-//! then, and a gap in the data that had been seen ended then.
+//! An *interruption* is a time in which evaluations may have been missed, such as after a crash. If recommendations
+//! were missed, the replica count is held with the reason `HistoryUncertain`.
+//!
+//! For three kinds of events, only the time is unknown after a restart. They are dated to the restart, and reported as
+//! usual:
+//!
+//! - an unrecorded replica change (R15)
+//! - the end of the newest [`Run`] of recommendations
+//! - the end of an observed data gap
 
 mod changes;
 mod codec;
+mod contention;
 mod readiness;
 mod runs;
 mod sleep;
-mod standing_back;
 
 use std::collections::BTreeMap;
 
@@ -23,93 +28,96 @@ use jiff::{SignedDuration, Timestamp};
 
 pub use changes::{Change, ChangeCause, Changes, Contention};
 pub use codec::DecodeHistoryError;
+pub use contention::Restoration;
 pub use readiness::Readiness;
 pub use runs::{Run, Runs};
 pub use sleep::{LastReplica, Sleep};
-pub use standing_back::Restoration;
 
 use crate::{Policy, Replicas, Seconds};
 
-/// The memory of one autoscaler for one target UID.
+/// The history of one autoscaler. It is valid for one target, identified by its UID.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct History {
-    /// The count when we last looked: a difference now is somebody else's change (R14, R15).
+    /// The replica count at the last evaluation. A different count now means an external change (R14, R15).
     pub last_replicas: Option<Replicas>,
-    /// Whether the last decision was one to be carried out; acting (again) starts the clocks anew (R14).
+    /// Whether the autoscaler was active at the last decision. Activation restarts the window and cooldown (R14).
     pub acting: bool,
-    /// Recommendations that hold back shrinking.
+    /// The recommendations in the scale-down stabilization window.
     pub shrink: Runs,
-    /// Recommendations that hold back growth.
+    /// The recommendations in the scale-up stabilization window.
     pub growth: Runs,
-    /// Changes of size, ours and others'.
+    /// Recent replica changes, by the operator and by other writers.
     pub changes: Changes,
-    /// Since when no metric could be read at all: what the fallback waits from.
+    /// The time since which no metric has been readable. The fallback delay starts then.
     pub unread_since: Option<Timestamp>,
-    /// Per metric that is not Fresh: since when.
+    /// For each metric that is not Fresh, the time when that began.
     pub not_fresh_since: BTreeMap<String, Timestamp>,
-    /// Per metric with a gap in its data: when it began, or until when it locks shrinking (R2).
+    /// For each metric with a data gap: when the gap began, or until when it blocks scaling down (R2).
     pub gaps: BTreeMap<String, Gap>,
-    /// How many replicas were Ready once, and are not any more. Stored by itself.
+    /// The replicas that were Ready and no longer are. They are stored in a separate status field.
     pub readiness: Readiness,
-    /// Per metric whose result lacks the load of some pods: since when (R2). Stored by itself.
+    /// For each metric that lacks the load of some pods, the time when that began (R2). It is stored in a separate
+    /// status field.
     pub estimated_since: BTreeMap<String, Timestamp>,
-    /// Whether the last decision corrected a result for late samples. The next result then reads low too. Not stored.
+    /// Whether the last decision corrected for late samples. If so, the next uncorrected result is probably too low. It
+    /// is not stored.
     pub has_late_samples: bool,
-    /// Whether the target sleeps, or is about to. Stored by itself.
+    /// The scale-to-zero state. It is stored in a separate status field.
     pub sleep: Sleep,
-    /// When memory was found to be incomplete, until the windows have filled again (R16).
+    /// The time when the history was found to be incomplete. Cleared when the windows have filled again (R16).
     pub uncertain_since: Option<Timestamp>,
-    /// Memory was just found to be incomplete: the next decision fills the windows with the present count. Not stored.
+    /// Whether the next decision must fill the stabilization windows with substitutes for missed recommendations. It is
+    /// not stored.
     pub(crate) refill: bool,
 }
 
 /// A gap in the data of one metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Gap {
-    /// The series is absent since then.
+    /// The series has been missing since this time.
     Since(Timestamp),
-    /// Nobody looked: for all that is known it may be absent since then (R16).
+    /// The series may have been missing since this time, because the operator could not observe it (R16).
     Suspected(Timestamp),
-    /// The series is back, but its rate reads low until then.
+    /// The series is back, but scaling down stays blocked because a rate over the gap is still too low.
     LocksUntil {
-        /// Until when.
+        /// The time until which scaling down is blocked.
         until: Timestamp,
-        /// The gap is not proven.
+        /// Whether the gap was only suspected.
         suspected: bool,
     },
 }
 
-/// What there is to go on with after a start or a change of leader.
+/// The stored history that the operator finds after a restart or a change of leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stored<'a> {
-    /// A new object: it has no memory, and none is missing.
+    /// The autoscaler is new and has no history yet.
     Nothing,
     /// `status.history` and `status.lastReplicas`.
     Memory {
-        /// The text.
+        /// The value of `status.history`.
         text: &'a str,
-        /// The count.
+        /// The value of `status.lastReplicas`.
         last_replicas: Option<Replicas>,
     },
-    /// There was a memory, and it cannot be read.
+    /// A history was stored, but cannot be read.
     Lost,
 }
 
 /// Whether evaluations may have been missed between the stored history and now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Continuity {
-    /// The previous holder of the history gave it up on purpose, and less than one interval ago.
+    /// The previous leader handed over cleanly, less than one interval ago.
     Unbroken,
-    /// It crashed, was cut off, or the text could not be read.
+    /// The previous leader crashed or lost its connection, or the history could not be read.
     Broken,
 }
 
 impl History {
-    /// The memory to go on with after a start or a change of leader.
+    /// Restores the history after a restart or a change of leader.
     ///
-    /// `now` is the clock's; where a time stored is later by no more than `allowed_skew`, deciding goes on from that time
-    /// ([`History::not_before`]). Later still, whoever stored it had a clock that was wrong, and none of the times stored
-    /// can be trusted (R17).
+    /// If a stored time is at most `allowed_skew` after `now`, decisions continue from that time
+    /// ([`History::not_before`]). A later time means that the previous leader's clock was wrong, so no stored time is
+    /// trusted (R17).
     pub fn resume(stored: Stored<'_>, continuity: Continuity, now: Timestamp, allowed_skew: SignedDuration) -> Self {
         let (decoded, last_replicas) = match stored {
             Stored::Nothing => return Self::default(),
@@ -132,12 +140,12 @@ impl History {
         history
     }
 
-    /// The time to decide at: the clock's, but never behind what is stored (R17).
+    /// Returns the time to use for a decision: `now`, or the newest stored time if that is later (R17).
     pub fn not_before(&self, now: Timestamp) -> Timestamp {
         self.newest_time().map_or(now, |newest| newest.max(now))
     }
 
-    /// What there is to go on with where nothing is: that we did act, and that the size may have changed up to now.
+    /// Returns the replacement for a lost history. It assumes an active autoscaler whose replicas changed just now.
     fn lost(now: Timestamp) -> Self {
         let mut lost = Self {
             acting: true,
@@ -147,8 +155,8 @@ impl History {
         lost
     }
 
-    /// Nothing stored lies in the future. When the size changed is not known any more: just now, for all we know, so that
-    /// every cooldown and every budget starts anew.
+    /// Clamps stored times to `now`. Also assumes a replica change just now, which restarts all cooldowns and rate
+    /// policy periods.
     fn distrust_times(&mut self, now: Timestamp) {
         self.shrink.cut_at(now);
         self.growth.cut_at(now);
@@ -160,13 +168,13 @@ impl History {
         for gap in self.gaps.values_mut() {
             match gap {
                 Gap::Since(since) | Gap::Suspected(since) => *since = now.min(*since),
-                // Incomplete memory puts a suspicion in its place.
+                // This end time needs no clamping, because `suspect_gaps` replaces it when the windows are refilled.
                 Gap::LocksUntil { .. } => {}
             }
         }
     }
 
-    /// The newest time stored.
+    /// Returns the newest stored time.
     pub fn newest_time(&self) -> Option<Timestamp> {
         let gaps = self.gaps.values().filter_map(|gap| match gap {
             Gap::Since(at) | Gap::Suspected(at) => Some(*at),
@@ -186,7 +194,7 @@ impl History {
         .max()
     }
 
-    /// Records a change of size that has happened.
+    /// Records a replica change that has been made.
     pub fn record_change(&mut self, change: Change, policy: &Policy) {
         self.last_replicas = Some(change.to);
         self.sleep.since = None;
@@ -196,18 +204,21 @@ impl History {
         self.changes.record(change, horizon(policy));
     }
 
-    /// An evaluation that could decide nothing, though we are to act: the present count stands for what it would have recommended, as
-    /// for every evaluation that may not scale down (R14). No clock starts anew for that.
+    /// Records an evaluation in which an active autoscaler could not decide.
+    ///
+    /// The current count enters the scale-down window as its recommendation (R14). Cooldowns do not restart.
     pub fn record_hold(&mut self, policy: &Policy, now: Timestamp) {
         self.sleep.idle_since = None;
         if let Some(present) = self.last_replicas {
-            // Who takes over from here finds the windows filled, and will not do it again.
+            // Refill the windows now. After a clean handover, the next leader would not know that recommendations were
+            // missed.
             self.fill_if_lost(present, policy, now);
             self.shrink.record(present, now, policy.scale_down.window);
         }
     }
 
-    /// What an interruption has cost, once (R16).
+    /// Makes up for missed evaluations, once after each interruption: fills the stabilization windows, and assumes that
+    /// each metric may have had a data gap (R16).
     pub(crate) fn fill_if_lost(&mut self, present: Replicas, policy: &Policy, now: Timestamp) {
         if std::mem::take(&mut self.refill) {
             self.fill_windows(present, policy, now);
@@ -215,10 +226,10 @@ impl History {
         }
     }
 
-    /// The data may have had a gap that nobody saw, or one that is longer than it seems. A metric that can be probed takes
-    /// this back as soon as it is read (R2).
+    /// Marks every metric as possibly having had a data gap that the operator did not observe. The next probed reading
+    /// of a metric clears the mark (R2).
     pub(crate) fn suspect_gaps(&mut self, policy: &Policy, now: Timestamp) {
-        let suspected = policy.long_ago(now);
+        let suspected = policy.brief_gap_cutoff(now);
         for metric in &policy.metrics {
             let gap = match self.gaps.get(&metric.name) {
                 Some(Gap::Since(since)) if *since <= suspected => Gap::Since(*since),
@@ -229,18 +240,19 @@ impl History {
         }
     }
 
-    /// Fills both windows after an interruption, so that nothing moves away from `present` for a window.
+    /// Fills both stabilization windows after an interruption, so that the count stays at `present` for one window.
     ///
-    /// What was recommended meanwhile is not known. Against shrinking the present count stands for it: a size that is
-    /// larger later was recommended, or set by somebody else, later. Against growth nothing stands for it but the lowest
-    /// count of all: somebody else may set a size below what was recommended.
+    /// The missed recommendations are unknown, so each window gets a safe substitute. For the scale-down window, that
+    /// is `present`: the count can rise later only through a newer recommendation or an external change, and the window
+    /// records both. For the scale-up window, only 0 is safe, because another writer may lower the count below a missed
+    /// recommendation.
     fn fill_windows(&mut self, present: Replicas, policy: &Policy, now: Timestamp) {
         self.shrink.hold(present, now, policy.scale_down.window);
         self.growth.hold(Replicas::ZERO, now, policy.scale_up.window);
     }
 }
 
-/// How long a change of size matters to anything.
+/// Returns how long a replica change must stay in the history.
 pub(crate) fn horizon(policy: &Policy) -> SignedDuration {
     let periods = policy
         .scale_up

@@ -1,11 +1,11 @@
-//! How many replicas a workload should have, and why.
+//! Decides how many replicas a workload should have, and explains why.
 //!
-//! The one door is [`decide()`]: `(policy, observation, history, now) -> Decision`. Nothing in this crate reads a clock,
-//! does I/O or knows a Kubernetes type, so every decision can be replayed, and every rule is a plain unit test. How a member
-//! of a cluster leaves and comes is [`mod@membership`].
+//! The entry point is [`decide()`]: `(policy, observation, history, now) -> Decision`. This crate reads no clock, does
+//! no I/O and uses no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
+//! [`mod@membership`] decides how members leave and join a cluster.
 //!
-//! The steps on the way stand in [`mod@decide`]. Each leaves its reasons in the decision's [`Trail`]; [`explain`] is the
-//! only place that turns a trail into text.
+//! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
+//! [`explain`] turns a trail into text.
 
 pub mod coverage;
 pub mod decide;

@@ -1,10 +1,12 @@
-//! How a member leaves a cluster and how one comes in: one machine, one act at a time, safe wherever it is cut off.
+//! The state machine for members that leave or join a cluster. It takes one action at a time, and can safely be
+//! interrupted at any point.
 //!
-//! [`step`] is told what one look at the world found and says what to store and then do. What is stored comes first, so
-//! after a crash the next look finds either that the act has happened, or that it may have; acts are repeated only where
-//! the profile allows it. Nothing here asks anybody, reads a clock, or knows how an act is carried out.
+//! [`step`] takes the result of one membership check, and returns the state to store and the action to take. The caller
+//! stores the state first, so after a crash the next leader knows that the action may have happened. An action is
+//! repeated only if the profile allows it. This module sends no requests and reads no clock.
 //!
-//! The rules M1 to M22 are those of `docs/reference/rules.md`.
+//! The **subject** is the member that leaves or joins, and the **survivors** are all other members.
+//! `docs/reference/rules.md` defines the rules M1 to M22.
 
 pub mod back_off;
 pub mod codec;
@@ -30,134 +32,138 @@ pub use world::{Fact, Gate, GateTime, Listed, PodState, Stop, SubjectState, Targ
 
 use crate::{Replicas, Seconds};
 
-/// What the machine is told.
+/// An input to the state machine.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// One look at everything.
+    /// The result of a membership check.
     Looked(Box<World>),
-    /// What came back of the act that was intended last.
+    /// The response to the last action.
     Replied(Reply),
 }
 
-/// What is to be stored, and what then.
+/// The output of the state machine: the state to store, and the next action.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Step {
-    /// To be stored before anything is done, if it differs from what is stored.
+    /// The new state. If it has changed, the caller must store it before taking any action.
     pub operation: Operation,
-    /// And then.
+    /// The caller's next action, once the state is stored.
     pub then: Then,
 }
 
-/// What to do once the operation is stored.
+/// The caller's next action, once the operation is stored.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Then {
-    /// One act.
+    /// Perform this action.
     Act(Effect),
-    /// Nothing: the next look comes first.
+    /// Run the next membership check.
     Look,
-    /// Nothing, for this is waited for.
+    /// Wait for this condition.
     Wait(Wait),
-    /// The operation is at its end.
+    /// End the operation with this outcome.
     End(Ended),
 }
 
-/// One act. Whoever carries it out checks the lease, the epoch and the pod's UID once more just before (M15).
+/// An action on a member or on the target. Just before taking it, the caller rechecks the lease, its leader term and
+/// the pod's UID (M15).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Effect {
-    /// This step of the drain.
+    /// Send the drain step with this index.
     Drain(usize),
-    /// The undo of this step.
+    /// Undo the drain step with this index.
     Undo(usize),
-    /// Lower `spec.replicas`, on condition that it still has the first count, and on a proof not older than
-    /// [`PROOF_LIFETIME`] (M2, M3).
+    /// Lower `spec.replicas`, if it still equals `from` and the proof is not older than [`PROOF_LIFETIME`] (M2, M3).
     Lower {
-        /// Before.
+        /// The replica count before the write.
         from: Replicas,
-        /// After.
+        /// The replica count after the write.
         to: Replicas,
     },
-    /// Raise `spec.replicas`, on condition that nothing of the target has changed since it was read (M3).
+    /// Raise `spec.replicas`, if the target has not changed since it was read (M3).
     Raise {
-        /// Before.
+        /// The replica count before the write.
         from: Replicas,
-        /// After.
+        /// The replica count after the write.
         to: Replicas,
     },
-    /// Make the survivors forget the member.
+    /// Tell the remaining members to forget the removed member.
     Forget,
 }
 
-/// How long what was seen may be acted on when the replicas are lowered (M2).
+/// The maximum age of a proof that still justifies lowering the replica count (M2).
 ///
-/// A process that restarts in this time can join again, and no API prevents that. The others then forget it before the
-/// operation ends.
+/// A member that restarts within this time can rejoin, and no API prevents that. The remaining members are then told to
+/// forget it before the operation ends.
 pub const PROOF_LIFETIME: jiff::SignedDuration = jiff::SignedDuration::from_secs(2);
 
-/// What is waited for. Nothing but the world ends it: no attempt is ever the last one.
+/// The condition that an operation waits for. There is no limit on retries.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Wait {
-    /// Every pod Ready, and every member well and of one mind about who belongs to the cluster.
+    /// Waiting until every pod is Ready, every member is healthy, and all member lists agree.
     Agreement,
-    /// This gate to open.
+    /// Waiting for the named gate to open.
     Gate(String),
-    /// A rollout, or the controller of the target.
+    /// Waiting for a rollout to finish, or for the target's controller to observe the newest spec.
     Target,
-    /// Fewer members would have no quorum.
+    /// Waiting because the cluster would lose its quorum without this member.
     Quorum,
-    /// The claim of an earlier member at this ordinal: whoever starts on it does not join (M16).
+    /// Waiting for the PVC of an earlier member with this ordinal to be deleted. A pod that reuses that PVC would not
+    /// join (M16).
     StaleClaim,
-    /// This step to be done.
+    /// Waiting for the named drain step to finish.
     Step(String),
-    /// This step to be done: nothing has moved for longer than the profile allows, and it cannot be taken back.
+    /// Waiting for the named drain step, which has stalled and can no longer be aborted.
     Stalled(String),
-    /// To know whether an act that cannot be taken back has happened (M1).
+    /// Waiting to learn whether an irreversible step has taken effect (M1).
     InDoubt,
-    /// Every survivor to affirm that the member is drained.
+    /// Waiting for every remaining member to confirm that the member is drained.
     Proof,
-    /// Somebody of the cluster that the member left: every pod that could affirm it was made anew, and knows of nobody.
+    /// Waiting for a member of the original cluster to confirm the leave. The remaining pods cannot, because they were
+    /// recreated and never knew the leaving member.
     NobodyAffirms,
-    /// The member, which has left and serves clients alone, to be stopped by somebody (M2).
+    /// Waiting for the user to stop a member that has left but still serves clients on its own (M2).
     LeaverServesAlone,
-    /// The member to tell that it serves nobody.
+    /// Waiting for the leaving member to report that it has no clients.
     LeaverUnknown,
-    /// The API server to take the new count.
+    /// Waiting for the API server to accept the new replica count.
     Patch,
-    /// The pod to go.
+    /// Waiting for the pod to be deleted.
     PodGone,
-    /// The pod to go: a lower one is not available, so the controller of the target waits (M18).
+    /// Waiting for the target's controller to delete the pod. It does not while a pod with a lower ordinal is
+    /// unavailable (M18).
     LeaverLingers,
-    /// The pod to go: it is being deleted for longer than the profile allows, so its node may be lost.
+    /// Waiting for a pod that has been terminating for longer than the profile allows. Its node may be lost.
     DeletionStalled,
-    /// The member, which has left and whose pod the target is to keep, to join anew.
+    /// Waiting for a member to rejoin, because it has left but the target keeps its pod.
     LeftAndStays,
-    /// Every survivor to forget the member.
+    /// Waiting for every remaining member to forget the member.
     Forgotten,
-    /// The node of the member to be known lost (M4).
+    /// Waiting for evidence that the member's pod is not still running on an unreachable node (M4).
     NodeLost,
-    /// The new pod to be Ready and listed by everybody.
+    /// Waiting for the new pod to be Ready and listed by every member.
     Joined,
-    /// The new pod has not come into the cluster for longer than the profile allows.
+    /// Waiting for a new pod that has not joined within the time that the profile allows.
     JoinStalled,
-    /// The cluster to stay well for a while.
+    /// Waiting for the cluster to stay healthy for the profile's settle time.
     Settled,
-    /// What was sent last to have arrived, or to have no chance to any more.
+    /// Waiting until the last request can no longer be in flight.
     UnderWay,
-    /// What this step did to be taken back.
+    /// Waiting for the named drain step to be undone.
     Undone(String),
-    /// The target is another one now, and the operation cannot be taken back (M14).
+    /// Waiting for the user to intervene, because the target was recreated after the commit (M14).
     TargetReplaced,
-    /// Members: a person has stopped all of them, and what cannot be taken back is gone on with when they are back (M11).
+    /// Waiting for the members to return after the user scaled the cluster to 0. The operation then continues (M11).
     Stopped,
-    /// Another replica leads (M15).
+    /// Waiting because another operator replica is now the leader (M15).
     Deposed,
 }
 
-/// The next step of an operation.
+/// Advances an operation by one event, and returns the state to store and the next action.
 pub fn step(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     step_with(operation, event, profile, &Outliving::default(), now)
 }
 
-/// The same by a profile with steps whose effect outlives the pod (M21).
+/// Advances an operation like [`step`]. Use it if the profile has drain steps whose effect remains after the pod is
+/// deleted (M21).
 pub fn step_with(
     operation: &Operation,
     event: &Event,
@@ -166,8 +172,8 @@ pub fn step_with(
     now: Timestamp,
 ) -> Step {
     let step = match event {
-        Event::Replied(reply) => replied(operation, *reply),
-        Event::Looked(world) => looked(Round {
+        Event::Replied(reply) => on_reply(operation, *reply),
+        Event::Looked(world) => on_check(Check {
             operation,
             at: (),
             world,
@@ -176,19 +182,21 @@ pub fn step_with(
             now,
         }),
     };
-    debug_assert_eq!(safety::wrongs_of(operation, &step, event, profile), [], "{step:?}");
+    debug_assert_eq!(safety::violations_of(operation, &step, event, profile), [], "{step:?}");
     step
 }
 
-/// A reply is kept, and nothing else follows from it: only looks move an operation. But what was sent once and answered has arrived: if
-/// it can be taken back, that need not wait (M7).
-fn replied(operation: &Operation, reply: Reply) -> Step {
+/// Records the response to an action. The phase stays the same, because only a membership check advances the operation.
+///
+/// If the operation has sent only one request and that has succeeded, nothing is in flight. So an abort need not wait
+/// (M7).
+fn on_reply(operation: &Operation, reply: Reply) -> Step {
     let attempt = operation.attempt.map(|attempt| Attempt {
         reply: Some(reply),
         ..attempt
     });
-    let is_all = operation.reached == 1 && attempt.is_some_and(|attempt| attempt.number == 1);
-    let has_arrived = is_all && reply == Reply::Expected && operation.can_abort();
+    let is_only_request = operation.reached == 1 && attempt.is_some_and(|attempt| attempt.number == 1);
+    let has_arrived = is_only_request && reply == Reply::Expected && operation.can_abort();
     let operation = Operation {
         attempt,
         sent: operation.sent.filter(|_| !has_arrived),
@@ -200,9 +208,9 @@ fn replied(operation: &Operation, reply: Reply) -> Step {
     }
 }
 
-/// One look at an operation that is in the phase `at`.
+/// The inputs of one membership check, for an operation in the phase `at`.
 #[derive(Debug, Clone, Copy)]
-struct Round<'a, Phase> {
+struct Check<'a, Phase> {
     operation: &'a Operation,
     at: Phase,
     world: &'a World,
@@ -211,30 +219,30 @@ struct Round<'a, Phase> {
     now: Timestamp,
 }
 
-fn looked(round: Round<'_, ()>) -> Step {
-    let Round {
+fn on_check(check: Check<'_, ()>) -> Step {
+    let Check {
         operation,
         world,
         profile,
         now,
         ..
-    } = round;
+    } = check;
     if world.epoch < operation.epoch {
         return wait(operation, Wait::Deposed);
     }
     if world.epoch > operation.epoch {
-        // The first look of a new term is for the record; what it finds is looked at once more before anything is done.
+        // A new leader first records its term in the operation, and checks again before it acts (M15).
         let stamped = Operation {
             epoch: world.epoch,
             ..operation.clone()
         };
-        return look(stamped);
+        return check_again(stamped);
     }
     if world.target.is_going {
         return end(operation, Ended::Aborted(AbortCause::TargetGoing));
     }
     match operation.work {
-        // Nobody is there who could tell anything, and nobody is forgotten (M11).
+        // The whole cluster is stopped, so no member can be queried or forgotten (M11).
         Work::Leave(_) | Work::Forget if world.target.replicas == Replicas::ZERO && !operation.can_abort() => {
             if world.wish.stop == Some(Stop::Deleted) {
                 end(operation, Ended::Overtaken)
@@ -242,8 +250,8 @@ fn looked(round: Round<'_, ()>) -> Step {
                 wait(operation, Wait::Stopped)
             }
         }
-        Work::Leave(at) => leave::step(round.in_phase(at)),
-        Work::Join(at) => join::step(round.in_phase(at)),
+        Work::Leave(at) => leave::step(check.in_phase(at)),
+        Work::Join(at) => join::step(check.in_phase(at)),
         Work::Forget => forget::step(operation, world, profile, now),
     }
 }
@@ -255,7 +263,7 @@ fn act(operation: Operation, effect: Effect) -> Step {
     }
 }
 
-fn look(operation: Operation) -> Step {
+fn check_again(operation: Operation) -> Step {
     Step {
         operation,
         then: Then::Look,
@@ -276,13 +284,13 @@ fn end(operation: &Operation, ended: Ended) -> Step {
     }
 }
 
-/// The gate that is waited for.
+/// Returns a [`Wait`] that names the first gate that is not open, if any.
 fn held_by_gate(world: &World, at_start: bool) -> Option<Wait> {
     world.shut_gate(at_start).map(|gate| Wait::Gate(gate.name.clone()))
 }
 
-impl<'a, Phase: Copy> Round<'a, Phase> {
-    fn in_phase<Other>(self, at: Other) -> Round<'a, Other> {
+impl<'a, Phase: Copy> Check<'a, Phase> {
+    fn in_phase<Other>(self, at: Other) -> Check<'a, Other> {
         let Self {
             operation,
             world,
@@ -291,7 +299,7 @@ impl<'a, Phase: Copy> Round<'a, Phase> {
             now,
             ..
         } = self;
-        Round {
+        Check {
             operation,
             at,
             world,
@@ -301,7 +309,7 @@ impl<'a, Phase: Copy> Round<'a, Phase> {
         }
     }
 
-    /// How a pod that is too many is waited for.
+    /// Returns a [`Wait`] that explains why the pod of the removed member still exists.
     fn until_gone(self) -> Wait {
         let Self {
             operation,
@@ -320,7 +328,8 @@ impl<'a, Phase: Copy> Round<'a, Phase> {
         }
     }
 
-    /// The last of an operation: it is done when everybody has agreed for a while, and goes back if somebody does not.
+    /// Runs the last phase. The operation ends once the cluster has stayed healthy and in agreement for the settle
+    /// time. If it does not stay so, the operation returns to the phase in `back`.
     fn settle(self, back: (Work, Wait)) -> Step {
         let Self {
             operation,
@@ -343,7 +352,7 @@ impl<'a, Phase: Copy> Round<'a, Phase> {
     }
 }
 
-/// Whether so long a time has passed since an instant.
+/// Returns whether `time` has passed since `since`. Returns false if `since` is `None`.
 fn has_passed(since: Option<Timestamp>, time: Seconds, now: Timestamp) -> bool {
     since.is_some_and(|since| since.saturating_add(time.duration()).is_ok_and(|ends| now >= ends))
 }

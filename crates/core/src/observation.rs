@@ -1,4 +1,4 @@
-//! What the world looked like at one instant, in the core's own terms.
+//! The observed state of a target and its metrics at one instant.
 
 use std::collections::BTreeMap;
 
@@ -8,37 +8,38 @@ use crate::per_pod::{Pod, PodSamples};
 pub use crate::rollout::Rollout;
 use crate::{Finding, Reading, Replicas, Seconds};
 
-/// Everything one decision may depend on, apart from the policy and the memory.
+/// The inputs of one decision, apart from the policy and the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Observation {
-    /// `spec.replicas` of the target's scale: the count that every comparison is made with.
+    /// The value of `spec.replicas` in the target's scale subresource. All ratios are based on it.
     pub replicas: Replicas,
-    /// Ready replicas, if the kind of target tells.
+    /// The number of Ready replicas, if the target's kind reports it.
     pub ready: Option<Replicas>,
-    /// The target's own pods, if a metric is about each of them.
+    /// The target's pods, if any metric is evaluated per pod.
     pub pods: Option<Vec<Pod>>,
-    /// A rollout under way, which forbids shrinking (R18).
+    /// The rollout in progress, if any. It blocks scaling down (R18).
     pub rollout: Option<Rollout>,
     /// One reading per metric of the policy, in its order.
     pub readings: Vec<MetricReading>,
-    /// How far the clocks of operator and API server are apart, if further than allowed (R17).
+    /// The difference between the operator's and the API server's clocks, if it exceeds the limit (R17).
     pub clock_skew: Option<SignedDuration>,
-    /// Whether a decision will be carried out.
+    /// Whether the decision will be applied or only reported.
     pub standing: Standing,
 }
 
-/// What only some policies need besides an [`Observation`].
+/// Additional inputs of a decision that only some policies need.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Details {
-    /// The target's pods with what they request, by the name of a metric whose target is in percent of that.
+    /// For each metric with a target value of type `Utilization`, by name: the target's pods with their resource
+    /// requests.
     pub pods: BTreeMap<String, Vec<Pod>>,
-    /// Whether a query would tell of work without the target's pods (R25); none until that was probed.
+    /// Whether a query could detect work while the target has no pods (R25), or `None` before the probe.
     pub would_wake: Option<bool>,
-    /// The metrics whose result is +Inf, which is work and never 0 (R4, R25).
+    /// The metrics whose result is +Inf. That result counts as pending work, and never as 0 (R4, R25).
     pub infinite: Vec<String>,
     /// The metrics whose query can return a constant without any series, as `... or vector(0)` does (R4).
     pub with_constant: Vec<String>,
-    /// What the data checks found behind the readings.
+    /// The findings of the data checks.
     pub findings: Vec<Finding>,
 }
 
@@ -47,14 +48,15 @@ pub struct Details {
 pub struct MetricReading {
     /// Name of the metric in the policy.
     pub name: String,
-    /// What it told. Of a metric of every pod the value is the sum, and only whether it can be believed counts.
+    /// The reading. For a per-pod metric, its value is the sum over the pods, but the decision uses only its quality,
+    /// such as Fresh.
     pub reading: Reading,
-    /// What it told of each pod (R10).
+    /// The sample of each pod, for a per-pod metric (R10).
     pub pods: Option<PodSamples>,
 }
 
 impl MetricReading {
-    /// One number.
+    /// Creates the reading of a metric with a single value.
     pub fn one(name: impl Into<String>, reading: Reading) -> Self {
         Self {
             name: name.into(),
@@ -64,18 +66,19 @@ impl MetricReading {
     }
 }
 
-/// How far the clocks of operator and API server may be apart: one interval, and at least five seconds, for a `Date`
-/// header has whole seconds and took a while to come (R17).
+/// Returns the allowed difference between the operator's and the API server's clocks (R17).
+///
+/// It is one interval, but at least five seconds, because the `Date` header has whole seconds and arrives with a delay.
 pub fn allowed_skew(interval: Seconds) -> SignedDuration {
     interval.duration().max(SignedDuration::from_secs(5))
 }
 
-/// Whether a decision will be carried out, which decides what memory means (R14).
+/// Whether a decision is applied or only reported. This affects how it is recorded in the history (R14).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
-    /// Mode Active, sole writer.
+    /// The decision is applied: the mode is `Active`, and there is no conflicting writer.
     Acts,
-    /// Mode `DryRun`: decided and reported only.
+    /// The decision is only reported, as in the mode `DryRun`.
     Reports,
 }
 
@@ -84,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn r17_clocks_may_be_an_interval_apart_and_at_least_five_seconds() {
+    fn r17_allowed_clock_skew_is_one_interval_and_at_least_five_seconds() {
         assert_eq!(allowed_skew(Seconds::new(15)), SignedDuration::from_secs(15));
         assert_eq!(allowed_skew(Seconds::new(1)), SignedDuration::from_secs(5));
     }

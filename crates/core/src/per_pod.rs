@@ -1,15 +1,16 @@
-//! The count that a metric of every pod asks for (R10).
+//! Computes the replica count that a per-pod metric recommends (R10).
 //!
-//! Which pods count is the HPA's answer (`groupPods` and `calcPlainMetricReplicas` of
-//! `pkg/controller/podautoscaler/replica_calculator.go`): a pod without a sample, or one that has not started, is
-//! reckoned with whatever makes a change smaller, and never turns its direction. Three things are ours:
+//! Pods are grouped as in the HPA (`groupPods` and `calcPlainMetricReplicas` in
+//! `pkg/controller/podautoscaler/replica_calculator.go`). A pod that has no sample or has not started can only make a
+//! change smaller, and never reverses its direction. Three rules differ from the HPA:
 //!
-//! - A pod that is younger than the time its sample covers reads low: on the way down it counts as at its target.
-//! - A pod that has `Succeeded` is gone and counts for nothing; the HPA waits for its sample for ever.
-//! - More load never asks for less than `spec.replicas` (R9), and shrinking begins at `spec.replicas` (R8), however few
-//!   pods there are to be seen.
+//! - If a pod started within the range that its sample covers, the sample is too low. For a scale-down, the pod is
+//!   assumed to be at the target value.
+//! - A pod in the phase `Succeeded` is ignored. The HPA waits for its sample forever.
+//! - Load above the target value never recommends fewer than `spec.replicas` (R9). A scale-down is computed from
+//!   `spec.replicas` (R8), even if fewer pods exist.
 //!
-//! Samples of pods that are not the target's own never come here: the reader joins them by namespace and owner.
+//! The caller passes only samples of the target's own pods, matched by namespace and owner.
 
 mod group;
 
@@ -25,69 +26,70 @@ use crate::{Quantity, Replicas, Target, TargetKind};
 
 use group::Groups;
 
-/// A pod of the target, as far as decisions go.
+/// The parts of a pod that a decision needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pod {
-    /// Its name; the namespace is the target's.
+    /// The pod's name, in the target's namespace.
     pub name: String,
     /// `status.phase`.
     pub phase: PodPhase,
-    /// Whether it is being deleted (`metadata.deletionTimestamp`).
+    /// Whether the pod is being deleted (`metadata.deletionTimestamp`).
     pub terminating: bool,
-    /// Since when all that runs in it runs, if all does: what it did before that is not to be had.
+    /// The time since which all containers have been running, if they all are. The pod has no usage from before that
+    /// time.
     pub started: Option<Timestamp>,
-    /// Its condition `Ready`.
+    /// The pod's `Ready` condition.
     pub ready: Option<PodReady>,
-    /// What it requests of the resource that is measured; for targets of `Utilization` only.
+    /// The pod's request for the measured resource. Only a target value of type `Utilization` uses it.
     pub request: Option<Quantity>,
 }
 
 /// `status.phase` of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodPhase {
-    /// Not all of its containers run yet.
+    /// Not all containers have started yet.
     Pending,
-    /// It runs.
+    /// The pod is running.
     Running,
-    /// It has ended well, and will not come back.
+    /// The pod has terminated successfully.
     Succeeded,
-    /// It has ended badly, and will not come back.
+    /// The pod has terminated with a failure.
     Failed,
-    /// Its node does not answer.
+    /// The pod's node is unreachable.
     Unknown,
 }
 
 /// The condition `Ready` of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PodReady {
-    /// Whether its status is `True`; `False` is told apart from `Unknown`.
+    /// The condition's status: `Some(true)` for `True`, `Some(false)` for `False`, and `None` for `Unknown`.
     pub status: Option<bool>,
-    /// Its `lastTransitionTime`.
+    /// The condition's `lastTransitionTime`.
     pub since: Timestamp,
 }
 
-/// What a source tells of one pod.
+/// One pod's sample of a metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PodSample {
-    /// The amount.
+    /// The measured value.
     pub value: Quantity,
-    /// From when on it was measured: what a pod did before that is not in it.
+    /// The start of the time range that the sample covers.
     pub since: Timestamp,
 }
 
-/// Samples by the names of pods.
+/// Samples, keyed by pod name.
 #[expect(
     clippy::disallowed_types,
-    reason = "finding a hundred pods in it would be half of a decision otherwise, and nothing depends on its order"
+    reason = "with a BTreeMap, looking up 100 pods takes half of a decision's time; no code depends on the order"
 )]
 pub type PodSamples = std::collections::HashMap<String, PodSample>;
 
-/// What each pod should carry.
+/// The target value of a per-pod metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodTarget {
-    /// So much each.
+    /// An absolute value per pod.
     AverageValue(Quantity),
-    /// So many percent of what it requests.
+    /// A percentage of the pod's resource request.
     Utilization {
         /// Whole percent, as in `autoscaling/v2`.
         percent: u32,
@@ -97,7 +99,7 @@ pub enum PodTarget {
 impl From<Target> for PodTarget {
     fn from(target: Target) -> Self {
         match target.kind() {
-            // One number for all pods is no metric of every pod, and the schema refuses it there.
+            // The schema rejects a target value of type `value` for a per-pod metric, so that case does not occur.
             TargetKind::Value | TargetKind::AverageValue => Self::AverageValue(target.amount()),
             TargetKind::Utilization => Self::Utilization {
                 percent: u32::try_from(target.amount().nanos() / Quantity::from_units(1).nanos()).unwrap_or(u32::MAX),
@@ -106,91 +108,93 @@ impl From<Target> for PodTarget {
     }
 }
 
-/// A metric of every pod, at one instant.
+/// The inputs for evaluating a per-pod metric at one instant.
 #[derive(Debug, Clone, Copy)]
 pub struct PodMetric<'a> {
-    /// What each pod should carry.
+    /// The target value per pod.
     pub target: PodTarget,
-    /// How far below and above it is close enough.
+    /// The tolerances below and above the target value.
     pub tolerance: (Quantity, Quantity),
-    /// How pods warm up.
+    /// The rule that decides when a new pod's samples count in full.
     pub warm_up: WarmUp,
     /// `spec.replicas` of the target.
     pub current: Replicas,
     /// The target's own pods.
     pub pods: &'a [Pod],
-    /// What the source tells of them.
+    /// The pods' samples.
     pub samples: &'a PodSamples,
-    /// When replicas were last removed.
+    /// The time of the last scale-down.
     pub removed: Option<Timestamp>,
-    /// The instant.
+    /// The time of the evaluation.
     pub now: Timestamp,
 }
 
-/// Why a metric of every pod asks for nothing.
+/// The reason why a per-pod metric makes no recommendation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PodMetricError {
-    /// There is no sample of any pod that counts.
+    /// No started pod has a sample.
     #[error("no pod that has started has a sample")]
     NoSamples {
-        /// The pods there are.
+        /// The number of pods in each category.
         counts: PodCounts,
     },
-    /// A target in percent of requests, and a pod without.
-    #[error("pod {pod} requests nothing, so there is nothing to take percent of")]
+    /// The target value is a utilization, but a pod has no resource request.
+    #[error("pod {pod} has no resource request, so its utilization cannot be computed")]
     NoRequest {
-        /// The first such pod.
+        /// The name of the first such pod.
         pod: String,
     },
 }
 
-/// What a metric of every pod asks for.
+/// The recommendation of a per-pod metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PodProposal {
-    /// The count and how it was found; `compared` is the average of the pods that were measured, or their utilization
-    /// in percent.
+    /// The recommended count. Its `compared` field is the average of the measured pods, or their utilization in
+    /// percent.
     pub proposal: Proposal,
-    /// The pods behind it.
+    /// The number of pods in each category.
     pub counts: PodCounts,
-    /// Until when less load proves nothing, if the samples reach back to before replicas were removed (R10).
+    /// The time until which a scale-down must wait, if the samples predate the last scale-down (R10).
     pub lags_until: Option<Timestamp>,
 }
 
-/// One pod in a sum.
+/// One pod's contribution to the total.
 #[derive(Debug, Clone, Copy)]
 struct Share {
     usage: Quantity,
-    /// What a target in percent refers to; one unit otherwise.
+    /// The pod's resource request if the target value is a utilization, and otherwise one unit.
     base: Quantity,
 }
 
 impl PodMetric<'_> {
-    /// The pods there are, by what is known of them.
+    /// Returns the number of pods in each category.
     pub fn counts(&self) -> Result<PodCounts, PodMetricError> {
-        Groups::of(self).map(|groups| groups.counts())
+        Groups::new(self).map(|groups| groups.counts())
     }
 
-    /// The count that it asks for.
+    /// Computes the recommended replica count.
     pub fn propose(&self) -> Result<PodProposal, PodMetricError> {
-        let groups = Groups::of(self)?;
+        let groups = Groups::new(self)?;
         let counts = groups.counts();
-        let (judged, direction) = self.judge(&groups).ok_or(PodMetricError::NoSamples { counts })?;
-        let measured = self.ratio(&judged).ok_or(PodMetricError::NoSamples { counts })?;
-        let believed = self.completed(&groups, direction);
-        let ratio = self.ratio(&believed).unwrap_or(measured);
+        let (relevant, direction) = self
+            .find_direction(&groups)
+            .ok_or(PodMetricError::NoSamples { counts })?;
+        let measured = self.ratio(&relevant).ok_or(PodMetricError::NoSamples { counts })?;
+        let assumed = self.completed(&groups, direction);
+        let ratio = self.ratio(&assumed).unwrap_or(measured);
         let (down, up) = self.tolerance;
         let (replicas, basis) = if ratio.is_within(down, up) {
             (self.current, Basis::WithinTolerance)
         } else if ratio.cmp_one() != direction {
-            // What is not known of some pods could turn the direction: nothing is certain enough for a change.
+            // The pods without reliable samples could reverse the direction, so keep the current count.
             (self.current, Basis::AwaitsReplicas)
         } else {
-            self.replicas(ratio, count(&believed))
+            self.replicas(ratio, count(&assumed))
         };
         let proposal = Proposal {
             replicas,
             ratio,
-            compared: self.compared(&judged),
+            compared: self.compared(&relevant),
             basis,
         };
         Ok(PodProposal {
@@ -200,8 +204,9 @@ impl PodMetric<'_> {
         })
     }
 
-    /// A pod that is gone leaves the sum at once; what it carried shows in the others' rates only by and by, and whole when
-    /// no sample reaches back to it.
+    /// Returns the time until which the samples still include a period from before the last scale-down.
+    ///
+    /// A removed pod leaves the sum at once, but its load shows in the other pods' rates only gradually.
     fn lags_until(&self) -> Option<Timestamp> {
         let removed = self.removed?;
         let oldest = self.samples.values().map(|sample| sample.since).min()?;
@@ -209,9 +214,10 @@ impl PodMetric<'_> {
         (oldest < removed).then(|| removed.saturating_add(span).unwrap_or(Timestamp::MAX))
     }
 
-    /// The pods by which the direction is found, and the direction. Young pods read low: they may show that there is too
-    /// much load, never that there is too little.
-    fn judge(&self, groups: &Groups) -> Option<(Vec<Share>, Ordering)> {
+    /// Returns the direction of the change, and the pods that determine it.
+    ///
+    /// The samples of recently started pods are too low, so they can justify a scale-up but never a scale-down.
+    fn find_direction(&self, groups: &Groups) -> Option<(Vec<Share>, Ordering)> {
         let all = [groups.measured.as_slice(), &groups.young].concat();
         if self.ratio(&all)?.cmp_one() == Ordering::Greater {
             return Some((all, Ordering::Greater));
@@ -222,7 +228,8 @@ impl PodMetric<'_> {
         }
     }
 
-    /// The pods of the sum, with those of which too little is known reckoned against the direction of the change.
+    /// Returns the contributions of all pods. A pod without a reliable sample gets the value that makes the change
+    /// smallest.
     fn completed(&self, groups: &Groups, direction: Ordering) -> Vec<Share> {
         let at_target = |base: Quantity| Share {
             usage: self.full(base),
@@ -250,10 +257,10 @@ impl PodMetric<'_> {
         shares
     }
 
-    /// The count for a ratio that is outside the tolerance, found over so many pods.
+    /// Returns the replica count for a ratio outside the tolerance that was measured over `pods` pods.
     fn replicas(&self, ratio: Ratio, pods: Replicas) -> (Replicas, Basis) {
         if ratio.cmp_one() == Ordering::Greater {
-            // Pods of a rollout's surge are not capacity (R18).
+            // Surge pods of a rollout do not count as capacity (R18).
             let replicas = ratio.times_ceil(pods.min(self.current));
             return if replicas > self.current {
                 (replicas, Basis::AboveTarget)
@@ -261,13 +268,13 @@ impl PodMetric<'_> {
                 (self.current, Basis::AwaitsReplicas)
             };
         }
-        // Pods of a rollout's surge carry load too, so that the larger number of the two is what it is shared by.
+        // Surge pods do carry load, so multiply by the larger of the pod count and `spec.replicas`.
         let replicas = ratio.times_ceil(self.current.max(pods)).min(self.current);
         (replicas, Basis::BelowTarget)
     }
 
-    /// What a pod is reckoned with that may be fully loaded: its target, and for a target in percent at least all that
-    /// it requests.
+    /// Returns the usage that is assumed for a fully loaded pod. It is the target value. For a utilization, it is at
+    /// least the pod's whole request.
     fn full(&self, base: Quantity) -> Quantity {
         match self.target {
             PodTarget::AverageValue(target) => target,
@@ -275,7 +282,7 @@ impl PodMetric<'_> {
         }
     }
 
-    /// Load relative to the target, or `None` without a pod (or a request) to relate it to.
+    /// Returns the load divided by the target value, or `None` if there is no pod or no resource request.
     fn ratio(&self, shares: &[Share]) -> Option<Ratio> {
         let compared = self.amount(shares)?;
         Some(match self.target {
@@ -284,7 +291,7 @@ impl PodMetric<'_> {
         })
     }
 
-    /// The sum of all pods, or their utilization in whole percent, rounded down as the HPA does.
+    /// Returns the sum over all pods, or their utilization in whole percent, rounded down as in the HPA.
     fn amount(&self, shares: &[Share]) -> Option<Quantity> {
         let sum = |part: fn(&Share) -> Quantity| shares.iter().map(|share| part(share).nanos()).sum::<i128>();
         let usage = sum(|share| share.usage).max(0);
@@ -298,7 +305,7 @@ impl PodMetric<'_> {
         }
     }
 
-    /// What is shown to people: the average of the pods, rounded up, or their utilization.
+    /// Returns the value shown to users: the average per pod, rounded up, or the utilization.
     fn compared(&self, shares: &[Share]) -> Quantity {
         let amount = self.amount(shares).unwrap_or_default();
         match self.target {

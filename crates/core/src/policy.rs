@@ -1,7 +1,7 @@
-//! What a user asked for, parsed once into types that cannot be wrong.
+//! The autoscaler's settings, parsed into validated types.
 //!
-//! Defaults of `behavior` are those of `autoscaling/v2` (`pkg/apis/autoscaling/v2/defaults.go`), tolerance and the
-//! downscale window those of the kube-controller-manager flags.
+//! The defaults of `behavior` are those of `autoscaling/v2` (`pkg/apis/autoscaling/v2/defaults.go`). The default
+//! tolerance and scale-down window match the flags of kube-controller-manager.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -11,36 +11,38 @@ use crate::{Quantity, Replicas, Seconds};
 /// A validated policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
-    /// Lowest and highest count.
+    /// The minimum and maximum replica counts.
     pub bounds: Bounds,
-    /// The metrics, in the user's order.
+    /// The metrics, in the order of the spec.
     pub metrics: Vec<MetricPolicy>,
-    /// How growth is shaped.
+    /// The rules of `behavior.scaleUp`.
     pub scale_up: ScalingRules,
-    /// How shrinking is shaped.
+    /// The rules of `behavior.scaleDown`.
     pub scale_down: ScalingRules,
-    /// Rest after a change.
+    /// The cooldowns after a replica change.
     pub cooldown: Cooldown,
-    /// A floor for when nothing can be read.
+    /// The minimum to apply when no metric can be read.
     pub fallback: Option<Fallback>,
-    /// How often this policy is evaluated: the unit of a gap in the data (R2).
+    /// The time between evaluations. The length of a gap in the data is measured in multiples of it (R2).
     pub interval: Seconds,
-    /// Beyond the look-back of a query, how long new replicas take to show in it (R8).
+    /// The time, in addition to a query's lookback, that new replicas take to affect its result (R8).
     pub growth_settle: Seconds,
 }
 
-/// A gap of up to so many intervals is forgiven (R2).
+/// The longest gap in the data, in intervals, that counts as brief (R2).
 const BRIEF_GAP: i32 = 2;
 
 impl Policy {
-    /// What is absent since then has been so for longer than a brief gap.
-    pub(crate) fn long_ago(&self, now: Timestamp) -> Timestamp {
+    /// Returns the cutoff time for a brief gap: a gap that began at or before this time is not brief.
+    pub(crate) fn brief_gap_cutoff(&self, now: Timestamp) -> Timestamp {
         let longer_than_brief = self.interval.duration() * BRIEF_GAP + SignedDuration::from_millis(1);
         now.checked_sub(longer_than_brief).unwrap_or(Timestamp::MIN)
     }
 
-    /// The same without limits of rate, cooldowns and tolerance: a change that they have allowed once is carried out one member
-    /// after the other, without a rest between them (M20). What disables a direction stays.
+    /// Returns this policy without rate limits, cooldowns and tolerance. `selectPolicy: Disabled` still applies.
+    ///
+    /// These limits apply once, to the choice of the final member count. The cluster then moves to that count one
+    /// member at a time, without further delay (M20).
     #[must_use]
     pub fn at_any_pace(&self) -> Self {
         let free = |rules: &ScalingRules| ScalingRules {
@@ -63,31 +65,31 @@ impl Policy {
 /// Default of [`Policy::growth_settle`].
 pub const GROWTH_SETTLE: Seconds = Seconds::new(60);
 
-/// Errors in a policy that the schema cannot rule out everywhere.
+/// An error in a policy. The CRD's schema cannot rule these errors out in every case.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyError {
-    /// `minReplicas` above `maxReplicas`.
+    /// `minReplicas` is larger than `maxReplicas`.
     #[error("minReplicas ({min}) must not be larger than maxReplicas ({max})")]
     BoundsCrossed {
-        /// The minimum given.
+        /// The configured minimum.
         min: Replicas,
-        /// The maximum given.
+        /// The configured maximum.
         max: Replicas,
     },
-    /// `minReplicas` or `maxReplicas` is 0: scaling to zero is not offered.
+    /// `minReplicas` or `maxReplicas` is 0. Use [`Bounds::from_zero`] to allow scaling to zero.
     #[error("minReplicas and maxReplicas must be at least 1")]
     BoundsZero,
-    /// A target that is not above zero.
+    /// A metric's target value is not above zero.
     #[error("the target of metric {metric:?} must be above zero, not {target}")]
     TargetNotPositive {
-        /// The metric.
+        /// The metric's name.
         metric: String,
-        /// The target given.
+        /// The configured target value.
         target: Quantity,
     },
 }
 
-/// Lowest and highest count, both at least 1; and whether the last replica goes, too, while there is nothing to do.
+/// The minimum and maximum replica counts, both at least 1, and whether an idle target scales to zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
     min: Replicas,
@@ -96,7 +98,7 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    /// Bounds in order, or the error to show.
+    /// Creates bounds. Fails if a count is 0 or `min` exceeds `max`.
     pub fn new(min: Replicas, max: Replicas) -> Result<Self, PolicyError> {
         if min == Replicas::ZERO || max == Replicas::ZERO {
             return Err(PolicyError::BoundsZero);
@@ -111,7 +113,7 @@ impl Bounds {
         })
     }
 
-    /// From 0: the last replica goes when there has been nothing to do for so long (R25).
+    /// Creates bounds for a target that scales to zero after being idle for `sleeps_after` (R25).
     pub fn from_zero(max: Replicas, sleeps_after: Seconds) -> Result<Self, PolicyError> {
         Ok(Self {
             sleeps_after: Some(sleeps_after),
@@ -119,12 +121,12 @@ impl Bounds {
         })
     }
 
-    /// After how long without anything to do the last replica goes, if it does.
+    /// Returns the idle time after which the target scales to zero, or `None` if it never does.
     pub const fn sleeps_after(self) -> Option<Seconds> {
         self.sleeps_after
     }
 
-    /// `minReplicas`: 0 if the target may sleep.
+    /// Returns `minReplicas`, which is 0 if the target may scale to zero.
     pub const fn lowest(self) -> Replicas {
         if self.sleeps_after.is_some() {
             Replicas::ZERO
@@ -133,17 +135,18 @@ impl Bounds {
         }
     }
 
-    /// Lowest count, while there is something to do.
+    /// Returns the minimum replica count while the target has work.
     pub const fn min(self) -> Replicas {
         self.min
     }
 
-    /// Highest count.
+    /// Returns the maximum replica count.
     pub const fn max(self) -> Replicas {
         self.max
     }
 
-    /// The way back to the minimum from fewer replicas. 0 is a pause, and stays (R12).
+    /// Returns the scale-up to the minimum, if `replicas` is below it. Returns `None` for 0 replicas, because that is a
+    /// pause (R12).
     pub fn shortfall(self, replicas: Replicas) -> Option<Rescale> {
         let is_below = Replicas::ZERO < replicas && replicas < self.min;
         is_below.then_some(Rescale {
@@ -152,30 +155,31 @@ impl Bounds {
         })
     }
 
-    /// The nearest count within the bounds.
+    /// Returns the nearest replica count within the bounds.
     pub fn clamp(self, replicas: Replicas) -> Replicas {
         replicas.clamp(self.min, self.max)
     }
 }
 
-/// One metric and its target.
+/// One metric and its target value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MetricPolicy {
-    /// Name, unique within the policy.
+    /// The metric's name, unique within the policy.
     pub name: String,
-    /// What it is compared with; none for a metric of a kind that this version does not know, which is never read.
+    /// The target value. It is `None` if this version does not know the kind of metric, in which case the metric is
+    /// never read.
     pub target: Option<Target>,
-    /// What an empty answer means.
+    /// The treatment of an empty result.
     pub when_missing: WhenMissing,
-    /// What NaN means.
+    /// The treatment of a NaN result.
     pub when_nan: WhenNan,
-    /// How far back the query looks.
+    /// The query's lookback, such as 5 minutes for the range `[5m]`.
     pub look_back: Seconds,
-    /// From when on a pod counts in full; for metrics of every pod.
+    /// The rule that decides when a new pod's samples count in full. Only per-pod metrics use it.
     pub warm_up: WarmUp,
 }
 
-/// What a metric is compared with: a kind and an amount above zero.
+/// A metric's target value: a kind of comparison and a positive amount.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Target {
     kind: TargetKind,
@@ -185,21 +189,21 @@ pub struct Target {
     distrusts_zero: bool,
 }
 
-/// Where the numbers of a metric come from.
+/// The source of a metric's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Source {
     /// A PromQL query.
     Query,
-    /// The resource metrics API: CPU, as a rule.
+    /// The resource metrics API, for any resource but memory (usually CPU).
     Resource,
-    /// The same, in bytes.
+    /// The resource metrics API, for memory in bytes.
     Memory,
     /// An adapter of the custom or external metrics API.
     Adapter,
 }
 
 impl Target {
-    /// A target for the metric named, or the error to show.
+    /// Creates a target value for the named metric. Fails if `amount` is not positive.
     pub fn new(metric: &str, kind: TargetKind, amount: Quantity) -> Result<Self, PolicyError> {
         if amount <= Quantity::ZERO {
             return Err(PolicyError::TargetNotPositive {
@@ -216,13 +220,14 @@ impl Target {
         })
     }
 
-    /// The same of a metric from another source than a query.
+    /// Returns this target value with the given source. The default source is a query.
     #[must_use]
     pub const fn with_source(self, source: Source) -> Self {
         Self { source, ..self }
     }
 
-    /// The same of a metric that wakes a target without pods when its whole value is above this amount (R25).
+    /// Returns this target value with an activation value. A total load above the activation value wakes a workload
+    /// that is scaled to zero (R25).
     #[must_use]
     pub const fn with_activation(self, above: Quantity) -> Self {
         Self {
@@ -231,7 +236,8 @@ impl Target {
         }
     }
 
-    /// Returns the same target for a metric whose 0 may mean that it has no data, and so keeps the last replica (R25).
+    /// Returns this target value for a metric whose 0 may mean that it has no data. Such a 0 does not remove the last
+    /// replica (R25).
     #[must_use]
     pub const fn distrusting_zero(self) -> Self {
         Self {
@@ -244,38 +250,40 @@ impl Target {
         self.distrusts_zero
     }
 
-    /// Where its numbers come from.
+    /// Returns the source of the metric's values.
     pub const fn source(self) -> Source {
         self.source
     }
 
-    /// Above which amount it wakes the target; none of a metric of pods.
+    /// Returns the activation value. Returns `None` for a metric that cannot be read without pods, and so cannot wake
+    /// the workload.
     pub const fn activation(self) -> Option<Quantity> {
         self.activation
     }
 
-    /// Its kind.
+    /// Returns the kind of comparison.
     pub const fn kind(self) -> TargetKind {
         self.kind
     }
 
-    /// Its amount, above zero.
+    /// Returns the target amount, which is always positive.
     pub const fn amount(self) -> Quantity {
         self.amount
     }
 }
 
-/// How long the samples of a young pod are not to be trusted.
+/// The rule that decides how long a new pod's samples are unreliable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WarmUp {
-    /// While it is younger than the time that its sample covers (R10).
+    /// A pod warms up until it has run for the whole range that its sample covers (R10).
     Sample,
-    /// The same, and until it has been Ready for so long: a pod gets its share of the load only by and by.
+    /// Like `Sample`, but the pod must also have been Ready for a while, because it receives its load only gradually.
     Ready {
-        /// How long.
+        /// The time for which the pod must have been Ready.
         lasting: Seconds,
     },
-    /// By the HPA's rules for CPU: not ready, or within its initialization and measured before it was ready.
+    /// The HPA's rule for CPU. A pod warms up while it is not Ready. During its initialization period, it also warms up
+    /// if its sample began before it was Ready.
     Cpu {
         /// `--horizontal-pod-autoscaler-cpu-initialization-period`.
         initialization: Seconds,
@@ -284,55 +292,54 @@ pub enum WarmUp {
     },
 }
 
-/// How an amount is compared.
+/// The way in which a metric is compared with its target value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TargetKind {
-    /// The query's answer itself is to stay at the amount; replicas scale with the ratio.
+    /// The query's result should equal the target value. The replica count is multiplied by the ratio of the two.
     Value,
-    /// The query's answer divided by the replicas is to stay at the amount: replicas = total / amount. Of a metric of
-    /// every pod the average is to stay there.
+    /// The result divided by the replicas should equal the target value. A per-pod metric uses the average of its pods.
     AverageValue,
-    /// The percentage of what the pods request, together, is to stay at the amount. For metrics of every pod only.
+    /// The pods' usage, in percent of their requests, should equal the target value. Only for per-pod metrics.
     Utilization,
 }
 
-/// What an empty answer means.
+/// The treatment of an empty result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum WhenMissing {
-    /// Nothing is known: may not shrink (the default).
+    /// Block scaling down, because the load is unknown. This is the default.
     #[default]
     Hold,
-    /// No load, once the source has proven that it would know.
+    /// Count the result as 0, once the source is known to work.
     Zero,
-    /// The metric does not take part.
+    /// Leave the metric out of the decision.
     Ignore,
 }
 
-/// What NaN or -Inf means.
+/// The treatment of a result of NaN or -Inf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum WhenNan {
-    /// Nothing is known: may not shrink (the default).
+    /// Block scaling down, because the load is unknown. This is the default.
     #[default]
     Hold,
-    /// No load (0/0 of a ratio at rest).
+    /// Count the result as 0, as for a ratio that is 0/0 without traffic.
     Zero,
 }
 
-/// Rules of one direction, as in `autoscaling/v2`.
+/// The `behavior` rules for one direction, as in `autoscaling/v2`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScalingRules {
     /// Stabilization window, 0 to 3600 s.
     pub window: Seconds,
-    /// Which of the policies wins.
+    /// The choice among the rate policies (`selectPolicy`).
     pub select: SelectPolicy,
     /// Rate policies; at least one.
     pub policies: Vec<RatePolicy>,
-    /// Relative deviation from the target that is left alone in this direction.
+    /// The relative deviation from the target value that causes no scaling in this direction.
     pub tolerance: Quantity,
 }
 
 impl ScalingRules {
-    /// Growth: 4 pods or 100 % in 15 s, whichever is more, no window.
+    /// Returns the default scale-up rules: 4 pods or 100 % per 15 s, whichever is more, and no window.
     pub fn default_scale_up() -> Self {
         Self {
             window: Seconds::ZERO,
@@ -342,7 +349,7 @@ impl ScalingRules {
         }
     }
 
-    /// Shrinking: 100 % in 15 s behind a window of 300 s.
+    /// Returns the default scale-down rules: 100 % per 15 s, and a window of 300 s.
     pub fn default_scale_down() -> Self {
         Self {
             window: Seconds::new(300),
@@ -356,31 +363,31 @@ impl ScalingRules {
 /// 0.1, the default of `--horizontal-pod-autoscaler-tolerance`.
 pub const DEFAULT_TOLERANCE: Quantity = Quantity::from_millis(100);
 
-/// Which policy of several wins.
+/// The choice among several rate policies, as `selectPolicy` in `autoscaling/v2`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum SelectPolicy {
-    /// The one that allows the most change.
+    /// Use the policy that allows the largest change.
     #[default]
     Max,
-    /// The one that allows the least change.
+    /// Use the policy that allows the smallest change.
     Min,
-    /// No change in this direction.
+    /// Allow no change in this direction.
     Disabled,
 }
 
-/// One rate policy: so much within a period.
+/// A limit on the replica change within a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RatePolicy {
-    /// Pods or percent.
+    /// The unit of `value`.
     pub unit: RateUnit,
-    /// How many, at least 1.
+    /// The allowed change, at least 1.
     pub value: u32,
-    /// Within which time, 1 to 1800 s.
+    /// The length of the period, 1 to 1800 s.
     pub period: Seconds,
 }
 
 impl RatePolicy {
-    /// So many pods within a period.
+    /// Creates a policy that allows `value` pods per `period` seconds.
     pub const fn pods(value: u32, period: u32) -> Self {
         Self {
             unit: RateUnit::Pods,
@@ -389,7 +396,7 @@ impl RatePolicy {
         }
     }
 
-    /// So many percent within a period.
+    /// Creates a policy that allows `value` percent per `period` seconds.
     pub const fn percent(value: u32, period: u32) -> Self {
         Self {
             unit: RateUnit::Percent,
@@ -402,26 +409,26 @@ impl RatePolicy {
 /// The unit of a rate policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RateUnit {
-    /// Replicas.
+    /// A number of replicas.
     Pods,
     /// Percent of the count at the start of the period.
     Percent,
 }
 
-/// Rest after a change. `up` runs from the last growth, `down` from the last change of either direction.
+/// The minimum delays after a replica change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Cooldown {
-    /// No growth for so long after a growth.
+    /// The delay between a scale-up and the next scale-up.
     pub up: Seconds,
-    /// No shrinking for so long after any change.
+    /// The delay between a change in either direction and the next scale-down.
     pub down: Seconds,
 }
 
-/// A floor for when no metric could be read for a while.
+/// A minimum replica count that applies when no metric has been readable for a while.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fallback {
-    /// For how long none could be read.
+    /// The length of the outage after which the minimum applies.
     pub after: Seconds,
-    /// The floor. It never shrinks anything.
+    /// The minimum replica count. It never causes a scale-down.
     pub min_replicas: Replicas,
 }

@@ -1,10 +1,11 @@
-//! Exact amounts: what Kubernetes calls a quantity, in whole nano-units.
+//! Kubernetes quantities, represented exactly as whole nano-units.
 //!
-//! Grammar and rounding are those of `k8s.io/apimachinery/pkg/api/resource/quantity.go`: decimal numbers with an SI suffix
-//! (`n u m k M G T P E`), a binary suffix (`Ki` to `Ei`) or a decimal exponent; digits below a nano-unit round away from
-//! zero. Kubernetes caps some numbers at 2^63-1 and not others (`9Ei`, not `12E`); here all are exact up to 100E, which is
-//! what leaves room to multiply by any count of replicas, and capped there. Floats appear in one place only, where Prometheus' answer
-//! comes in ([`Quantity::from_f64`]).
+//! Grammar and rounding follow `k8s.io/apimachinery/pkg/api/resource/quantity.go`. A decimal number may have an SI
+//! suffix (`n u m k M G T P E`), a binary suffix (`Ki` to `Ei`) or a decimal exponent. Digits below a nano-unit round
+//! away from zero.
+//!
+//! Kubernetes caps some numbers at 2^63-1 (`9Ei`, but not `12E`). Here all numbers are exact up to a cap of 100E, which
+//! leaves room to multiply by any replica count. Floats enter only through Prometheus results ([`Quantity::from_f64`]).
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,47 +15,47 @@ use crate::Replicas;
 /// Nano-units in one unit.
 const NANOS: i128 = 1_000_000_000;
 
-/// An exact amount.
+/// A Kubernetes quantity, stored exactly in nano-units.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Quantity(i128);
 
-/// A text that is not a quantity.
+/// The error for a text that is not a valid quantity.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a quantity: write a number such as 100, 0.5, 60m, 1e3 or 2Gi")]
 pub struct ParseQuantityError(String);
 
 impl Quantity {
-    /// Nothing.
+    /// The quantity 0.
     pub const ZERO: Self = Self(0);
     /// The largest amount: 100E.
     pub const MAX: Self = Self(100_000_000_000_000_000_000 * NANOS);
-    /// The smallest.
+    /// The smallest amount: -100E.
     pub const MIN: Self = Self(-Self::MAX.0);
 
-    /// So many whole units.
+    /// Creates a quantity from whole units.
     pub const fn from_units(units: i64) -> Self {
         Self::capped(units as i128 * NANOS)
     }
 
-    /// So many thousandths.
+    /// Creates a quantity from thousandths of a unit.
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis as i128 * (NANOS / 1_000))
     }
 
-    /// So many nano-units, capped at [`Quantity::MAX`].
+    /// Creates a quantity from nano-units, capped at [`Quantity::MAX`].
     pub const fn from_nanos(nanos: i128) -> Self {
         Self::capped(nanos)
     }
 
-    /// The amount in nano-units.
+    /// Returns the amount in nano-units.
     pub const fn nanos(self) -> i128 {
         self.0
     }
 
-    /// The value of a sample, or `None` for NaN and the infinities.
+    /// Converts a sample's value. Returns `None` for NaN and the infinities.
     ///
-    /// Rounded to twelve significant decimal digits: a float carries fifteen, and summing series uses up some. Without
-    /// it `0.1 + 0.2` against a target of `0.1` would ask for four replicas where three are meant.
+    /// The value is rounded to twelve significant digits, because a float has only fifteen and summing series loses
+    /// some. Otherwise `0.1 + 0.2` with a target value of `0.1` would recommend four replicas instead of three.
     pub fn from_f64(value: f64) -> Option<Self> {
         if !value.is_finite() {
             return None;
@@ -65,19 +66,22 @@ impl Quantity {
         Some(Self::capped(if negative { -amount } else { amount }))
     }
 
-    /// The nearest float, for gauges and charts only.
-    #[expect(clippy::cast_precision_loss, reason = "for display: decisions never read it back")]
+    /// Returns the nearest float. Use it only for gauges and charts.
+    #[expect(
+        clippy::cast_precision_loss,
+        reason = "the float is only displayed, and no decision uses it"
+    )]
     pub fn as_f64(self) -> f64 {
         self.0 as f64 / NANOS as f64
     }
 
-    /// No load below none: negative amounts count as zero (R6).
+    /// Returns the amount, or zero if it is negative (R6).
     #[must_use]
     pub fn or_zero_if_negative(self) -> Self {
         self.max(Self::ZERO)
     }
 
-    /// A total per replica, rounded up to a nano-unit; no replicas count as one.
+    /// Divides the amount by the replicas, rounding up to a nano-unit. Zero replicas count as one.
     #[must_use]
     pub fn shared_by(self, replicas: Replicas) -> Self {
         let count = replicas.as_i128().max(1);
@@ -109,7 +113,7 @@ impl FromStr for Quantity {
     }
 }
 
-/// Nano-units of a number without a sign, rounded up, capped.
+/// Parses an unsigned quantity into nano-units, rounded up and capped.
 fn parse_unsigned(text: &str) -> Option<i128> {
     let suffix_at = text
         .find(|c: char| !c.is_ascii_digit() && c != '.')
@@ -123,7 +127,7 @@ fn parse_unsigned(text: &str) -> Option<i128> {
     Some(scale.apply(whole, fraction))
 }
 
-/// What a suffix multiplies by.
+/// The factor that a suffix stands for.
 enum Scale {
     /// A power of ten.
     Decimal(i32),
@@ -163,14 +167,14 @@ impl Scale {
     }
 }
 
-/// `e3`, `E-2`, `e+5`.
+/// Parses a decimal exponent such as `e3`, `E-2` or `e+5`.
 fn exponent(suffix: &str) -> Option<i32> {
     let text = suffix.strip_prefix(['e', 'E'])?;
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     if unsigned.is_empty() || !unsigned.bytes().all(|b| b.is_ascii_digit()) {
         return None;
     }
-    // Kubernetes keeps it in an int32, and refuses what does not fit.
+    // Kubernetes rejects an exponent that does not fit an int32.
     let magnitude = unsigned.parse::<i32>().ok()?;
     Some(if text.starts_with('-') { -magnitude } else { magnitude })
 }
@@ -179,7 +183,7 @@ fn all_zero(digits: &str) -> bool {
     digits.bytes().all(|b| b == b'0')
 }
 
-/// Nano-units of `whole.fraction * 10^power`, rounded up.
+/// Returns `whole.fraction * 10^power` in nano-units, rounded up.
 fn decimal_nanos(whole: &str, fraction: &str, power: i32) -> i128 {
     if all_zero(whole) && all_zero(fraction) {
         return 0;
@@ -192,7 +196,7 @@ fn decimal_nanos(whole: &str, fraction: &str, power: i32) -> i128 {
     // The value is `trimmed * 10^shift` nano-units.
     let shift = i64::from(power) + 9 - decimals + dropped;
     let length = i64::try_from(trimmed.len()).unwrap_or(i64::MAX);
-    // The cap has 30 digits.
+    // The largest quantity, `Quantity::MAX`, has 30 digits in nano-units.
     if length + shift > 30 {
         return Quantity::MAX.0;
     }
@@ -209,14 +213,14 @@ fn decimal_nanos(whole: &str, fraction: &str, power: i32) -> i128 {
     trimmed[..keep].parse::<i128>().unwrap_or(Quantity::MAX.0) + 1
 }
 
-/// Nano-units of `whole.fraction * 2^bits`, rounded up.
+/// Returns `whole.fraction * 2^bits` in nano-units, rounded up.
 fn binary_nanos(whole: &str, fraction: &str, bits: u32) -> i128 {
     let scale = NANOS << bits;
     let units = match whole.trim_start_matches('0') {
         "" => 0,
         digits => digits.parse::<i128>().unwrap_or(i128::MAX),
     };
-    // The fraction times the scale, digit by digit from the right as on paper, so that no length is too long for it.
+    // Multiply the fraction digit by digit from the right, so that a fraction of any length cannot overflow.
     let (carry, rest) = fraction.bytes().rev().fold((0, false), |(carry, rest), digit| {
         let product = i128::from(digit - b'0') * scale + carry;
         (product / 10, rest || product % 10 != 0)
@@ -224,7 +228,7 @@ fn binary_nanos(whole: &str, fraction: &str, bits: u32) -> i128 {
     units.saturating_mul(scale).saturating_add(carry + i128::from(rest))
 }
 
-/// What amounts are shown in, the largest first, with its nano-units.
+/// The suffixes used for display, largest first, each with its value in nano-units.
 const SHOWN: [(&str, u128); 9] = [
     ("E", 10_u128.pow(27)),
     ("P", 10_u128.pow(24)),
@@ -244,7 +248,7 @@ impl std::iter::Sum for Quantity {
 }
 
 impl fmt::Display for Quantity {
-    /// For people: at most three decimals; `M`, `G` and so on from a million on; `m`, `u` and `n` below one.
+    /// Formats with at most three decimals. Uses `M`, `G` and so on from a million, and `m`, `u` and `n` below one.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let magnitude = self.0.unsigned_abs();
         let Some((suffix, unit)) = SHOWN.iter().find(|(_, unit)| *unit <= magnitude) else {

@@ -1,14 +1,14 @@
-//! Load relative to the target, compared and multiplied without rounding.
+//! The ratio of a load to its target value, in exact arithmetic.
 //!
-//! The HPA does this in binary64, where 14 % of 50 replicas is 7.000000000000001 and becomes 8. Here a ratio stays a
-//! pair of integers until the one rounding that is meant: up, to whole replicas.
+//! The HPA uses floats, in which 14 % of 50 replicas is 7.000000000000001 and rounds up to 8. Here a ratio stays a pair
+//! of integers until it is finally rounded up to whole replicas.
 
 use std::cmp::Ordering;
 use std::fmt;
 
 use crate::{Quantity, Replicas};
 
-/// `load / goal`; the goal is above zero.
+/// The exact fraction `load / goal`, where the goal (the target value) is positive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ratio {
     load: u128,
@@ -16,8 +16,8 @@ pub struct Ratio {
 }
 
 impl Ratio {
-    /// The ratio of a load to a goal. Negative loads count as zero (R6); a goal of zero or less counts as one nano-unit,
-    /// which no validated policy contains.
+    /// Creates the ratio `load / goal`. A negative load counts as zero (R6). A goal that is not positive counts as one
+    /// nano-unit, but no validated policy has such a goal.
     pub fn new(load: Quantity, goal: Quantity) -> Self {
         Self {
             load: load.or_zero_if_negative().nanos().unsigned_abs(),
@@ -25,7 +25,7 @@ impl Ratio {
         }
     }
 
-    /// The same load against `count` times the goal.
+    /// Returns the ratio divided by `count`. A count of zero is treated as one.
     #[must_use]
     pub fn per(self, count: Replicas) -> Self {
         Self {
@@ -34,13 +34,13 @@ impl Ratio {
         }
     }
 
-    /// Compared with exactly one.
+    /// Compares the ratio with 1.
     pub fn cmp_one(self) -> Ordering {
         self.load.cmp(&self.goal)
     }
 
-    /// Whether it lies in `[1 - down, 1 + up]`, both ends included
-    /// (`pkg/controller/podautoscaler/replica_calculator.go`, `Tolerances.isWithin`).
+    /// Returns whether the ratio is in the closed range `[1 - down, 1 + up]`, like the HPA's `Tolerances.isWithin` in
+    /// `pkg/controller/podautoscaler/replica_calculator.go`.
     pub fn is_within(self, down: Quantity, up: Quantity) -> bool {
         let one = Quantity::from_units(1).nanos();
         let low = (one - down.nanos()).max(0).unsigned_abs();
@@ -50,7 +50,7 @@ impl Ratio {
             && cmp_products((self.load, one), (self.goal, high)).is_le()
     }
 
-    /// `ceil(ratio * count)`, saturating.
+    /// Returns `ceil(ratio * count)`, saturating at the largest replica count.
     pub fn times_ceil(self, count: Replicas) -> Replicas {
         // load <= 10^29 < 2^97 and count < 2^31: the product fits.
         let product = self.load.saturating_mul(u128::from(count.get()));
@@ -58,8 +58,11 @@ impl Ratio {
         Replicas::saturating(i128::try_from(replicas).unwrap_or(i128::MAX))
     }
 
-    /// For display.
-    #[expect(clippy::cast_precision_loss, reason = "for display: decisions never read it back")]
+    /// Returns the nearest float. Use it only for display.
+    #[expect(
+        clippy::cast_precision_loss,
+        reason = "the float is only displayed, and no decision uses it"
+    )]
     pub fn as_f64(self) -> f64 {
         self.load as f64 / self.goal as f64
     }
@@ -76,7 +79,7 @@ fn cmp_products(a: (u128, u128), b: (u128, u128)) -> Ordering {
     wide_product(a.0, a.1).cmp(&wide_product(b.0, b.1))
 }
 
-/// The 256-bit product as (high, low).
+/// Returns the 256-bit product as `(high, low)`.
 fn wide_product(a: u128, b: u128) -> (u128, u128) {
     const HALF: u32 = 64;
     const MASK: u128 = (1 << HALF) - 1;
@@ -100,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_of_the_tolerance_are_within() {
+    fn ratio_exactly_at_either_end_of_the_tolerance_is_within_it() {
         let tenth = Quantity::from_millis(100);
         assert!(ratio(900, 1_000).is_within(tenth, tenth));
         assert!(ratio(1_100, 1_000).is_within(tenth, tenth));
@@ -109,20 +112,20 @@ mod tests {
     }
 
     #[test]
-    fn a_tolerance_of_one_or_more_never_shrinks() {
+    fn tolerance_of_one_or_more_never_allows_a_scale_down() {
         assert!(ratio(0, 1_000).is_within(Quantity::from_units(1), Quantity::ZERO));
         assert!(ratio(0, 1_000).is_within(Quantity::from_units(7), Quantity::ZERO));
     }
 
     #[test]
-    fn what_is_exactly_seven_stays_seven() {
-        // K5 of the conformance table: binary64 gives 8 here.
+    fn ratio_times_replicas_is_not_rounded_up_if_the_product_is_whole() {
+        // This is case K5 of the conformance table. Floats would give 8.
         assert_eq!(ratio(7, 50).times_ceil(Replicas::new(50)), Replicas::new(7));
         assert_eq!(ratio(44, 80).times_ceil(Replicas::new(100)), Replicas::new(55));
     }
 
     #[test]
-    fn r6_negative_load_is_none_and_overflow_saturates() {
+    fn r6_negative_load_counts_as_zero_and_overflow_saturates() {
         assert_eq!(ratio(-5, 1).times_ceil(Replicas::new(5)), Replicas::ZERO);
         let huge = Ratio::new(Quantity::MAX, Quantity::from_nanos(1));
         assert_eq!(huge.times_ceil(Replicas::MAX), Replicas::MAX);
@@ -137,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn the_widest_product_is_exact() {
+    fn multiplication_to_256_bits_is_exact_for_the_largest_factors() {
         // (2^128 - 1)^2 = 2^256 - 2^129 + 1
         assert_eq!(wide_product(u128::MAX, u128::MAX), (u128::MAX - 1, 1));
         assert_eq!(wide_product(1 << 127, 6), (3, 0));
@@ -145,12 +148,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn wide_products_agree_with_narrow_ones(a in 0_u128..1 << 63, b in 0_u128..1 << 63) {
+        fn multiplication_to_256_bits_is_exact_for_small_factors(a in 0_u128..1 << 63, b in 0_u128..1 << 63) {
             prop_assert_eq!(wide_product(a, b), (0, a * b));
         }
 
         #[test]
-        fn wide_products_are_monotone(a in any::<u128>(), b in 1..u128::MAX) {
+        fn multiplication_to_256_bits_is_monotone_and_commutative(a in any::<u128>(), b in 1..u128::MAX) {
             prop_assert!(wide_product(a, b) >= wide_product(a, b - 1));
             prop_assert_eq!(wide_product(a, b), wide_product(b, a));
         }

@@ -1,7 +1,7 @@
-//! What one metric told us. Only [`Reading::Fresh`] is a number one may shrink on.
+//! The result of reading one metric. Only a [`Reading::Fresh`] can cause a scale-down.
 //!
-//! An empty answer that was read as 0, and NaN as some number, have scaled production down elsewhere. Here every odd answer
-//! is a state of its own, with its own reason, and none of them becomes a number by default (R1 to R6).
+//! Other autoscalers have scaled production down by treating an empty result as 0, or NaN as a number. Here each
+//! unusual result has its own state and reason, and none of them counts as a number by default (R1 to R6).
 
 use std::sync::Arc;
 
@@ -12,118 +12,120 @@ use crate::{Quantity, Replicas};
 /// The outcome of reading one metric once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reading {
-    /// A number. Whether a change of size may rest on it depends on `evidence`.
+    /// A valid value. `evidence` determines whether it may cause a replica change.
     Fresh {
-        /// The value, already exact.
+        /// The query's result.
         value: Quantity,
-        /// What is known about the series behind it.
+        /// The probe's result for the series behind the value.
         evidence: Evidence,
     },
-    /// The newest sample behind the answer is older than `limit` (`maxSampleAgeSeconds`).
+    /// The newest sample behind the result is older than `limit` (`maxSampleAgeSeconds`).
     Stale {
-        /// Age of the newest sample.
+        /// The age of the newest sample.
         age: SignedDuration,
-        /// The largest age allowed.
+        /// The maximum allowed age.
         limit: SignedDuration,
     },
-    /// The query answered with no series at all.
+    /// The query returned no series.
     Missing {
-        /// The source has answered for one look-back and knows an `up` series, so the absence can be believed (R4).
+        /// Whether the source is known to work, so that the empty result can be trusted. That requires that it has
+        /// responded for one lookback and has an `up` series (R4).
         source_proven: bool,
     },
-    /// NaN or an infinity.
+    /// The query returned NaN or an infinity.
     NotANumber {
-        /// See [`Reading::Missing`].
+        /// Whether the source is known to work, as for [`Reading::Missing`].
         source_proven: bool,
     },
-    /// Several series where one is due.
+    /// The query returned several series where one is expected.
     TooMany {
-        /// How many series came.
+        /// The number of series returned.
         series: usize,
-        /// The pod that they came for, where one for each pod is due.
+        /// The pod that has several series, for a per-pod metric.
         pod: Option<Arc<str>>,
     },
-    /// A number that covers only part of the load: it may justify growth, never a shrink (R2, R3).
+    /// A value that covers only part of the load. It can cause a scale-up, but not a scale-down (R2, R3).
     Partial {
-        /// The value of the part that is there.
+        /// The value of the covered part.
         value: Quantity,
-        /// Why it is only a part.
+        /// The reason why the value is incomplete.
         cause: PartialCause,
     },
-    /// No answer, or one that is not an answer.
+    /// The query failed, or its response was unusable.
     Failed(Failure),
 }
 
-/// What is known about the series behind a number (R1, R2).
+/// The result of probing the series behind a value (R1, R2).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Evidence {
-    /// Not asked yet: enough at rest, never for a change of size.
+    /// No probe was sent. Such a value can keep the replica count, but cannot change it.
     Unprobed,
-    /// Age and coverage were probed and are good.
+    /// The probe found the samples recent and complete.
     Probed,
-    /// The same, but some series behind the number have ended, or may have (R2a).
+    /// The probe passed, but the value may include series that have ended (R2a).
     Lingering {
-        /// The number without them.
+        /// The value without the ended series.
         living: Quantity,
     },
-    /// The query cannot be probed (it does not parse here, or names no series); a timed lock replaces the probe.
+    /// The query cannot be probed, because it cannot be parsed or has no selector. Instead, a gap in its data blocks
+    /// scaling down for one lookback.
     Unprobeable,
 }
 
-/// Why a number covers only part of the load.
+/// The reason why a value covers only part of the load.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PartialCause {
-    /// The source sent a warning that is not mere advice.
+    /// The response had a warning that is not merely informational.
     Warning {
-        /// What is known about the series behind the number all the same: it may be old, too.
+        /// The probe's result. A value with a warning still needs a probe, because it may also be stale.
         evidence: Evidence,
     },
-    /// Fewer series than one look-back ago, by more than fewer replicas explain.
+    /// There are fewer series than one lookback ago, and removed replicas do not explain the drop.
     FewerSeries {
-        /// Series now.
+        /// The current number of series.
         now: u64,
-        /// Series one look-back ago.
+        /// The number of series one lookback ago.
         before: u64,
     },
-    /// Scrape targets that had series lately are down, and Prometheus says so (`up` is 0).
+    /// Scrape targets that recently had series are down (`up` is 0).
     TargetsDown {
-        /// How many.
+        /// The number of scrape targets that are down.
         down: u64,
     },
-    /// The series are younger than the look-back of the query, so its rate reads low.
+    /// The series are younger than the query's lookback, so its rate is too low.
     YoungSeries {
-        /// The look-back that they do not fill yet.
+        /// The lookback that the series do not fill yet.
         look_back: SignedDuration,
     },
-    /// Nobody could tell whether the series fill the range, so the number may read low.
+    /// The query for the number of samples in the range failed, so the value may be too low.
     UnknownFill {
-        /// Why not.
+        /// The class of that failure.
         class: FailureClass,
     },
-    /// Fewer pods are covered than are Ready.
+    /// Some Ready pods have no series.
     FewerPods {
-        /// Pods that have a series.
+        /// The number of pods that have a series.
         covered: u64,
-        /// Pods that are Ready.
+        /// The number of Ready pods.
         ready: Replicas,
     },
 }
 
-/// A question that got no usable answer.
+/// A query or probe that returned no usable response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// The class, stable enough for a label.
+    /// The class of the failure, which is stable enough for a metric label.
     pub class: FailureClass,
-    /// HTTP status, if the source answered at all.
+    /// The HTTP status, if the source responded.
     pub status: Option<u16>,
-    /// Which question it was.
+    /// Whether the user's query or its probe failed.
     pub question: Question,
-    /// What we know beyond the class, as words for a person. Ours, never a body of the source.
+    /// Additional detail for the user. It is written by the operator, and never contains a response body.
     pub detail: Option<Arc<str>>,
 }
 
 impl Failure {
-    /// The user's query failed, without an HTTP status.
+    /// Creates a failure of the user's query, without an HTTP status.
     pub const fn of(class: FailureClass) -> Self {
         Self {
             class,
@@ -133,7 +135,7 @@ impl Failure {
         }
     }
 
-    /// With an HTTP status.
+    /// Returns this failure with an HTTP status.
     #[must_use]
     pub fn with_status(self, status: u16) -> Self {
         Self {
@@ -142,7 +144,7 @@ impl Failure {
         }
     }
 
-    /// With words that say more than the class does.
+    /// Returns this failure with a detail message.
     #[must_use]
     pub fn because(self, detail: impl Into<Arc<str>>) -> Self {
         Self {
@@ -151,7 +153,7 @@ impl Failure {
         }
     }
 
-    /// Of the probe: the user's own query has answered.
+    /// Marks this as a failure of the probe. The user's query itself succeeded.
     #[must_use]
     pub fn of_the_probe(self) -> Self {
         Self {
@@ -161,50 +163,52 @@ impl Failure {
     }
 }
 
-/// What a source was asked.
+/// The kind of request that was sent to a source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Question {
     /// The user's query.
     Value,
-    /// Age and coverage of the series behind its number (R1, R2).
+    /// The probe, which checks that the query's series are recent and complete (R1, R2).
     Probe,
 }
 
-/// Classes of failure. Error text shown to users has a class and a code, never a body: bodies leak.
+/// The class of a failure. Messages for users show the class and the HTTP status, but never a response body, because a
+/// body may contain sensitive data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FailureClass {
     /// No source is configured (`--prometheus-url` is unset).
     SourceNotConfigured,
-    /// The connection could not be made.
+    /// The connection to the source failed.
     Unreachable,
-    /// No answer within the deadline.
+    /// The source did not respond within the timeout.
     Timeout,
-    /// The source refused our credentials (401 or 403).
+    /// The source rejected the operator's credentials (401 or 403).
     Unauthorized,
-    /// The source refuses the query as bad (400, `bad_data`), or it is refused before it is sent.
+    /// The source rejected the query as invalid (400, `bad_data`), or the operator rejected it before sending.
     BadQuery,
-    /// The query failed while it ran (422, `execution`).
+    /// The query failed during execution (422, `execution`).
     Execution,
     /// The source is overloaded or shutting down (429, 502, 503, 504).
     Unavailable,
-    /// Another HTTP error.
+    /// The source returned another HTTP error.
     HttpStatus,
-    /// The answer is not Prometheus' JSON: HTML from a proxy, a truncated body, an unknown result type.
+    /// The response is not valid Prometheus JSON, such as HTML from a proxy, a truncated body or an unknown result
+    /// type.
     MalformedAnswer,
-    /// The answer is longer than the cap.
+    /// The response exceeds the size limit.
     AnswerTooLarge,
-    /// The answer is well-formed, and a histogram, a string or a range: never a number.
+    /// The result is a histogram, a string or a range instead of a number.
     WrongResultType,
-    /// The pods of the target are not known, so a metric of every pod says nothing.
+    /// The target's pods are unknown, so a per-pod metric cannot be evaluated.
     PodsUnknown,
-    /// A metric kind this version of the operator does not know.
+    /// This version of the operator does not know the kind of metric.
     UnknownMetricKind,
-    /// The operator itself could not do its part; it is tried again.
+    /// An internal error occurred in the operator, which will retry.
     Internal,
 }
 
 impl FailureClass {
-    /// All of them.
+    /// All failure classes.
     pub const ALL: [Self; 14] = [
         Self::SourceNotConfigured,
         Self::Unreachable,
@@ -222,12 +226,12 @@ impl FailureClass {
         Self::Internal,
     ];
 
-    /// Whether the source was not there, or not yet: it may then have collected nothing either.
+    /// Returns whether the source was down, so that it may also have missed scrapes.
     pub const fn is_absence(self) -> bool {
         matches!(self, Self::Unreachable | Self::Unavailable)
     }
 
-    /// The stable name used in labels.
+    /// Returns the stable name used in metric labels.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SourceNotConfigured => "source_not_configured",
@@ -247,28 +251,28 @@ impl FailureClass {
         }
     }
 
-    /// The words for a person, behind a colon.
+    /// Returns a description for users, worded to follow a colon.
     pub const fn describe(self) -> &'static str {
         match self {
             Self::SourceNotConfigured => "no source is configured",
             Self::Unreachable => "the source cannot be reached",
-            Self::Timeout => "no answer in time",
-            Self::Unauthorized => "the source refuses the operator's credentials",
-            Self::BadQuery => "the source refuses the query",
-            Self::Execution => "the query fails while it runs",
+            Self::Timeout => "the request timed out",
+            Self::Unauthorized => "the source rejected the operator's credentials",
+            Self::BadQuery => "the source rejected the query",
+            Self::Execution => "the query failed during execution",
             Self::Unavailable => "the source is overloaded or shutting down",
-            Self::HttpStatus => "the source answers with an error",
-            Self::MalformedAnswer => "the answer is not Prometheus' JSON",
-            Self::AnswerTooLarge => "the answer is longer than allowed",
-            Self::WrongResultType => "the query answers with a histogram, a string or a range, not with a number",
+            Self::HttpStatus => "the source returned an error",
+            Self::MalformedAnswer => "the response is not valid Prometheus JSON",
+            Self::AnswerTooLarge => "the response exceeds the size limit",
+            Self::WrongResultType => "the query returned a histogram, a string or a range instead of a number",
             Self::PodsUnknown => "the pods of the target are not known",
-            Self::UnknownMetricKind => "this version of the operator does not know its kind",
-            Self::Internal => "the operator could not do its part, and tries again",
+            Self::UnknownMetricKind => "this version of the operator does not support this kind of metric",
+            Self::Internal => "the operator had an internal error and will retry",
         }
     }
 }
 
-/// The name of a reading's state, stable enough for a label.
+/// The quality of a reading, without its data. Its name is stable enough for a metric label.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReadingClass {
     /// See [`Reading::Fresh`].
@@ -288,7 +292,7 @@ pub enum ReadingClass {
 }
 
 impl ReadingClass {
-    /// The stable name used in labels and in status.
+    /// Returns the stable name used in metric labels and in the status.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Fresh => "Fresh",
@@ -303,7 +307,7 @@ impl ReadingClass {
 }
 
 impl Reading {
-    /// Whether it has a number that may carry a change, and nobody has looked behind it yet (R1).
+    /// Returns whether the reading has a value that needs a probe before it may cause a change (R1).
     pub const fn is_unprobed(&self) -> bool {
         matches!(
             self,
@@ -319,7 +323,7 @@ impl Reading {
         )
     }
 
-    /// The same from an answer with a warning: a number is then a part of the load at best (R3).
+    /// Marks the reading as coming from a response with a warning, which makes a Fresh value Partial (R3).
     #[must_use]
     pub fn warned(self) -> Self {
         match self {
@@ -331,7 +335,7 @@ impl Reading {
         }
     }
 
-    /// The state without its numbers.
+    /// Returns the reading's quality, without its data.
     pub const fn class(&self) -> ReadingClass {
         match self {
             Self::Fresh { .. } => ReadingClass::Fresh,
@@ -344,7 +348,7 @@ impl Reading {
         }
     }
 
-    /// The number it carries, whole or partial.
+    /// Returns the value of a Fresh or Partial reading.
     pub const fn value(&self) -> Option<Quantity> {
         match self {
             Self::Fresh { value, .. } | Self::Partial { value, .. } => Some(*value),
@@ -364,12 +368,18 @@ mod tests {
     use super::FailureClass;
 
     #[test]
-    fn each_class_of_failure_has_a_label_of_its_own() {
+    fn each_failure_class_has_a_unique_snake_case_label() {
         let labels: BTreeSet<&str> = FailureClass::ALL.into_iter().map(FailureClass::as_str).collect();
         assert_eq!(labels.len(), FailureClass::ALL.len());
         for label in labels {
             let is_snake_case = label.chars().all(|c| c.is_ascii_lowercase() || c == '_');
             assert!(is_snake_case && !label.is_empty(), "{label:?}");
         }
+    }
+
+    #[test]
+    fn failure_descriptions_match_the_snapshot() {
+        let lines = FailureClass::ALL.map(|class| format!("{}: {}", class.as_str(), class.describe()));
+        insta::assert_snapshot!(lines.join("\n"));
     }
 }

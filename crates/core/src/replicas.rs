@@ -1,4 +1,4 @@
-//! Counts of replicas and whole seconds, as types that cannot be negative.
+//! Non-negative types for replica counts and whole seconds.
 
 use std::fmt;
 
@@ -9,39 +9,39 @@ use jiff::SignedDuration;
 pub struct Replicas(u32);
 
 impl Replicas {
-    /// No replicas: on a target it means that a person paused the workload.
+    /// Zero replicas. A target has them when it is paused or scaled to zero.
     pub const ZERO: Self = Self(0);
     /// The largest count that fits the API type.
     pub const MAX: Self = Self(i32::MAX.unsigned_abs());
 
-    /// A count, saturating at [`Replicas::MAX`].
+    /// Creates a count, saturating at [`Replicas::MAX`].
     pub const fn new(count: u32) -> Self {
         if count > Self::MAX.0 { Self::MAX } else { Self(count) }
     }
 
-    /// A count from arithmetic that may leave the range: negative becomes 0, too large becomes [`Replicas::MAX`].
+    /// Creates a count from any integer. A negative one becomes 0, and a too large one becomes [`Replicas::MAX`].
     pub fn saturating(count: i128) -> Self {
         u32::try_from(count.clamp(0, i128::from(Self::MAX.0))).map_or(Self::MAX, Self)
     }
 
-    /// The count as the API writes it.
+    /// Returns the count as the API's `int32`.
     pub fn as_i32(self) -> i32 {
         i32::try_from(self.0).unwrap_or(i32::MAX)
     }
 
-    /// The count for arithmetic.
+    /// Returns the count as a wide integer, for arithmetic that must not overflow.
     pub fn as_i128(self) -> i128 {
         i128::from(self.0)
     }
 
-    /// The count.
+    /// Returns the count.
     pub const fn get(self) -> u32 {
         self.0
     }
 }
 
 impl From<i32> for Replicas {
-    /// Negative counts, which the API server refuses, become 0.
+    /// Converts a count from the API. A negative count, which the API server rejects, becomes 0.
     fn from(count: i32) -> Self {
         Self::saturating(i128::from(count))
     }
@@ -53,30 +53,30 @@ impl fmt::Display for Replicas {
     }
 }
 
-/// A length of time in whole seconds, as every duration of the API is written.
+/// A duration in whole seconds, the unit of all durations in the API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Seconds(u32);
 
 impl Seconds {
-    /// No time at all.
+    /// Zero seconds.
     pub const ZERO: Self = Self(0);
 
-    /// So many seconds.
+    /// Creates a duration of `seconds` seconds.
     pub const fn new(seconds: u32) -> Self {
         Self(seconds)
     }
 
-    /// The number of seconds.
+    /// Returns the number of seconds.
     pub const fn get(self) -> u32 {
         self.0
     }
 
-    /// The same length as a duration.
+    /// Converts to a [`SignedDuration`].
     pub fn duration(self) -> SignedDuration {
         SignedDuration::from_secs(i64::from(self.0))
     }
 
-    /// Whether this is no time at all.
+    /// Returns whether the duration is zero.
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
@@ -88,7 +88,7 @@ impl fmt::Display for Seconds {
     }
 }
 
-/// Up or down.
+/// The direction of a replica change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Direction {
     /// More replicas.
@@ -98,7 +98,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// The direction from one count to another.
+    /// Returns the direction from one count to another, or `None` if they are equal.
     pub fn between(from: Replicas, to: Replicas) -> Option<Self> {
         match to.cmp(&from) {
             std::cmp::Ordering::Greater => Some(Self::Up),
@@ -107,7 +107,7 @@ impl Direction {
         }
     }
 
-    /// The stable name used in labels.
+    /// Returns the stable name used in metric labels.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Up => "up",
@@ -115,7 +115,7 @@ impl Direction {
         }
     }
 
-    /// Of two counts the one that lies farther in this direction.
+    /// Returns the count that lies farther in this direction: the larger for `Up`, the smaller for `Down`.
     pub fn farther(self, one: Replicas, other: Replicas) -> Replicas {
         match self {
             Self::Up => one.max(other),
@@ -123,7 +123,7 @@ impl Direction {
         }
     }
 
-    /// Of two counts the one that lies less far in this direction.
+    /// Returns the count that lies less far in this direction: the smaller for `Up`, the larger for `Down`.
     pub fn nearer(self, one: Replicas, other: Replicas) -> Replicas {
         match self {
             Self::Up => one.min(other),
@@ -132,12 +132,12 @@ impl Direction {
     }
 }
 
-/// From one count to another.
+/// A change from one replica count to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rescale {
-    /// The count before.
+    /// The replica count before the change.
     pub from: Replicas,
-    /// The count after.
+    /// The replica count after the change.
     pub to: Replicas,
 }
 
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_saturate_and_never_wrap() {
+    fn replica_counts_saturate_instead_of_overflowing() {
         assert_eq!(Replicas::saturating(-1), Replicas::ZERO);
         assert_eq!(Replicas::saturating(i128::MAX), Replicas::MAX);
         assert_eq!(Replicas::new(u32::MAX), Replicas::MAX);
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn seconds_are_told_as_they_were_given() {
+    fn seconds_keep_their_value_in_text_and_as_a_duration() {
         let seconds = Seconds::new(300);
         assert_eq!((seconds.get(), seconds.to_string().as_str()), (300, "300 s"));
         assert_eq!(seconds.duration(), SignedDuration::from_mins(5));

@@ -1,21 +1,21 @@
-//! A change of the pod template that is under way, which holds scaling down (R18).
+//! A rollout of a new pod template, which blocks scaling down (R18).
 
 use jiff::Timestamp;
 
 use crate::Replicas;
 
-/// Why the target is in a rollout.
+/// The reason why the target counts as being in a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rollout {
-    /// The controller of the target has not seen its newest generation yet.
+    /// The target's controller has not observed the newest generation yet.
     GenerationLags,
-    /// Fewer replicas than wanted run the newest revision.
+    /// Some replicas do not run the newest revision yet.
     Updating {
-        /// Replicas on the newest revision.
+        /// The number of replicas on the newest revision.
         updated: Replicas,
-        /// Replicas wanted.
+        /// The number of replicas that should be updated.
         replicas: Replicas,
-        /// When a stuck rollout stops counting (`progressDeadlineSeconds`), if the kind has such a deadline.
+        /// The time after which a stuck rollout is ignored (`progressDeadlineSeconds`), if there is such a deadline.
         until: Option<Timestamp>,
     },
 }

@@ -1,9 +1,10 @@
-//! The rows of the HPA's own tests (Kubernetes v1.36, `pkg/controller/podautoscaler/*_test.go`) against our core.
+//! Runs the cases of the HPA's own tests (Kubernetes v1.36, `pkg/controller/podautoscaler/*_test.go`) against this
+//! crate.
 //!
-//! A row keeps the number that the HPA's test gives it; each is a case named by its id. Where we decide otherwise on
-//! purpose, the row states the HPA's result like any other, and `differences` has ours and the reason: a row that
-//! differs without an entry there fails, and so does an entry that no row bears out.
-//! Metrics of the CPU go through the code of every metric of pods, with requests as input.
+//! Each case is a **row** with an ID such as `K5`, and states the HPA's result. Where this crate differs on purpose,
+//! the `differences` module has an entry with this crate's result and the reason. A row fails if it differs without
+//! such an entry, and an entry fails if no row confirms it. CPU metrics use the per-pod code, with the pods' resource
+//! requests as input.
 
 mod conformance {
     mod arithmetic;

@@ -1,5 +1,5 @@
-//! What holds for every policy, observation and memory: the properties at the end of the rules, worded so that they can
-//! fail. Seeds of failures are kept beside the sources (`*.regressions`).
+//! Property tests that must hold for every policy, observation and history. Seeds of past failures are stored next to
+//! the sources (`*.regressions`).
 
 mod properties {
     mod decisions;
@@ -8,8 +8,8 @@ mod properties {
     mod interruption;
     mod load;
     mod pods;
-    mod rest;
+    mod reference;
     mod simulator;
+    mod steady_state;
     mod stored;
-    mod witness;
 }

@@ -1,4 +1,4 @@
-//! An autoscaler of any of the three kinds, as the operator would follow it. Pure.
+//! Compiles a `MetricAutoscaler`, an HPA or a `ScaledObject` into the policy and metrics that the operator would use.
 
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
@@ -15,25 +15,26 @@ use crate::setting::{Setting, field};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Autoscaler {
-    /// As it was written.
+    /// The kind of the original manifest.
     pub(crate) kind: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// As a `MetricAutoscaler`.
+    /// The manifest, converted to a `MetricAutoscaler`.
     pub(crate) object: Value,
     pub(crate) spec: Spec,
     pub(crate) policy: Policy,
     pub(crate) metrics: Vec<Metric>,
-    /// What was written, and is not followed.
+    /// Notes about the manifest's fields that the plugin ignores.
     pub(crate) notes: Vec<Note>,
 }
 
 impl Autoscaler {
-    pub(crate) fn of(manifest: &Manifest) -> Result<Self> {
+    pub(crate) fn from_manifest(manifest: &Manifest) -> Result<Self> {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         let mut draft = convert::draft(&manifest.object).unwrap_or_else(|| checked(manifest.object.clone()))?;
         if kind != KIND {
-            // Of triggers that do not translate, and of a pause. Every field of an HPA has its counterpart, so one without is mistyped.
+            // Keep only the conversion notes about unsupported triggers, a paused `ScaledObject`, and unknown HPA
+            // fields. Every real HPA field can be converted, so an unknown field is a typo.
             let is_mistyped = |note: &Note| kind == HPA && note.unknown.is_some();
             draft.notes.retain(|note| {
                 note.place == "/spec/metrics" || note.text.contains("keda.sh/paused") || is_mistyped(note)
@@ -42,16 +43,17 @@ impl Autoscaler {
         if kind == SCALED_OBJECT
             && let Value::Object(spec) = &mut draft.object["spec"]
         {
-            // KEDA polls only to wake: its HPA decides every 15 s.
+            // Use the default interval of 15 s, at which KEDA's HPA decides. KEDA's `pollingInterval` applies only to
+            // waking from zero.
             spec.shift_remove("intervalSeconds");
         }
         Self::compile(kind, namespace, name, draft)
     }
 
-    /// The same with other settings. One that has no effect is a mistake.
+    /// Returns a copy with these settings applied. Fails if a setting names an unknown field.
     pub(crate) fn with(&self, settings: &[Setting]) -> Result<Self> {
         let mut object = self.object.clone();
-        if self.spec.metrics.is_empty() && settings.iter().any(Setting::is_of_a_metric) {
+        if self.spec.metrics.is_empty() && settings.iter().any(Setting::is_metric_field) {
             object["spec"]["metrics"] = serde_json::to_value([&self.metrics[0].spec])?;
         }
         for setting in settings {
@@ -71,7 +73,7 @@ impl Autoscaler {
         Self::compile(self.kind.clone(), self.namespace.clone(), self.name.clone(), draft)
     }
 
-    /// When the operator last changed the size, if its status remembers that.
+    /// Returns the time of the operator's last replica change, if the history in the status has one.
     pub(crate) fn last_change(&self) -> Option<Timestamp> {
         let history = History::decode(self.object["status"]["history"].as_str()?).ok()?;
         let last = history

@@ -1,4 +1,5 @@
-//! Autoscalers from the cluster that kubectl would ask. Untyped, so that one which is malformed does not hide the others.
+//! Reads autoscalers from the cluster in the user's kubeconfig. Objects are untyped, so that one malformed object does
+//! not hide the others.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use tokio::time::timeout;
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::manifest::Manifest;
 
-const NOT_INSTALLED: &str = "the cluster does not know the kind MetricAutoscaler: is the operator installed?";
+const NOT_INSTALLED: &str = "the cluster has no MetricAutoscaler CRD: is the operator installed?";
 
 const KINDS: [(&str, &str, &str); 5] = [
     (GROUP, v1beta1::VERSION, KIND),
@@ -25,10 +26,10 @@ const KINDS: [(&str, &str, &str); 5] = [
     ("apps", "v1", "StatefulSet"),
 ];
 
-/// For one request.
+/// The timeout of one API request.
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// As kubectl's `--chunk-size`.
+/// The page size of list requests, equal to the default of kubectl's `--chunk-size`.
 const PAGE: u32 = 500;
 
 #[derive(Debug, thiserror::Error)]
@@ -38,32 +39,33 @@ struct Forbidden(String);
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Cluster")]
 pub(crate) struct Cluster {
-    /// The namespace, instead of that of the context
+    /// The namespace to use [default: the namespace of the context]
     #[arg(short, long, global = true)]
     namespace: Option<String>,
-    /// The context of the kubeconfig, instead of the current one
+    /// The kubeconfig context to use [default: the current context]
     #[arg(long, global = true)]
     context: Option<String>,
-    /// The kubeconfig, instead of $KUBECONFIG or ~/.kube/config
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, global = true)]
     kubeconfig: Option<PathBuf>,
 }
 
 impl Cluster {
-    /// `name` may be as `kubectl get -o name` prints it.
+    /// Fetches one `MetricAutoscaler`. `name` may have a kind prefix, as printed by `kubectl get -o name`.
     pub(crate) async fn get(&self, name: &str) -> Result<DynamicObject> {
         let name = name.rsplit('/').next().unwrap_or(name);
         let api = self.connect(false).await?(&ApiResource::erase::<MetricAutoscaler>(&()));
-        answer(api.get(name)).await?.context(NOT_INSTALLED)
+        send(api.get(name)).await?.context(NOT_INSTALLED)
     }
 
-    /// What is kept of each, by namespace and name.
+    /// Lists the MetricAutoscalers, ordered by namespace and name, and maps each with `keep`.
     pub(crate) async fn list<T>(&self, all_namespaces: bool, keep: fn(&DynamicObject) -> T) -> Result<Vec<T>> {
         let api = self.connect(all_namespaces).await?(&ApiResource::erase::<MetricAutoscaler>(&()));
         pages(&api, keep).await?.context(NOT_INSTALLED)
     }
 
-    /// Those of these kinds. A kind that the cluster does not know has none; one that may not be read is a warning.
+    /// Lists the objects of these kinds. Skips a kind that is not installed. Also skips, with a warning, a kind that
+    /// the user has no permission to list.
     pub(crate) async fn manifests(
         &self,
         all_namespaces: bool,
@@ -85,9 +87,10 @@ impl Cluster {
             match pages(&api, keep).await {
                 Ok(found) => manifests.extend(found.into_iter().flatten()),
                 Err(error) if error.is::<Forbidden>() => {
-                    // A kind that is not installed is forbidden too.
-                    let served = answer(api.into_client().list_api_group_resources(&api_version)).await?;
-                    warnings.extend(served.map(|_| format!("no {kind} is looked at: {error}")));
+                    // A 403 is also returned for a kind that is not installed, so warn only if the API server serves
+                    // the kind's API group.
+                    let served = send(api.into_client().list_api_group_resources(&api_version)).await?;
+                    warnings.extend(served.map(|_| format!("skipping all {kind} objects: {error}")));
                 }
                 Err(error) => return Err(error),
             }
@@ -95,13 +98,14 @@ impl Cluster {
         Ok(manifests)
     }
 
-    /// For an object that names none. A file needs no cluster, and so no kubeconfig.
+    /// Returns the namespace for manifests that have none. Falls back to `default` without a kubeconfig, because
+    /// reading files needs no cluster.
     pub(crate) async fn namespace(&self) -> Result<String> {
-        let is_asked_for = self.context.is_some() || self.kubeconfig.is_some();
+        let is_explicit = self.context.is_some() || self.kubeconfig.is_some();
         match (&self.namespace, self.config().await) {
             (Some(namespace), _) => Ok(namespace.clone()),
             (None, Ok(config)) => Ok(config.default_namespace),
-            (None, Err(error)) if is_asked_for => Err(error.context("failed to read the kubeconfig")),
+            (None, Err(error)) if is_explicit => Err(error.context("failed to read the kubeconfig")),
             (None, Err(_)) => Ok("default".to_owned()),
         }
     }
@@ -132,10 +136,10 @@ impl Cluster {
     }
 }
 
-/// Nothing if the cluster does not know the kind.
+/// Lists all pages of a resource. Returns `None` if the kind is not installed.
 async fn pages<T>(api: &Api<DynamicObject>, keep: impl Fn(&DynamicObject) -> T) -> Result<Option<Vec<T>>> {
     let (mut parameters, mut kept) = (ListParams::default().limit(PAGE), Vec::new());
-    while let Some(page) = answer(api.list(&parameters)).await? {
+    while let Some(page) = send(api.list(&parameters)).await? {
         kept.extend(page.items.iter().map(&keep));
         match page.metadata.continue_.filter(|token| !token.is_empty()) {
             Some(token) => parameters = parameters.continue_token(&token),
@@ -145,11 +149,11 @@ async fn pages<T>(api: &Api<DynamicObject>, keep: impl Fn(&DynamicObject) -> T) 
     Ok(None)
 }
 
-/// Likewise.
-async fn answer<T>(request: impl Future<Output = kube::Result<T>>) -> Result<Option<T>> {
+/// Awaits an API request with a timeout. Returns `None` if the kind is not installed.
+async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<Option<T>> {
     match timeout(DEADLINE, request)
         .await
-        .context("the API server does not answer")?
+        .context("the API server did not respond in time")?
     {
         Err(kube::Error::Api(status))
             if status.code == 404 && status.details.as_ref().is_none_or(|of| of.name.is_empty()) =>
@@ -158,6 +162,6 @@ async fn answer<T>(request: impl Future<Output = kube::Result<T>>) -> Result<Opt
         }
         Err(kube::Error::Api(status)) if status.code == 403 => Err(Forbidden(status.message).into()),
         Err(kube::Error::Api(status)) => anyhow::bail!("{}", status.message),
-        other => other.map(Some).context("failed to ask the API server"),
+        other => other.map(Some).context("the request to the API server failed"),
     }
 }

@@ -1,4 +1,5 @@
-//! A file with its HPAs and `ScaledObject`s replaced. All else stays as it is, and so does one that cannot be converted.
+//! Replaces the HPAs and `ScaledObject`s in a file with MetricAutoscalers. Other documents, and objects that cannot be
+//! converted, are printed unchanged.
 
 mod cron;
 mod draft;
@@ -10,35 +11,34 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 
 pub(crate) use self::draft::{Draft, Note, clean};
-use crate::Said;
+use crate::CommandOutput;
 use crate::documents::{self, Document};
 
 pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
 pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 
-pub(crate) fn file(text: &str) -> Said {
-    let (mut said, mut found) = (Said::default(), false);
+pub(crate) fn file(text: &str) -> CommandOutput {
+    let (mut out, mut found) = (CommandOutput::default(), false);
     for document in documents::split(text) {
-        found |= convert(&document, &mut said);
+        found |= convert(&document, &mut out);
     }
     if !found {
-        said.errors
-            .push(format!("the file has no {HPA} and no {SCALED_OBJECT}"));
+        out.errors.push(format!("the file has no {HPA} and no {SCALED_OBJECT}"));
     }
-    said
+    out
 }
 
-/// Returns whether it is one that is to be converted, or a list with one.
-fn convert(document: &Document<'_>, said: &mut Said) -> bool {
+/// Appends the converted or unchanged document to the output. Returns whether it contains an HPA or a `ScaledObject`.
+fn convert(document: &Document<'_>, out: &mut CommandOutput) -> bool {
     let is_named = [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind));
     let objects = match is_named.then(|| document.parse()) {
         Some(Ok(parsed)) => documents::objects(parsed).map(|(_, object)| object).collect(),
         Some(Err(error)) => {
-            said.errors.push(format!(
-                "the document at line {} stays as it is: {error}",
+            out.errors.push(format!(
+                "the document at line {} was not converted: {error}",
                 document.line
             ));
-            said.output.push_str(document.text);
+            out.output.push_str(document.text);
             return true;
         }
         None => Vec::new(),
@@ -48,10 +48,10 @@ fn convert(document: &Document<'_>, said: &mut Said) -> bool {
         let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
         let place = format!("{kind} {name} (line {})", document.line);
         match draft {
-            Some(Ok(draft)) => said
+            Some(Ok(draft)) => out
                 .warnings
                 .extend(draft.notes.iter().map(|note| format!("{place}: {}", note.text))),
-            Some(Err(error)) => said.errors.push(format!("{place} stays as it is: {error:#}")),
+            Some(Err(error)) => out.errors.push(format!("{place} was not converted: {error:#}")),
             None => {}
         }
     }
@@ -61,14 +61,14 @@ fn convert(document: &Document<'_>, said: &mut Said) -> bool {
             Some(Err(_)) | None => yaml::write(object, &[]),
         };
         let written: Vec<String> = objects.iter().zip(&drafts).map(write).collect();
-        said.output.extend([document.head(), written.join("---\n")]);
+        out.output.extend([document.head(), written.join("---\n")]);
     } else {
-        said.output.push_str(document.text);
+        out.output.push_str(document.text);
     }
     drafts.iter().any(Option::is_some)
 }
 
-/// None for an object of another kind.
+/// Converts an HPA or a `ScaledObject`. Returns `None` for any other kind.
 pub(crate) fn draft(object: &Value) -> Option<Result<Draft>> {
     let fill = match object["kind"].as_str()? {
         HPA => hpa::fill,
@@ -79,7 +79,7 @@ pub(crate) fn draft(object: &Value) -> Option<Result<Draft>> {
         ensure!(object["spec"].is_object(), "it has no spec");
         let mut object = object.clone();
         clean(&mut object);
-        let mut draft = Draft::of(&object)?;
+        let mut draft = Draft::from_original(&object)?;
         fill(&mut draft, &object)?;
         draft.checked()
     };

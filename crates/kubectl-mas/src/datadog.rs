@@ -1,5 +1,5 @@
-//! External metrics of Datadog's Cluster Agent. By default it refreshes a metric only while an HPA uses it, so the metric
-//! fails once a `MetricAutoscaler` has replaced the HPA. Pure.
+//! Recognizes external metrics of Datadog's Cluster Agent. By default the agent refreshes a metric only while an HPA
+//! uses it, so the metric fails once a `MetricAutoscaler` has replaced the HPA.
 
 use crate::manifest::Manifest;
 
@@ -21,7 +21,8 @@ impl DatadogMetric {
         Some(Self { namespace, name })
     }
 
-    /// Returns whether the object is among `manifests`, with the annotation that keeps it refreshed.
+    /// Returns whether `manifests` contains this `DatadogMetric` with the annotation that makes Datadog always refresh
+    /// it.
     pub(crate) fn is_always_active(&self, manifests: &[Manifest]) -> bool {
         manifests.iter().any(|manifest| {
             manifest.identity() == [self.namespace.as_str(), "DatadogMetric", self.name.as_str()]

@@ -1,4 +1,4 @@
-//! A file of manifests as people save it, in documents that keep their text.
+//! Reads a manifest file in any common encoding, and splits it into YAML documents that keep their original text.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -9,17 +9,17 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_saphyr::DuplicateKeyPolicy;
 
-const MOST_BYTES: u64 = 32 << 20;
+const MAX_BYTES: u64 = 32 << 20;
 
-/// One document, with the marker that begins it.
+/// One YAML document, including its leading `---` marker.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Document<'a> {
     pub(crate) text: &'a str,
-    /// Of the file, counted from one.
+    /// The line of the file on which the document starts, counted from 1.
     pub(crate) line: usize,
 }
 
-/// The text of a file, or of standard input for `-`.
+/// Reads a file, or standard input if the path is `-`.
 pub(crate) fn read(path: &Path) -> Result<String> {
     let failed = || format!("failed to read {}", path.display());
     let input: Box<dyn Read> = if path == Path::new("-") {
@@ -27,18 +27,18 @@ pub(crate) fn read(path: &Path) -> Result<String> {
     } else {
         Box::new(File::open(path).with_context(failed)?)
     };
-    let (mut input, mut bytes) = (input.take(MOST_BYTES + 1), Vec::new());
+    let (mut input, mut bytes) = (input.take(MAX_BYTES + 1), Vec::new());
     input.read_to_end(&mut bytes).with_context(failed)?;
     ensure!(
         input.limit() > 0,
         "{}: it is larger than {} MiB",
         failed(),
-        MOST_BYTES >> 20
+        MAX_BYTES >> 20
     );
     decode(&bytes).with_context(failed)
 }
 
-/// PowerShell's `>` writes UTF-16.
+/// Decodes UTF-8 or UTF-16 (which PowerShell's `>` writes), and normalizes line endings.
 fn decode(bytes: &[u8]) -> Result<String> {
     let wide = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
@@ -53,7 +53,8 @@ fn decode(bytes: &[u8]) -> Result<String> {
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
 }
 
-/// Together they are the text. They are cut as kubectl does, before they are parsed: one that is broken does not harm the others.
+/// Splits the text at `---` markers without losing any of it. Like kubectl, it splits before parsing, so that a broken
+/// document does not affect the others.
 pub(crate) fn split(text: &str) -> Vec<Document<'_>> {
     let (mut documents, mut start, mut end, mut first) = (Vec::new(), 0, 0, 1);
     for (index, line) in text.split_inclusive('\n').enumerate() {
@@ -78,7 +79,8 @@ fn is_marker(line: &str) -> bool {
     rest.is_some_and(|rest| rest.chars().next().is_none_or(char::is_whitespace))
 }
 
-/// The items of a list, as `kubectl get -o yaml` prints it, or the one object. Each with its JSON pointer.
+/// Returns the items of a `List`, as `kubectl get -o yaml` prints it. Any other object is returned as the only item.
+/// Each item comes with its JSON pointer.
 pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)> {
     let is_list = parsed["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
     let (items, is_list) = match parsed.get_mut("items").filter(|_| is_list) {
@@ -96,16 +98,16 @@ pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)
 }
 
 impl Document<'_> {
-    /// Of a key that is given twice the last counts, as for kubectl.
+    /// Parses the document. If a key is duplicated, the last value wins, as in kubectl.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T> {
         let options = serde_saphyr::options! { duplicate_keys: DuplicateKeyPolicy::LastWins, legacy_octal_numbers: true, with_snippet: false };
         serde_saphyr::from_str_with_options(self.text, options).map_err(|error| {
             let why = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);
-            anyhow!("it is not YAML (lines count from its beginning): {why}")
+            anyhow!("invalid YAML (line numbers are relative to the document): {why}")
         })
     }
 
-    /// The marker and the comments before its first value, such as a licence.
+    /// Returns the document's `---` marker and the comments before its first value, such as a license header.
     pub(crate) fn head(&self) -> String {
         let is_comment = |line: &str| line.trim().is_empty() || line.trim_start().starts_with('#');
         let is_head = |line: &&str| is_comment(line.strip_prefix("---").unwrap_or(line));
@@ -123,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_line_ends_and_utf_16_give_the_clean_text() {
+    fn decode_handles_bom_crlf_and_utf_16() {
         let wide = |bytes: fn(u16) -> [u8; 2]| "\u{feff}é: 1\r\n".encode_utf16().flat_map(bytes).collect::<Vec<_>>();
         for saved in [
             "\u{feff}é: 1\r\n".into(),
@@ -136,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn documents_are_cut_at_markers_only_and_know_their_line() {
+    fn file_is_split_into_documents_only_at_yaml_markers() {
         let documents = split("---\na: |\n  ---\n----: 1\n--- # two\nb: 2");
         let found: Vec<_> = documents
             .iter()

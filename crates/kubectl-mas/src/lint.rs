@@ -1,9 +1,9 @@
-//! `lint`: mistakes in autoscalers, each with its place and the better text.
+//! The `lint` command: finds mistakes in autoscalers, and prints each with its location and a suggested fix.
 
-mod answers;
 mod finding;
 mod probes;
 mod query;
+mod results;
 mod spec;
 mod target;
 mod writers;
@@ -24,67 +24,68 @@ use crate::cluster::Cluster;
 use crate::convert::SCALED_OBJECT;
 use crate::datadog::DatadogMetric;
 use crate::manifest::{self, AUTOSCALERS, Manifest};
-use crate::{Output, Said, prometheus, text, time};
+use crate::{CommandOutput, Output, prometheus, text, time};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// A file or directory of manifests, or - for standard input. Without it, the autoscalers of the cluster
+    /// A file or directory of manifests, or - for standard input. Without this flag, checks the autoscalers in the
+    /// cluster
     #[arg(short, long)]
     filename: Vec<PathBuf>,
-    /// Those of all namespaces of the cluster
+    /// Check the autoscalers in all namespaces
     #[arg(short = 'A', long, conflicts_with = "filename")]
     all_namespaces: bool,
-    /// How often Prometheus scrapes, where that cannot be measured
+    /// The scrape interval to assume if it cannot be measured
     #[arg(long, default_value = "1m", value_parser = time::duration, value_name = "DURATION")]
     scrape_interval: SignedDuration,
-    /// Another form than text
+    /// The output format [default: text]
     #[arg(short, long)]
     output: Option<Output>,
     #[command(flatten)]
     prometheus: prometheus::Flags,
 }
 
-pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, said: &mut Said) -> Result<()> {
+pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let archive = arguments.prometheus.open()?;
     let manifests = if arguments.filename.is_empty() {
         let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
         cluster
-            .manifests(arguments.all_namespaces, &kinds, &mut said.warnings)
+            .manifests(arguments.all_namespaces, &kinds, &mut out.warnings)
             .await?
     } else {
-        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut said.errors)?
+        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut out.errors)?
     };
     let (findings, count) = findings(
         &manifests,
         archive.as_ref(),
         arguments.scrape_interval,
-        &mut said.warnings,
+        &mut out.warnings,
     )
     .await?;
     if !manifests.iter().any(Manifest::is_autoscaler) {
         ensure!(
-            arguments.filename.is_empty() || !said.errors.is_empty(),
-            "no object has the kind {}; directories within a directory are not read",
+            arguments.filename.is_empty() || !out.errors.is_empty(),
+            "no object has the kind {}; subdirectories are not read",
             AUTOSCALERS.join(" or ")
         );
-        said.warnings.push("there is no autoscaler to check".to_owned());
+        out.warnings.push("there is no autoscaler to check".to_owned());
     } else if archive.is_none() {
-        said.warnings
-            .push("without --prometheus it is not checked what the queries answer".to_owned());
+        out.warnings
+            .push("query results are not checked without --prometheus".to_owned());
     }
-    said.output = match arguments.output {
+    out.output = match arguments.output {
         Some(Output::Json) => text::json(&findings)?,
         None if findings.is_empty() => format!("autoscalers checked: {count}, findings: 0\n"),
         None => findings.iter().map(Finding::to_string).collect(),
     };
     if !findings.is_empty() {
-        said.errors
+        out.errors
             .push(format!("autoscalers checked: {count}, findings: {}", findings.len()));
     }
     Ok(())
 }
 
-/// And how many autoscalers were checked.
+/// Checks all autoscalers among the manifests. Returns the sorted findings and the number of autoscalers checked.
 async fn findings(
     manifests: &[Manifest],
     archive: Option<&Archive>,
@@ -98,17 +99,17 @@ async fn findings(
     let (mut findings, mut count) = (writers::findings(manifests), 0);
     for manifest in manifests.iter().filter(|manifest| manifest.is_autoscaler()) {
         let [_, kind, name] = manifest.identity();
-        let autoscaler = match Autoscaler::of(manifest) {
+        let autoscaler = match Autoscaler::from_manifest(manifest) {
             Ok(autoscaler) => autoscaler,
             Err(error) => {
-                let refusal = spec::refusal(manifest, &error);
+                let rejection = spec::rejection(manifest, &error);
                 warnings.extend(
-                    refusal
+                    rejection
                         .is_none()
                         .then(|| format!("{kind} {name} is not checked: {error:#}")),
                 );
-                count += usize::from(refusal.is_some());
-                findings.extend(refusal.map(|mistake| mistake.of(manifest)));
+                count += usize::from(rejection.is_some());
+                findings.extend(rejection.map(|mistake| mistake.locate(manifest)));
                 continue;
             }
         };
@@ -118,16 +119,16 @@ async fn findings(
             warnings.extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
         } else {
             let mistakes = spec::mistakes(manifest, &autoscaler);
-            findings.extend(mistakes.into_iter().map(|mistake| mistake.of(manifest)));
+            findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         }
         warnings.extend(datadog_warnings(&autoscaler, manifests));
         let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
         for metric in &autoscaler.metrics {
             let (mut mistakes, measured) = match archive {
-                Some(archive) => answers::mistakes(archive, &autoscaler, metric).await?,
+                Some(archive) => results::mistakes(archive, &autoscaler, metric).await?,
                 None => (Vec::new(), None),
             };
-            if let Some(archive) = archive.filter(|_| mistakes.iter().all(|it| !it.is_refusal())) {
+            if let Some(archive) = archive.filter(|_| mistakes.iter().all(|it| !it.is_rejected_query())) {
                 let found = probes::run(archive, &autoscaler, metric).await;
                 mistakes.extend(found.mistakes);
                 let metric = metric.name();
@@ -141,15 +142,19 @@ async fn findings(
             let scrapes = measured.map_or(Scrapes::Assumed(assumed), Scrapes::Measured);
             mistakes.extend(query::mistakes(metric, scrapes, archive.is_some()));
             mistakes.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
-            findings.extend(mistakes.into_iter().filter_map(|it| it.of_metric(manifest, metric)));
+            findings.extend(
+                mistakes
+                    .into_iter()
+                    .filter_map(|it| it.locate_in_metric(manifest, metric)),
+            );
         }
     }
     findings.sort();
     Ok((findings, count))
 }
 
-/// Returns a warning for each `DatadogMetric` of a `MetricAutoscaler` that may stop being refreshed. It is not a finding,
-/// because the `DatadogMetric` is often defined elsewhere.
+/// Returns a warning for each `DatadogMetric` that a `MetricAutoscaler` uses and that Datadog might stop refreshing.
+/// This does not fail the lint, because the `DatadogMetric` is often defined in a file that was not checked.
 fn datadog_warnings(autoscaler: &Autoscaler, manifests: &[Manifest]) -> Vec<String> {
     let metrics = autoscaler.spec.metrics.iter().filter(|_| autoscaler.kind == KIND);
     metrics

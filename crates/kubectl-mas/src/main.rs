@@ -1,4 +1,4 @@
-//! `kubectl mas`: flags, where the output goes, and the exit code.
+//! The entry point of `kubectl mas`: parses the flags, prints the output and sets the exit code.
 
 mod autoscaler;
 mod cluster;
@@ -29,7 +29,7 @@ use crate::report::Report;
 #[global_allocator]
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
-/// Replays, checks and converts autoscalers, and tells what they wait for. It changes nothing in a cluster.
+/// Replays, checks and converts autoscalers, and explains their status. Never changes the cluster.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-mas", bin_name = "kubectl mas", version)]
 struct Arguments {
@@ -41,33 +41,33 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show what an autoscaler would have done with the load that Prometheus remembers
+    /// Show how an autoscaler would have scaled on the past load in Prometheus
     Replay(Box<replay::Arguments>),
-    /// Find mistakes in the autoscalers of files, or of the cluster
+    /// Find mistakes in autoscalers, in files or in the cluster
     Lint(Box<lint::Arguments>),
-    /// Print a file with its HPAs and KEDA's objects as autoscalers that only report
+    /// Print a file with its HPAs and KEDA objects converted to MetricAutoscalers in dry-run mode
     Convert {
-        /// A file of YAML or JSON, or - for standard input
+        /// A YAML or JSON file, or - for standard input
         #[arg(short, long)]
         filename: PathBuf,
     },
-    /// Say why an autoscaler has its replicas, and what is in its way
+    /// Explain an autoscaler's replica count, and any problem that blocks scaling
     Why {
-        /// Its name
+        /// The name of the autoscaler
         name: String,
-        /// Another form than text
+        /// The output format [default: text]
         #[arg(short, long)]
         output: Option<Output>,
     },
-    /// List autoscalers, the worst first
+    /// List autoscalers, those with the most severe problems first
     List {
-        /// Only those that have a problem
+        /// List only autoscalers that have a problem
         #[arg(long)]
         problems: bool,
-        /// Those of all namespaces
+        /// List the autoscalers in all namespaces
         #[arg(short = 'A', long)]
         all_namespaces: bool,
-        /// Another form than a table
+        /// The output format [default: table]
         #[arg(short, long)]
         output: Option<Output>,
     },
@@ -78,41 +78,41 @@ enum Output {
     Json,
 }
 
-/// What a command has to say.
+/// The text that a command prints.
 #[derive(Debug, Default)]
-struct Said {
+struct CommandOutput {
     output: String,
-    /// For standard error. The command has done all that it was asked to.
+    /// Warnings for standard error. They do not affect the exit code.
     warnings: Vec<String>,
-    /// Likewise, but it has not.
+    /// Errors for standard error. Any error makes the exit code 1.
     errors: Vec<String>,
 }
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
-    let mut said = Said::default();
-    if let Err(error) = run(Arguments::parse(), &mut said).await {
-        said.errors.push(format!("{error:#}"));
+    let mut out = CommandOutput::default();
+    if let Err(error) = run(Arguments::parse(), &mut out).await {
+        out.errors.push(format!("{error:#}"));
     }
-    let written = io::stdout().write_all(said.output.as_bytes());
-    for (prefix, lines) in [("warning", &said.warnings), ("error", &said.errors)] {
+    let written = io::stdout().write_all(out.output.as_bytes());
+    for (prefix, lines) in [("warning", &out.warnings), ("error", &out.errors)] {
         for line in lines {
             drop(writeln!(io::stderr(), "{prefix}: {}", text::one_line(line)));
         }
     }
-    // Whoever pipes it into `head` has got what they wanted.
+    // A broken pipe is not an error, because the user may pipe the output into `head`.
     let is_lost = written.is_err_and(|error| error.kind() != io::ErrorKind::BrokenPipe);
-    ExitCode::from(u8::from(is_lost || !said.errors.is_empty()))
+    ExitCode::from(u8::from(is_lost || !out.errors.is_empty()))
 }
 
-async fn run(Arguments { command, cluster }: Arguments, said: &mut Said) -> Result<()> {
+async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput) -> Result<()> {
     match command {
-        Command::Replay(arguments) => replay::run(*arguments, &cluster, said).await?,
-        Command::Lint(arguments) => lint::run(*arguments, &cluster, said).await?,
-        Command::Convert { filename } => *said = convert::file(&documents::read(&filename)?),
+        Command::Replay(arguments) => replay::run(*arguments, &cluster, out).await?,
+        Command::Lint(arguments) => lint::run(*arguments, &cluster, out).await?,
+        Command::Convert { filename } => *out = convert::file(&documents::read(&filename)?),
         Command::Why { name, output } => {
             let report = Report::new(&cluster.get(&name).await?, jiff::Timestamp::now());
-            said.output = match output {
+            out.output = match output {
                 Some(Output::Json) => text::json(&report)?,
                 None => report.why(),
             };
@@ -131,11 +131,11 @@ async fn run(Arguments { command, cluster }: Arguments, said: &mut Said) -> Resu
                 } else {
                     " in this namespace; -A lists all namespaces"
                 };
-                said.warnings.push(format!("there is no MetricAutoscaler{hint}"));
+                out.warnings.push(format!("there is no MetricAutoscaler{hint}"));
             }
             reports.retain(|report| !problems || report.has_problems());
             reports.sort_by_key(Report::rank);
-            said.output = match output {
+            out.output = match output {
                 Some(Output::Json) => text::json(&reports)?,
                 None => report::table(&reports, all_namespaces),
             };

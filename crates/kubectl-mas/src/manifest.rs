@@ -1,4 +1,4 @@
-//! An object of any kind, from a file or from the cluster, and where each of its fields stands.
+//! Kubernetes objects of any kind, read from files or from the cluster, with the source line of each field.
 
 mod lines;
 
@@ -19,9 +19,9 @@ pub(crate) const AUTOSCALERS: [&str; 3] = [KIND, HPA, SCALED_OBJECT];
 
 #[derive(Debug)]
 pub(crate) struct Manifest {
-    /// It has a namespace.
+    /// The object. `metadata.namespace` is always set.
     pub(crate) object: Value,
-    /// Its document, and its JSON pointer in that.
+    /// The source document, and the object's JSON pointer in it. `None` for an object from the cluster.
     origin: Option<(Rc<Origin>, String)>,
 }
 
@@ -36,7 +36,7 @@ struct Origin {
 /// Namespace, kind and name.
 pub(crate) type Identity<'a> = [&'a str; 3];
 
-/// The objects of files, and of the files in directories. A broken document is an error only if it speaks of an autoscaler.
+/// Reads the objects in files and directories. A broken document is an error only if it mentions an autoscaler kind.
 pub(crate) fn read(paths: &[PathBuf], namespace: &str, errors: &mut Vec<String>) -> Result<Vec<Manifest>> {
     let mut manifests = Vec::new();
     for path in paths
@@ -56,7 +56,7 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
     for document @ Document { text, line } in documents::split(text) {
         let parsed = document.parse().unwrap_or_else(|error| {
             let is_named = AUTOSCALERS.iter().any(|kind| text.contains(kind));
-            errors.extend(is_named.then(|| format!("{file}: the document at line {line} is passed over: {error}")));
+            errors.extend(is_named.then(|| format!("{file}: skipped the document at line {line}: {error}")));
             Value::Null
         });
         let origin = Rc::new(Origin {
@@ -79,7 +79,7 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
     manifests
 }
 
-/// As for kubectl, not those of further directories.
+/// Returns the file itself, or the YAML and JSON files in a directory. Like kubectl, it skips subdirectories.
 fn files(path: &Path) -> Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
@@ -111,14 +111,15 @@ impl Manifest {
         [self.text("/metadata/namespace"), self.kind(), self.name()]
     }
 
-    /// What it scales.
+    /// Returns the identity of an autoscaler's scale target.
     pub(crate) fn target(&self) -> Identity<'_> {
         let kind = self.object["spec"]["scaleTargetRef"]["kind"].as_str();
         let name = self.text("/spec/scaleTargetRef/name");
         [self.text("/metadata/namespace"), kind.unwrap_or("Deployment"), name]
     }
 
-    /// Not the HPA that KEDA makes: its `ScaledObject` stands for it.
+    /// Returns whether the object is an autoscaler. An HPA that KEDA created does not count, because its `ScaledObject`
+    /// is counted instead.
     pub(crate) fn is_autoscaler(&self) -> bool {
         let mut owners = self.object["metadata"]["ownerReferences"]
             .as_array()
@@ -127,12 +128,13 @@ impl Manifest {
         AUTOSCALERS.contains(&self.kind()) && !owners.any(|owner| owner["kind"] == SCALED_OBJECT)
     }
 
-    /// Whether an autoscaler sets the replicas of its target.
+    /// Returns whether an autoscaler writes its target's replicas, that is, whether it is neither in a dry run nor
+    /// paused.
     pub(crate) fn acts(&self) -> bool {
         !["DryRun", "Paused"].contains(&self.text("/spec/mode"))
     }
 
-    /// The file, and the line of a field, or of the nearest one around it that is there.
+    /// Returns the file and the line of a field, or of its nearest existing parent.
     pub(crate) fn place(&self, pointer: &str) -> Option<(&str, usize)> {
         let (origin, prefix) = self.origin.as_ref()?;
         let Origin {
@@ -142,7 +144,7 @@ impl Manifest {
             lines,
         } = &**origin;
         let lines = lines.get_or_init(|| Document { text, line: *line }.parse().unwrap_or_default());
-        Some((file, line + lines.of(&format!("{prefix}{pointer}")) - 1))
+        Some((file, line + lines.line_of(&format!("{prefix}{pointer}")) - 1))
     }
 
     fn text(&self, pointer: &str) -> &str {

@@ -1,11 +1,11 @@
-//! One metric of an autoscaler, and what its names and its query tell of it. Pure.
+//! One metric of an autoscaler, with heuristics that classify it by its query and its series names.
 
 use autoscaler_api::v1beta1::{self, HpaSource};
 use autoscaler_core::{MetricPolicy, TargetKind};
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
 
-/// Parts of the names that exporters give to work that waits.
+/// Words in metric names that indicate a queue.
 const QUEUES: [&str; 13] = [
     "enqueued",
     "queue",
@@ -22,8 +22,9 @@ const QUEUES: [&str; 13] = [
     "outstanding",
 ];
 
-/// Parts of the names of times and shares, which do fall with more replicas.
-const TIMES_AND_SHARES: [&str; 9] = [
+/// Words in metric names that indicate a duration or a ratio. Such a metric is not treated as a queue length, because
+/// it falls with more replicas.
+const DURATIONS_AND_RATIOS: [&str; 9] = [
     "percent",
     "ratio",
     "utilization",
@@ -37,7 +38,7 @@ const TIMES_AND_SHARES: [&str; 9] = [
 
 #[derive(Debug, Clone)]
 pub(crate) struct Metric {
-    /// In `spec.metrics`.
+    /// The index in `spec.metrics`.
     pub(crate) index: usize,
     pub(crate) spec: v1beta1::Metric,
     pub(crate) policy: MetricPolicy,
@@ -49,7 +50,7 @@ impl Metric {
         &self.policy.name
     }
 
-    /// CPU or memory, and the one container whose it is.
+    /// Returns the resource name of a CPU or memory metric, and the container if the metric names one.
     pub(crate) fn resource(&self) -> Option<(&str, Option<&str>)> {
         match self.spec.hpa_sources().next()? {
             HpaSource::Resource(of) => Some((&of.name, None)),
@@ -58,7 +59,7 @@ impl Metric {
         }
     }
 
-    /// The JSON pointer of the amount of its target, and that amount.
+    /// Returns the JSON pointer of the metric's target value, and that value as written in the spec.
     pub(crate) fn written_target(&self) -> Option<(String, Value)> {
         let amount = match self.policy.target?.kind() {
             TargetKind::Value => "value",
@@ -71,21 +72,21 @@ impl Metric {
         pointers.find_map(|pointer| written.pointer(&pointer).cloned().map(|amount| (pointer, amount)))
     }
 
-    /// Whether it answers with an average or a ratio.
+    /// Returns whether the query computes an average or a ratio.
     pub(crate) fn is_mean(&self) -> bool {
         self.query
             .as_ref()
             .is_some_and(|query| query.plan().is_ok_and(|plan| plan.is_mean))
     }
 
-    /// Whether its query reads no series, but the time.
+    /// Returns whether the query is a schedule, which reads no series and depends only on the time.
     pub(crate) fn is_a_schedule(&self) -> bool {
         self.query
             .as_ref()
             .is_some_and(|query| query.plan() == Err(&PlanError::NoSeries))
     }
 
-    /// Whether it counts work that waits, as far as names tell.
+    /// Returns whether the names of the series that the metric reads suggest a queue length.
     pub(crate) fn is_a_queue(&self) -> bool {
         let leaves = self
             .query
@@ -107,7 +108,7 @@ impl Metric {
                     .any(|word| words.contains(&word))
             };
             (has(&QUEUES) || name.ends_with("messages_ready") || name.ends_with("messagesvisible"))
-                && !has(&TIMES_AND_SHARES)
+                && !has(&DURATIONS_AND_RATIOS)
                 && !name.ends_with("_total")
         })
     }

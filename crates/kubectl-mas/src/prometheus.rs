@@ -1,4 +1,4 @@
-//! The user's Prometheus: its flags, one question at a time, and its refusals in words.
+//! Access to the user's Prometheus: the connection flags, query helpers and error messages.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -7,15 +7,15 @@ use std::time::Duration;
 use anyhow::{Error, Result, anyhow};
 use autoscaler_core::FailureClass;
 use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
-use autoscaler_promql::{ClientCertificate, SourceConfig, When, label, typed};
+use autoscaler_promql::{ClientCertificate, SourceConfig, When, label, user_input};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-/// As the operator's flags are called.
+/// The Prometheus connection flags. They have the same names as the operator's.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Prometheus")]
 pub(crate) struct Flags {
-    /// The address of Prometheus, or of a server with its API
+    /// The URL of Prometheus, or of a server with a compatible API
     #[arg(
         long,
         alias = "prometheus-url",
@@ -27,13 +27,13 @@ pub(crate) struct Flags {
     /// A file with a bearer token
     #[arg(long, value_name = "FILE")]
     prometheus_bearer_token_file: Option<PathBuf>,
-    /// A file with the authorities to trust (PEM)
+    /// A file with the CA certificates to trust (PEM)
     #[arg(long, value_name = "FILE")]
     prometheus_ca_file: Option<PathBuf>,
     /// A file with a client certificate (PEM)
     #[arg(long, value_name = "FILE", requires = "prometheus_client_key_file")]
     prometheus_client_certificate_file: Option<PathBuf>,
-    /// A file with its key (PEM)
+    /// A file with the private key of the client certificate (PEM)
     #[arg(long, value_name = "FILE", requires = "prometheus_client_certificate_file")]
     prometheus_client_key_file: Option<PathBuf>,
     /// A header for every request, such as X-Scope-OrgID=tenant
@@ -48,12 +48,17 @@ pub(crate) struct Flags {
 }
 
 impl Flags {
-    /// None without an address. Nothing is sent yet.
+    /// Creates the client without sending a request. Returns `None` if no URL is given.
     pub(crate) fn open(self) -> Result<Option<Archive>> {
         let Some(url) = self.prometheus.filter(|url| !url.trim().is_empty()) else {
             return Ok(None);
         };
-        let pairs = |texts: &[String]| texts.iter().flat_map(|text| typed::pairs(text)).collect::<Vec<_>>();
+        let pairs = |texts: &[String]| {
+            texts
+                .iter()
+                .flat_map(|text| user_input::pairs(text))
+                .collect::<Vec<_>>()
+        };
         let certificate = self
             .prometheus_client_certificate_file
             .zip(self.prometheus_client_key_file);
@@ -76,70 +81,76 @@ impl Flags {
     }
 }
 
-/// Whether the query is at fault, and not the way to Prometheus.
-pub(crate) fn is_of_the_query(refusal: &Refusal) -> bool {
+/// Returns whether the query itself caused the failure, rather than the connection to Prometheus.
+pub(crate) fn is_query_error(rejection: &Refusal) -> bool {
     use FailureClass::{AnswerTooLarge, BadQuery, Execution, WrongResultType};
-    [AnswerTooLarge, BadQuery, Execution, WrongResultType].contains(&refusal.failure.class)
+    [AnswerTooLarge, BadQuery, Execution, WrongResultType].contains(&rejection.failure.class)
 }
 
-pub(crate) fn told(Refusal { failure, words }: Refusal) -> Error {
+/// Converts a failed request to an error that advises the user.
+pub(crate) fn to_error(Refusal { failure, words }: Refusal) -> Error {
     let status = failure
         .status
         .map(|status| format!(" (HTTP {status})"))
         .unwrap_or_default();
     match (failure.class, words) {
         (FailureClass::Unreachable, _) if failure.detail.is_some() => {
-            anyhow!("the certificate of Prometheus is not accepted: check its host, its date and --prometheus-ca-file")
-        }
-        (FailureClass::Unreachable, _) => {
-            anyhow!("Prometheus cannot be reached: check --prometheus; one in a cluster needs kubectl port-forward")
-        }
-        (FailureClass::Unauthorized, _) => {
             anyhow!(
-                "Prometheus wants another login{status}: see --prometheus-bearer-token-file and --prometheus-header"
+                "the certificate of Prometheus was rejected: check its host name, its expiry date and --prometheus-ca-file"
             )
         }
-        (_, Some(words)) => anyhow!("Prometheus says: {}", words.chars().take(400).collect::<String>()),
+        (FailureClass::Unreachable, _) => {
+            anyhow!(
+                "Prometheus cannot be reached: check --prometheus; a Prometheus inside a cluster needs kubectl port-forward"
+            )
+        }
+        (FailureClass::Unauthorized, _) => {
+            anyhow!("Prometheus denied access{status}: see --prometheus-bearer-token-file and --prometheus-header")
+        }
+        (_, Some(words)) => anyhow!("Prometheus returned: {}", words.chars().take(400).collect::<String>()),
         (FailureClass::HttpStatus | FailureClass::MalformedAnswer, None) => {
-            anyhow!("the answer{status} is not that of a Prometheus API: check scheme, port and path of --prometheus")
+            anyhow!(
+                "the response{status} is not from a Prometheus API: check the scheme, port and path of --prometheus"
+            )
         }
         (class, None) => anyhow!("{}{status}", class.describe()),
     }
 }
 
-/// The longest of the times between two samples that are usual for a series. None if no series has two.
+/// Measures a selector's scrape interval. Takes the median gap between the samples of each series, and returns the
+/// largest. Returns `None` if no series has two samples.
 pub(crate) async fn scrape_interval(
     archive: &Archive,
     selector: &str,
     namespace: &str,
     at: Timestamp,
 ) -> Result<Option<SignedDuration>, Refusal> {
-    let usual = |Points { points, .. }: &Points| {
+    let median = |Points { points, .. }: &Points| {
         let mut gaps: Vec<_> = points
             .windows(2)
             .map(|pair| pair[1].0.duration_since(pair[0].0))
             .collect();
         gaps.sort();
-        // In whole seconds: scrapes come some milliseconds early or late.
-        let usual = gaps.get(gaps.len().checked_sub(1)? / 2)?.round(jiff::Unit::Second);
-        usual.ok()
+        // Round to whole seconds, because scrapes jitter by some milliseconds.
+        let median = gaps.get(gaps.len().checked_sub(1)? / 2)?.round(jiff::Unit::Second);
+        median.ok()
     };
     for range in ["3m", "1h"] {
         let (text, when) = (format!("{selector}[{range}]"), When::At(at));
         let Matrix { series, .. } = archive.ask(&text, namespace, when).await?;
-        if let Some(interval) = series.iter().filter_map(usual).max() {
+        if let Some(interval) = series.iter().filter_map(median).max() {
             return Ok(Some(interval));
         }
     }
     Ok(None)
 }
 
-/// A query as an operand. A comment at its end would take the bracket with it.
+/// Wraps a query in parentheses. If the query may end in a comment, puts the closing parenthesis on a new line.
 pub(crate) fn bracketed(query: &str) -> String {
     format!("({}{})", query.trim(), if query.contains('#') { "\n" } else { "" })
 }
 
-/// Only the series with these labels (R30), so that those of a thousand others need not travel.
+/// Restricts a query to the series with these labels (R30), so that Prometheus does not send all the others.
 pub(crate) fn picked(query: &str, labels: Option<&BTreeMap<String, String>>) -> String {
     let Some(labels) = labels else { return query.to_owned() };
     let with = |series, (name, value): (&String, &String)| {

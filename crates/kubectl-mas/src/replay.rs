@@ -1,27 +1,30 @@
-//! `replay`: what an autoscaler would have done with the load that Prometheus remembers.
+//! The `replay` command: shows how an autoscaler would have scaled on the past load in Prometheus.
+//!
+//! The modules run in this order. Only `gather` queries Prometheus.
 //!
 //! ```text
-//! choose -> gather (the only step that asks) -> simulate -> score, trust; suggest, judge -> outcome -> tell -> terminal, page
+//! choose -> gather -> simulate -> score, trust; suggest, holdout -> outcome -> summary -> terminal, page
 //! ```
 
 mod caveats;
 mod choose;
 mod gather;
 mod grid;
-mod judge;
+mod holdout;
 mod need;
 mod outcome;
 mod page;
-mod past;
 mod plot;
+mod progress;
 mod queries;
 mod ranges;
 mod record;
 mod score;
 mod simulate;
 mod suggest;
-mod tell;
+mod summary;
 mod terminal;
+mod timeline;
 mod trust;
 
 use std::fs;
@@ -39,88 +42,91 @@ use crate::cluster::Cluster;
 use crate::manifest::{self, AUTOSCALERS};
 use crate::setting::Setting;
 use crate::time::{self, Moment};
-use crate::{Output, Said, prometheus, text};
+use crate::{CommandOutput, Output, prometheus, text};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// The autoscaler: web, mas/web, hpa/web or so/web. A file that has only one needs no name
+    /// The autoscaler, such as web, mas/web, hpa/web or so/web. Optional if the file has only one
     #[arg(required_unless_present = "filename")]
     name: Option<String>,
-    /// A file or directory with an autoscaler of any of these kinds, or - for standard input. Without it, the cluster is asked
+    /// A file or directory with the autoscaler, or - for standard input. Without this flag, reads it from the cluster
     #[arg(short, long)]
     filename: Vec<PathBuf>,
-    /// When it begins, or how long ago. If --until is a time, a duration counts back from that [default: 14d before the end]
+    /// The start, as a time or a duration ago. If --until is a time, a duration counts back from it [default: 14d
+    /// before the end]
     #[arg(long, value_parser = time::moment, value_name = "DURATION|TIME", allow_hyphen_values = true)]
     since: Option<Moment>,
-    /// How long ago it ends, or when
+    /// The end, as a time or a duration ago
     #[arg(long, default_value = "now", value_parser = time::moment, value_name = "DURATION|TIME", allow_hyphen_values = true)]
     until: Moment,
-    /// Replay a change beside the present settings, such as spec.minReplicas=4. Repeat it for several fields
+    /// Also replay with a changed field, such as spec.minReplicas=4. Can be repeated
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<Setting>,
-    /// Look for settings that cost less, with no more short minutes
+    /// Search for cheaper settings that do not add minutes with too few replicas
     #[arg(long)]
     suggest: bool,
-    /// How long a new pod takes until it is ready. Without it, as long as was recorded, or else 30s
+    /// The time that a new pod needs to become Ready [default: the recorded average, or 30s]
     #[arg(long, value_parser = time::duration, value_name = "DURATION")]
     ready_after: Option<SignedDuration>,
     #[command(flatten)]
     hints: Hints,
-    /// Write the result as one page too, with a plot
+    /// Also write the report as an HTML page with a plot
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Write the plot alone too
+    /// Also write the plot as an SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
-    /// Another form than text
+    /// The output format [default: text]
     #[arg(short, long)]
     output: Option<Output>,
     #[command(flatten)]
     prometheus: prometheus::Flags,
 }
 
-pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, said: &mut Said) -> Result<()> {
+pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let archive = arguments.prometheus.open()?;
-    let archive = archive.context("say where the past is, such as --prometheus http://localhost:9090")?;
+    let archive = archive.context("replay needs the URL of Prometheus, such as --prometheus http://localhost:9090")?;
     let manifests = if arguments.filename.is_empty() {
-        cluster.manifests(false, &AUTOSCALERS, &mut said.warnings).await?
+        cluster.manifests(false, &AUTOSCALERS, &mut out.warnings).await?
     } else {
-        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut said.warnings)?
+        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut out.warnings)?
     };
     let choice = choose::choose(&manifests, arguments.name.as_deref(), &arguments.set)?;
     let (since, until) = period(arguments.since, arguments.until, Timestamp::now())?;
     let (grid, since) = Grid::around(since, until, &choice.policies())?;
     let grid = grid.in_phase_with(choice.present.last_change());
     let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
-    let (past, loads) = gatherer.gather(&choice, since, arguments.ready_after).await?;
-    let outcome = Outcome::of(&choice, &past, &loads, arguments.suggest)?;
-    let blocks = tell::blocks(&outcome);
-    said.output = match arguments.output {
-        Some(Output::Json) => text::json(&tell::Concluded {
-            conclusion: tell::conclusion(&outcome),
+    let (timeline, loads) = gatherer.gather(&choice, since, arguments.ready_after).await?;
+    let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
+    let blocks = summary::blocks(&outcome);
+    out.output = match arguments.output {
+        Some(Output::Json) => text::json(&summary::Concluded {
+            conclusion: summary::conclusion(&outcome),
             outcome: &outcome,
         })?,
         None => terminal::text(&blocks),
     };
-    let page = arguments.html.map(|file| (file, page::page(&outcome, &past, &blocks)));
+    let page = arguments
+        .html
+        .map(|file| (file, page::page(&outcome, &timeline, &blocks)));
     let picture = arguments
         .svg
-        .map(|file| (file, plot::plot(&outcome, &past, plot::WIDE)));
+        .map(|file| (file, plot::plot(&outcome, &timeline, plot::WIDE)));
     for (file, text) in page.into_iter().chain(picture) {
         let failure = fs::write(&file, text?).err();
-        said.errors
+        out.errors
             .extend(failure.map(|error| format!("failed to write {}: {error}", file.display())));
     }
     Ok(())
 }
 
 fn period(since: Option<Moment>, until: Moment, now: Timestamp) -> Result<(Timestamp, Timestamp)> {
-    let end = until.seen_from(now)?;
+    let end = until.resolve(now)?;
     ensure!(end <= now + SignedDuration::from_mins(1), "--until is in the future");
     let start = match (since, until) {
-        (Some(since), Moment::Ago(_)) => since.seen_from(now),
-        (Some(since), Moment::At(_)) => since.seen_from(end),
-        (None, _) => Moment::Ago(SignedDuration::from_hours(14 * 24)).seen_from(end),
+        (Some(since), Moment::Ago(_)) => since.resolve(now),
+        (Some(since), Moment::At(_)) => since.resolve(end),
+        (None, _) => Moment::Ago(SignedDuration::from_hours(14 * 24)).resolve(end),
     };
     Ok((start?, end))
 }

@@ -1,4 +1,5 @@
-//! What the operator says of an autoscaler, shorter and the worst first. No sentence about scaling is made here. Pure.
+//! Condenses an autoscaler's status for `why` and `list`, with the worst problem first. All explanations of scaling
+//! come from the operator.
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
@@ -10,7 +11,7 @@ use serde::Serialize;
 
 use crate::text::{columns, one_line};
 
-/// Conditions that can tell of a problem, the worst first.
+/// The conditions that can report a problem, the most severe first.
 const CONDITIONS: [ConditionType; 5] = [
     ConditionType::Ready,
     ConditionType::AbleToScale,
@@ -19,10 +20,11 @@ const CONDITIONS: [ConditionType; 5] = [
     ConditionType::ScalingLimited,
 ];
 
-/// The limits that do not pass by themselves.
+/// The `ScalingLimited` reasons that need the user's attention at once.
 const LIMITS: [&str; 2] = [reason::TOO_MANY_REPLICAS, reason::SCALE_DOWN_BLOCKED_BY_METRIC];
 
-/// The limits that usually pass by themselves, and are a problem only if they last.
+/// The `ScalingLimited` reasons that usually resolve on their own. They count as a problem only once they have lasted
+/// for the duration `LASTING`.
 const SLOW_LIMITS: [&str; 2] = [reason::SCALE_DOWN_LIMITED_BY_METRIC, reason::LAST_REPLICA_STAYS];
 const LASTING: SignedDuration = SignedDuration::from_mins(15);
 
@@ -33,9 +35,12 @@ pub(crate) struct Report {
     name: String,
     replicas: Option<i32>,
     summary: Option<String>,
-    /// The worst first.
+    /// The problems, the most severe first.
     problems: Vec<Problem>,
     last_change: Option<String>,
+    /// Whether the operator made no decision. The summary then repeats the message of `Ready`.
+    #[serde(skip)]
+    is_blocked: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -51,7 +56,7 @@ impl Report {
         let mut status = autoscaler_api::v1beta1::Spec::parse(object).status.unwrap_or_default();
         let mut problems = problems(&status, now);
         if status.observed_generation != object.metadata.generation {
-            let message = "no operator has evaluated the present spec".to_owned();
+            let message = "no operator has evaluated the current spec".to_owned();
             problems.insert(
                 0,
                 Problem {
@@ -66,6 +71,7 @@ impl Report {
             name: object.name_any(),
             replicas: status.current_replicas,
             last_change: status.decisions.pop(),
+            is_blocked: status.desired_replicas.is_none(),
             summary: status.summary,
             problems,
         }
@@ -75,7 +81,7 @@ impl Report {
         !self.problems.is_empty()
     }
 
-    /// The lower, the worse.
+    /// Returns the sort key: a lower rank means a more severe problem.
     pub(crate) fn rank(&self) -> usize {
         self.problems.first().map_or(usize::MAX, |problem| problem.rank)
     }
@@ -85,7 +91,9 @@ impl Report {
             .problems
             .iter()
             .map(|problem| format!("{}: {}", problem.reason, problem.message));
-        let is_new = |summary: &String| self.problems.iter().all(|problem| problem.message != *summary);
+        let repeats =
+            |summary: &str, message: &str| summary == message || self.is_blocked && summary.ends_with(message);
+        let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
         let summary = self.summary.clone().filter(is_new);
         let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));
         problems
@@ -118,25 +126,35 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             });
         }
     };
-    for (rank, of) in CONDITIONS.into_iter().enumerate() {
-        let found = status
+    let find = |of: ConditionType| {
+        status
             .conditions
             .iter()
-            .find(|condition| condition.type_ == of.as_str());
+            .find(|condition| condition.type_ == of.as_str())
+    };
+    for (rank, of) in CONDITIONS.into_iter().enumerate() {
+        // Skip `AbleToScale` if it has the same reason as `Ready`, because it then only states a consequence of the
+        // same problem.
+        let follows_ready = |found: &Condition| {
+            of == ConditionType::AbleToScale
+                && find(ConditionType::Ready).is_some_and(|ready| ready.reason == found.reason)
+        };
+        let found = find(of).filter(|found| !follows_ready(found));
         let is_listed =
             |found: &&Condition| is_a_problem(of, &found.status, &found.reason) || has_lasted(found, status, now);
         if let Some(condition) = found.filter(is_listed) {
             add(rank, &condition.reason, &condition.message);
         }
     }
-    // The summary ends with why.
+    // Use the summary as the message, because no condition explains why replicas are not Ready.
     if let Some(summary) = status.not_ready_since.as_ref().and(status.summary.as_ref()) {
         add(CONDITIONS.len(), "ReplicasNotReady", summary);
     }
     problems
 }
 
-/// Returns whether a limit has lasted too long. A countdown to sleep is no problem, however long it is.
+/// Returns whether a limit that should resolve on its own has lasted too long. Waiting for the cooldown before a scale
+/// to zero never counts.
 fn has_lasted(condition: &Condition, status: &MetricAutoscalerStatus, now: Timestamp) -> bool {
     let counts_down = condition.reason == reason::LAST_REPLICA_STAYS && status.next_change_time.is_some();
     let is_old = now.duration_since(condition.last_transition_time.0) >= LASTING;
@@ -147,12 +165,12 @@ fn is_a_problem(of: ConditionType, status: &str, reason: &str) -> bool {
     match of {
         ConditionType::MembershipStable => needs_attention(reason),
         ConditionType::ScalingLimited => LIMITS.contains(&reason),
-        // Ready has said why.
+        // A condition with the reason `NotEvaluated` is not listed, because `Ready` has the cause.
         _ => status != of.good().as_str() && (of == ConditionType::Ready || reason != reason::NOT_EVALUATED),
     }
 }
 
-/// As kubectl prints one; nothing if there are no rows.
+/// Formats the reports as a table in the style of kubectl. Returns an empty string if there are none.
 pub(crate) fn table(reports: &[Report], with_namespaces: bool) -> String {
     let head = ["NAMESPACE", "NAME", "REPLICAS", "PROBLEM", "MESSAGE"].map(str::to_owned);
     let head = (!reports.is_empty()).then_some(head);
@@ -168,7 +186,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_estimate_or_a_failed_wake_check_is_a_problem_after_15_minutes() {
+    fn why_command_prints_the_cause_of_a_blocked_autoscaler_only_once() {
+        let now = Timestamp::UNIX_EPOCH;
+        let condition = |type_, message| json!({"type": type_, "status": "False", "reason": "TargetNotFound", "message": message, "lastTransitionTime": now});
+        let conditions = [
+            condition("Ready", "the cause"),
+            condition("AbleToScale", "a consequence"),
+        ];
+        let status = json!({"conditions": conditions, "summary": "not scaling: the cause"});
+        let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
+        assert_eq!(Report::new(&object, now).why(), "TargetNotFound: the cause\n");
+    }
+
+    #[test]
+    fn normally_temporary_limit_is_listed_as_a_problem_after_15_minutes() {
         let since: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
         let is_listed = |reason: &str, next_change: Option<Timestamp>, minutes| {
             let condition = json!({"type": "ScalingLimited", "status": "True", "reason": reason, "message": "", "lastTransitionTime": since});

@@ -1,4 +1,4 @@
-//! One field of a spec with another value, as `--set` takes it. Pure.
+//! Parses and applies `--set FIELD=VALUE`, which overrides one field of a spec.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,9 +12,9 @@ use crate::documents::Document;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Setting {
-    /// A JSON pointer into the object.
+    /// The field, as a JSON pointer into the object.
     pointer: String,
-    /// YAML, unless the field has a text.
+    /// The new value. It is parsed as YAML, except for a query, which is taken literally.
     value: String,
 }
 
@@ -31,11 +31,11 @@ impl Setting {
         }
     }
 
-    pub(crate) fn is_of_a_metric(&self) -> bool {
+    pub(crate) fn is_metric_field(&self) -> bool {
         self.pointer.starts_with("/spec/metrics/")
     }
 
-    /// Whether one field is the other, or a part of it.
+    /// Returns whether the two settings name the same field, or one field contains the other.
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         self.pointer
             .split('/')
@@ -43,7 +43,7 @@ impl Setting {
             .all(|(own, other)| own == other)
     }
 
-    /// What is missing on the way is made. The value `null` removes the field.
+    /// Sets the field in an object, and creates missing parents. The value `null` removes the field.
     pub(crate) fn apply(&self, mut place: &mut Value) -> Result<()> {
         for step in self.pointer.split('/').skip(1) {
             let index = step.parse::<usize>().ok();
@@ -54,12 +54,12 @@ impl Setting {
                 (Value::Object(fields), _) => fields.entry(step).or_insert(Value::Null),
                 (Value::Array(items), Some(index)) => {
                     let count = items.len();
-                    ensure!(index <= count, "the list has {count} items, and they count from 0");
+                    ensure!(index <= count, "the list has {count} items, and indexes start at 0");
                     items.resize(count.max(index + 1), Value::Null);
                     &mut items[index]
                 }
-                (Value::Array(_), None) => bail!("a list stands before {step}: name its item, such as [0]"),
-                _ => bail!("what stands before {step} has no fields"),
+                (Value::Array(_), None) => bail!("the parent of {step} is a list: add an index, such as [0]"),
+                _ => bail!("the parent of {step} has no fields"),
             };
         }
         *place = if self.pointer.ends_with("/query") {
@@ -99,7 +99,7 @@ impl Serialize for Setting {
     }
 }
 
-/// A JSON pointer as people write a field: `spec.metrics[0].target`.
+/// Converts a JSON pointer to a field path, such as `spec.metrics[0].target`.
 pub(crate) fn field(pointer: &str) -> String {
     let step = |step: &str| match step.parse::<usize>() {
         Ok(index) => format!("[{index}]"),
@@ -109,7 +109,7 @@ pub(crate) fn field(pointer: &str) -> String {
     steps.trim_start_matches('.').to_owned()
 }
 
-/// And back.
+/// Converts a field path to a JSON pointer.
 pub(crate) fn pointer(field: &str) -> String {
     let steps = field.split(['.', '[', ']']).filter(|step| !step.is_empty());
     steps.flat_map(|step| ["/", step.trim()]).collect()
@@ -133,16 +133,20 @@ mod tests {
     #[case("metrics.0.target.averageValue=0.5", "/metrics/0/target/averageValue", json!("0.5"))]
     #[case("spec.metrics[0].prometheus.query={a=\"b\"}", "/metrics/0/prometheus/query", json!("{a=\"b\"}"))]
     #[case("behavior.scaleUp.policies[0]={type: Pods}", "/behavior/scaleUp/policies", json!([{"type": "Pods"}]))]
-    fn a_field_is_set_however_it_is_typed(#[case] text: &str, #[case] pointer: &str, #[case] expected: Value) {
+    fn set_flag_accepts_each_spelling_of_a_field_path(
+        #[case] text: &str,
+        #[case] pointer: &str,
+        #[case] expected: Value,
+    ) {
         assert_eq!(set(text).unwrap().pointer(pointer), Some(&expected));
     }
 
     #[rstest]
-    #[case("minReplicas", "write FIELD=VALUE")]
-    #[case("metrics[99999999999].name=b", "the list has 1 items")]
-    #[case("metrics.name=b", "name its item")]
-    #[case("minReplicas.value=2", "has no fields")]
-    fn what_cannot_be_set_is_told(#[case] text: &str, #[case] why: &str) {
+    #[case("minReplicas", "FIELD=VALUE")]
+    #[case("metrics[99999999999].name=b", "1 items")]
+    #[case("metrics.name=b", "[0]")]
+    #[case("minReplicas.value=2", "no fields")]
+    fn invalid_set_flag_is_rejected_with_the_cause(#[case] text: &str, #[case] why: &str) {
         assert!(set(text).unwrap_err().to_string().contains(why));
     }
 }

@@ -1,13 +1,14 @@
-//! Text and numbers on a terminal, in a comment or in a command.
+//! Formats text and numbers for terminals, YAML comments and shell commands.
 
-/// Without anything that ends a line in YAML or steers a terminal.
+/// Replaces each sequence of whitespace and control characters with one space. Such characters could end a YAML comment
+/// or control the terminal.
 pub(crate) fn one_line(text: &str) -> String {
     let is_blank = |character: char| character.is_whitespace() || character.is_control();
     let words: Vec<&str> = text.split(is_blank).filter(|word| !word.is_empty()).collect();
     words.join(" ")
 }
 
-/// One word of a shell.
+/// Quotes the text as one shell word, if it needs quotes.
 pub(crate) fn quoted(text: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-=/".contains(&byte);
     if !text.is_empty() && text.bytes().all(is_plain) {
@@ -17,7 +18,7 @@ pub(crate) fn quoted(text: &str) -> String {
     }
 }
 
-/// With three digits that matter, or all before the point.
+/// Formats a number with about three significant digits. Never drops digits before the decimal point.
 pub(crate) fn figure(number: f64) -> String {
     let decimals = [100.0, 10.0, 1.0]
         .iter()
@@ -28,7 +29,7 @@ pub(crate) fn figure(number: f64) -> String {
     (if decimals == 0 { &text } else { short }).to_owned()
 }
 
-/// As kubectl prints a table.
+/// Aligns rows into columns, as kubectl does.
 pub(crate) fn columns(rows: &[Vec<String>]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count() + 3).max();
     let widths: Vec<usize> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();
@@ -52,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_figure_has_three_digits_and_no_zeros_behind_the_point() {
+    fn numbers_are_formatted_with_three_digits_and_no_trailing_zeros() {
         let figures = [0.0, 0.0456, 1.0, 12.345, 99.99, 100.0, 1200.4, -2.5].map(figure);
         assert_eq!(figures, ["0", "0.046", "1", "12.3", "100", "100", "1200", "-2.5"]);
     }

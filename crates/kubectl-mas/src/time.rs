@@ -1,4 +1,4 @@
-//! Times and durations as people type them.
+//! Parses the times and durations that users type.
 
 use anyhow::{Context, Result};
 use jiff::civil::DateTime;
@@ -12,15 +12,15 @@ pub(crate) enum Moment {
 }
 
 impl Moment {
-    pub(crate) fn seen_from(self, now: Timestamp) -> Result<Timestamp> {
+    pub(crate) fn resolve(self, now: Timestamp) -> Result<Timestamp> {
         match self {
             Self::At(time) => Ok(time),
-            Self::Ago(ago) => now.checked_sub(ago).context("that is too long ago"),
+            Self::Ago(ago) => now.checked_sub(ago).context("the time is too far in the past"),
         }
     }
 }
 
-/// A time without an offset is in UTC, as all that is printed.
+/// Parses a time, or a duration before now. A time without an offset is in UTC, like all times in the output.
 pub(crate) fn moment(text: &str) -> Result<Moment> {
     let text = text.trim();
     let in_utc = || Some(text.parse::<DateTime>().ok()?.to_zoned(TimeZone::UTC).ok()?.timestamp());
@@ -33,9 +33,9 @@ pub(crate) fn moment(text: &str) -> Result<Moment> {
     moment.context("write a duration such as 14d, 2w or 90m, or a time such as 2026-03-01 or 2026-03-01T12:00:00Z")
 }
 
-/// Its sign does not matter: `-14d` is how Grafana says it.
+/// Parses a duration and ignores its sign, because Grafana users write `-14d`.
 pub(crate) fn duration(text: &str) -> Result<SignedDuration> {
-    // In capitals M may be months.
+    // An uppercase M is not converted, because it can mean months.
     let text = text
         .trim()
         .replace('W', "w")
@@ -54,7 +54,7 @@ pub(crate) fn duration(text: &str) -> Result<SignedDuration> {
     Ok(duration.abs())
 }
 
-/// In UTC.
+/// Formats a time in UTC.
 pub(crate) fn clock(time: Timestamp) -> String {
     time.strftime("%F %T").to_string()
 }
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_is_read_however_it_is_typed() {
+    fn time_argument_accepts_durations_and_timestamps_in_common_spellings() {
         for text in ["14d", "2w", " 14 days ", "14D", "336h", "now-14d", "1w7d"] {
             assert_eq!(
                 moment(text).unwrap(),

@@ -1,4 +1,7 @@
-//! One act: to whom it goes, what is sent, and what the reply says. A reply proves nothing but a refusal.
+//! Sends one act and classifies the response. An act is a request that changes the application's cluster: a drain step,
+//! the undo of a step, or a request to forget a member.
+//!
+//! Only a rejection is conclusive. If a member accepts the act, the next membership check shows whether it took effect.
 
 use std::time::Duration;
 
@@ -6,27 +9,27 @@ use autoscaler_api::profile::Recipient;
 use autoscaler_core::membership::{Effect, Operation, Reply};
 use cel::Value;
 
-use crate::client::{Answer, Client, describe_error, is_success};
+use crate::check::query_member;
+use crate::client::{Client, Response, describe_error, is_success};
 use crate::cluster::{Cluster, Pod};
 use crate::expression::Expression;
 use crate::expression::values::{as_bool, as_texts};
-use crate::look::ask_member;
 use crate::profile::{ActPart, Compiled, Request, Source};
 use crate::request_context::{Rendered, RequestContext};
 
-/// Most items that an act is sent for.
+/// The maximum number of `forEach` items in one act.
 const MAX_ITEMS: usize = 32;
 
-/// What to do.
+/// The input of [`Members::act`](crate::Members::act).
 #[derive(Debug, Clone, Copy)]
 pub struct ActRequest<'a> {
-    /// How its members are spoken to.
+    /// The profile that defines the requests.
     pub profile: &'a Compiled,
-    /// The cluster.
+    /// The `StatefulSet` and its pods.
     pub cluster: &'a Cluster,
-    /// The operation that it is a part of.
+    /// The operation that the act belongs to.
     pub operation: &'a Operation,
-    /// The act.
+    /// The act to send, as requested by the state machine.
     pub effect: Effect,
 }
 
@@ -35,7 +38,7 @@ pub struct ActRequest<'a> {
 pub struct Acted {
     /// The outcome that the state machine receives.
     pub reply: Reply,
-    /// A sentence about the first response whose HTTP status was an error.
+    /// A message that describes the first response with an HTTP error status, if there was one.
     pub error: Option<String>,
 }
 
@@ -94,21 +97,25 @@ pub(crate) async fn act(
     acted
 }
 
-/// What the profile says about an effect. A step is found by its name: the profile may be another one by now.
+/// Returns the profile's definition of the act that `effect` requests. Steps are matched by name, because the profile
+/// may have been edited since the operation began.
 fn part<'a>(profile: &'a Compiled, operation: &Operation, effect: Effect) -> Option<&'a ActPart> {
     let step = |index: usize| profile.step(&operation.plan.steps.get(index)?.name);
     match effect {
         Effect::Drain(index) => step(index).map(|step| &step.act),
         Effect::Undo(index) => step(index)?.undo.as_ref().map(|undo| &undo.act),
         Effect::Forget => profile.0.forget.as_ref(),
-        // The API server's, not a member's.
+        // The operator sends replica changes to the API server, not to a member.
         Effect::Lower { .. } | Effect::Raise { .. } => None,
     }
 }
 
-/// The pod that the act is sent to: the very pod of the operation, or the first survivor that lists the member. One that is forgotten
-/// once more, or whose name is taken off a list, may be listed by nobody; of any other name that would be a typo, which VerneMQ answers
-/// with `Done`.
+/// Returns the pod that receives the act. That is the leaving member's pod if its UID is unchanged, or the first
+/// remaining member whose member list contains the leaving member.
+///
+/// If no list contains it and `may_be_unlisted` is set, returns the first remaining member that responds. This is
+/// needed to repeat a request to forget a member, and to remove a name from an exclusion list. In other cases an
+/// unlisted name may be a typo, and VerneMQ would still respond with `Done`.
 async fn recipient<'a>(
     client: &Client,
     context: &RequestContext<'a>,
@@ -126,33 +133,33 @@ async fn recipient<'a>(
             let mut survivors: Vec<&Pod> = context.cluster.pods.iter().collect();
             survivors.retain(|pod| pod.ordinal != member.ordinal);
             survivors.sort_by_key(|pod| pod.ordinal);
-            let mut answered = None;
+            let mut first_responder = None;
             for pod in survivors {
                 match lists(client, context, pod).await {
                     Some(lists) if lists.contains(&member.name) => return Some(pod),
-                    Some(_) => answered = answered.or(Some(pod)),
+                    Some(_) => first_responder = first_responder.or(Some(pod)),
                     None => {}
                 }
             }
-            answered.filter(|_| may_be_unlisted)
+            first_responder.filter(|_| may_be_unlisted)
         }
     }
 }
 
-/// The members that a pod lists at this moment.
+/// Fetches a pod's current member list.
 async fn lists(client: &Client, context: &RequestContext<'_>, pod: &Pod) -> Option<Vec<String>> {
     let members = &context.profile.members;
     let Source::Http(request) = &members.source else {
         return None;
     };
-    let answer = ask(client, context, pod, request).await.ok()?;
+    let response = ask(client, context, pod, request).await.ok()?;
     let mut variables = context.variables(pod);
-    variables.extend(answer.variables());
+    variables.extend(response.variables());
     as_texts(&members.expression.evaluate(&variables)?)
 }
 
-/// Returns the requests to send, in order: one, or one for each item that the recipient reports at this moment.
-/// If the items are unknown, the error is the result of the act.
+/// Returns the requests to send, in order: a single one, or one per `forEach` item that the recipient reports. If the
+/// items cannot be read, `Err` holds the result to report for the whole act.
 async fn requests(
     client: &Client,
     context: &RequestContext<'_>,
@@ -175,38 +182,38 @@ async fn requests(
 
 async fn send(client: &Client, context: &RequestContext<'_>, act: &ActPart, to: &Pod, request: &Rendered) -> Acted {
     match client.send(context, to, request, act.timeout).await {
-        Ok(answer) => Acted {
-            reply: classify(context, act, to, &answer),
-            error: http_error(context, to, &answer),
+        Ok(response) => Acted {
+            reply: classify(context, act, to, &response),
+            error: http_error(context, to, &response),
         },
-        // It was not sent, or whatever came of it, nobody told.
+        // The request was not sent, or its outcome is unknown.
         Err(_) => Acted::UNCLEAR,
     }
 }
 
-fn http_error(context: &RequestContext<'_>, pod: &Pod, answer: &Answer) -> Option<String> {
-    (!is_success(answer.status)).then(|| describe_error(context.cluster, pod, answer.status))
+fn http_error(context: &RequestContext<'_>, pod: &Pod, response: &Response) -> Option<String> {
+    (!is_success(response.status)).then(|| describe_error(context.cluster, pod, response.status))
 }
 
-fn classify(context: &RequestContext<'_>, act: &ActPart, to: &Pod, answer: &Answer) -> Reply {
+fn classify(context: &RequestContext<'_>, act: &ActPart, to: &Pod, response: &Response) -> Reply {
     let mut variables = context.variables(to);
-    variables.extend(answer.variables());
+    variables.extend(response.variables());
     let holds = |expression: &Expression| expression.evaluate(&variables).as_ref().and_then(as_bool) == Some(true);
     if act.refused.as_ref().is_some_and(holds) {
         return Reply::Refused;
     }
-    let is_expected = act.ok.as_ref().map_or(is_success(answer.status), holds);
+    let is_expected = act.ok.as_ref().map_or(is_success(response.status), holds);
     if is_expected { Reply::Expected } else { Reply::Unclear }
 }
 
-/// Sends one question outside a look, and returns its successful response.
-async fn ask(client: &Client, context: &RequestContext<'_>, pod: &Pod, request: &Request) -> Result<Answer, Acted> {
+/// Sends a read-only request outside a membership check. Returns the response if its HTTP status is 2xx.
+async fn ask(client: &Client, context: &RequestContext<'_>, pod: &Pod, request: &Request) -> Result<Response, Acted> {
     let request = context.request(request, pod, None).ok_or(Acted::UNCLEAR)?;
-    let answer = ask_member(client, context, pod.ordinal, &request)
+    let response = query_member(client, context, pod.ordinal, &request)
         .await
         .or(Err(Acted::UNCLEAR))?;
-    match http_error(context, pod, &answer) {
-        None => Ok(answer),
+    match http_error(context, pod, &response) {
+        None => Ok(response),
         error => Err(Acted {
             error,
             ..Acted::UNCLEAR

@@ -1,7 +1,7 @@
-//! One HTTP request to one pod: no redirects, no proxies, no connection kept, a bounded body, a bounded time.
+//! The HTTP client for member pods. It limits body size and time, and uses no redirects, proxies or connection pool.
 //!
-//! It goes to the IP of a pod and nowhere else, over TLS if the profile says so, and carries the secret in a header that nothing
-//! shows. What went wrong is told by its class and code: never a body, a URL or a secret.
+//! Requests go only to a pod's IP, over TLS if the profile requires it. The credential is sent in a header that is
+//! marked as sensitive. Errors carry only a category and an HTTP status, never a body, a URL or a secret.
 
 use std::error::Error;
 use std::fmt;
@@ -16,37 +16,37 @@ use reqwest::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, redirect, retry};
 
 use crate::cluster::{Cluster, Pod};
-use crate::expression::values::of_json;
-use crate::request_context::{Rendered, RequestContext, of_a_pod};
+use crate::expression::values::from_json;
+use crate::request_context::{Rendered, RequestContext, render_for_pod};
 use crate::template::Template;
 use crate::tls::{HandshakeFailure, is_server_name, use_ring};
 
-/// Longest answer in bytes.
+/// The maximum size of a response body, in bytes.
 pub(crate) const MAX_BODY: usize = 256 << 10;
-/// A pod is on the same network.
+/// The connection timeout. It is short because the pods are on the cluster network.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Sends requests.
+/// The HTTP client for all member pods.
 #[derive(Debug, Clone)]
 pub(crate) struct Client(reqwest::Client);
 
-/// An answer as far as expressions read it.
+/// The parts of an HTTP response that a profile's expressions can read.
 #[derive(Debug, Clone)]
-pub(crate) struct Answer {
+pub(crate) struct Response {
     pub(crate) status: u16,
-    /// None if the body is no JSON, or too large.
+    /// The parsed body. `None` if the body is not JSON or exceeds the limits for expressions.
     pub(crate) json: Option<Value>,
 }
 
-impl Answer {
-    /// What an expression may read of it.
+impl Response {
+    /// Returns the CEL variables `status` and `json`.
     pub(crate) fn variables(&self) -> impl Iterator<Item = (&'static str, Value)> {
         let status = ("status", Value::Int(i64::from(self.status)));
         iter::once(status).chain(self.json.clone().map(|json| ("json", json)))
     }
 }
 
-/// Whether an HTTP status says that all is well.
+/// Returns whether an HTTP status is 2xx.
 pub(crate) fn is_success(status: u16) -> bool {
     (200..300).contains(&status)
 }
@@ -56,11 +56,11 @@ pub(crate) fn is_denied(status: u16) -> bool {
     matches!(status, 401 | 403)
 }
 
-/// Describes a response of a pod whose HTTP status is an error.
+/// Returns the message for a pod's response with an HTTP error status.
 pub(crate) fn describe_error(cluster: &Cluster, pod: &Pod, status: u16) -> String {
     let name = &pod.name;
     match (is_denied(status), &cluster.credential) {
-        (false, _) => format!("{name} answers with HTTP {status}"),
+        (false, _) => format!("{name} responds with HTTP {status}"),
         (true, None) => {
             format!("{name} requires a credential (HTTP {status}), and the operator has none for this namespace")
         }
@@ -69,47 +69,47 @@ pub(crate) fn describe_error(cluster: &Cluster, pod: &Pod, status: u16) -> Strin
                 "{name} is new: the operator sends it the credential once it has been a Ready member for gossipSeconds"
             )
         }
-        (true, Some(_)) => format!("{name} refuses the credential (HTTP {status})"),
+        (true, Some(_)) => format!("{name} rejects the credential (HTTP {status})"),
     }
 }
 
-/// Why there is no answer.
+/// The reason why a request to a member produced no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum NoAnswer {
+pub(crate) enum RequestFailure {
     /// The pod has no IP yet.
     NoAddress,
-    /// The pod is on the network of its node.
+    /// The pod uses `hostNetwork`, so no request was sent.
     HostNetwork,
-    /// The profile wants a secret, or certificates, and the namespace has none.
+    /// The profile requires a credential or certificates, and the operator has none for the namespace.
     CredentialMissing,
-    /// Nobody listens there.
+    /// The connection was refused.
     Refused,
-    /// It and we do not agree on who is who.
+    /// The TLS handshake failed.
     Tls(HandshakeFailure),
-    /// Nobody could be reached, or the connection broke.
+    /// The pod was unreachable, or the connection broke.
     Unreachable,
-    /// It took too long.
+    /// The request timed out.
     Timeout,
     /// The body is longer than [`MAX_BODY`].
     TooLarge,
 }
 
-impl fmt::Display for NoAnswer {
+impl fmt::Display for RequestFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Tls(failure) => return failure.fmt(formatter),
             Self::NoAddress => "has no IP",
-            Self::HostNetwork => "is on the network of its node, so it is not asked",
-            Self::CredentialMissing => "is not asked, for the credential is missing",
+            Self::HostNetwork => "uses hostNetwork, so the operator sends it no requests",
+            Self::CredentialMissing => "is not queried, because the operator's credential is missing",
             Self::Refused => "refuses connections",
             Self::Unreachable => "cannot be reached",
-            Self::Timeout => "does not answer in time",
-            Self::TooLarge => "answers with too much",
+            Self::Timeout => "does not respond in time",
+            Self::TooLarge => "returns a response that is too large",
         })
     }
 }
 
-/// Why no client could be made.
+/// A failure to build the HTTP client.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to build the HTTP client for members")]
 pub struct MembersError(#[source] reqwest::Error);
@@ -117,23 +117,23 @@ pub struct MembersError(#[source] reqwest::Error);
 impl Client {
     pub(crate) fn new() -> Result<Self, MembersError> {
         use_ring();
-        // Only http, so no authorities are needed, which an image may not have.
+        // This client only speaks plain HTTP, so it loads no CA certificates. The image may not have any.
         let client = builder().tls_certs_only([]);
         client.build().map(Self).map_err(MembersError)
     }
 
-    /// Sends a request to a pod, if it can be asked at all, with the secret that the profile wants.
+    /// Sends a request to a pod, with the credential that the profile requires.
     pub(crate) async fn send(
         &self,
         context: &RequestContext<'_>,
         pod: &Pod,
         request: &Rendered,
         timeout: Duration,
-    ) -> Result<Answer, NoAnswer> {
+    ) -> Result<Response, RequestFailure> {
         let credential = credential(context)?.filter(|_| !pod.is_credential_withheld);
         let to = address(pod, context.profile.port)?;
         let (client, origin) = match &context.profile.server_name {
-            Some(name) => encrypted(context, pod, name, to)?,
+            Some(name) => tls_client(context, pod, name, to)?,
             None => (self.0.clone(), format!("http://{to}")),
         };
         let url = format!("{origin}{}", request.path_and_query);
@@ -144,11 +144,11 @@ impl Client {
         if let Some(body) = &request.body {
             builder = builder.header(CONTENT_TYPE, "application/json").body(body.clone());
         }
-        let response = builder.send().await.map_err(|error| no_answer(&error))?;
+        let response = builder.send().await.map_err(|error| classify_error(&error))?;
         let status = response.status().as_u16();
-        let body = bounded(response).await?;
-        let json = serde_json::from_slice(&body).ok().and_then(|json| of_json(&json));
-        Ok(Answer { status, json })
+        let body = read_body(response).await?;
+        let json = serde_json::from_slice(&body).ok().and_then(|json| from_json(&json));
+        Ok(Response { status, json })
     }
 }
 
@@ -159,21 +159,23 @@ fn builder() -> ClientBuilder {
         .retry(retry::never())
         .no_proxy()
         .no_gzip()
-        // A connection that was kept may lead to a process that is not there any more.
+        // A pooled connection could lead to a process that has since exited.
         .pool_max_idle_per_host(0)
         .connect_timeout(CONNECT_TIMEOUT)
 }
 
-/// Whether a pod can be asked at all; where, if so.
-fn address(pod: &Pod, port: u16) -> Result<SocketAddr, NoAnswer> {
+/// Returns the pod's socket address. Fails if the pod has no IP or uses `hostNetwork`.
+fn address(pod: &Pod, port: u16) -> Result<SocketAddr, RequestFailure> {
     if pod.host_network {
-        return Err(NoAnswer::HostNetwork);
+        return Err(RequestFailure::HostNetwork);
     }
-    pod.ip.map(|ip| SocketAddr::new(ip, port)).ok_or(NoAnswer::NoAddress)
+    pod.ip
+        .map(|ip| SocketAddr::new(ip, port))
+        .ok_or(RequestFailure::NoAddress)
 }
 
-/// The secret for a cluster, in the header that the profile names.
-fn credential(context: &RequestContext<'_>) -> Result<Option<(HeaderName, HeaderValue)>, NoAnswer> {
+/// Returns the credential header to send, if any. Fails if a required credential is missing.
+fn credential(context: &RequestContext<'_>) -> Result<Option<(HeaderName, HeaderValue)>, RequestFailure> {
     let Some(rule) = &context.profile.spec.member.credential else {
         return Ok(None);
     };
@@ -182,62 +184,63 @@ fn credential(context: &RequestContext<'_>) -> Result<Option<(HeaderName, Header
         return if is_optional {
             Ok(None)
         } else {
-            Err(NoAnswer::CredentialMissing)
+            Err(RequestFailure::CredentialMissing)
         };
     };
     let name = HeaderName::from_bytes(rule.header.as_bytes());
-    let name = name.map_err(|_| NoAnswer::CredentialMissing)?;
+    let name = name.map_err(|_| RequestFailure::CredentialMissing)?;
     Ok(Some((name, credential.value())))
 }
 
-/// A client for which the name that the certificate must be for is at the address of the pod, so that nobody looks it up.
-fn encrypted(
+/// Returns a TLS client and the URL origin for a pod. The client resolves the server name to the pod's IP, without a
+/// DNS lookup.
+fn tls_client(
     context: &RequestContext<'_>,
     pod: &Pod,
     name: &Template,
     to: SocketAddr,
-) -> Result<(reqwest::Client, String), NoAnswer> {
-    let tls = context.cluster.tls.as_ref().ok_or(NoAnswer::CredentialMissing)?;
-    let name = of_a_pod(name, context.cluster, pod.ordinal);
+) -> Result<(reqwest::Client, String), RequestFailure> {
+    let tls = context.cluster.tls.as_ref().ok_or(RequestFailure::CredentialMissing)?;
+    let name = render_for_pod(name, context.cluster, pod.ordinal);
     if !is_server_name(&name) {
-        return Err(NoAnswer::Tls(HandshakeFailure::Nameless));
+        return Err(RequestFailure::Tls(HandshakeFailure::InvalidServerName));
     }
     let client = builder().tls_backend_preconfigured(tls.config()).resolve(&name, to);
-    let client = client.build().map_err(|error| no_answer(&error))?;
+    let client = client.build().map_err(|error| classify_error(&error))?;
     Ok((client, format!("https://{name}:{}", to.port())))
 }
 
-async fn bounded(mut response: reqwest::Response) -> Result<Vec<u8>, NoAnswer> {
+async fn read_body(mut response: reqwest::Response) -> Result<Vec<u8>, RequestFailure> {
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| no_answer(&error))? {
+    while let Some(chunk) = response.chunk().await.map_err(|error| classify_error(&error))? {
         if body.len() + chunk.len() > MAX_BODY {
-            return Err(NoAnswer::TooLarge);
+            return Err(RequestFailure::TooLarge);
         }
         body.extend_from_slice(&chunk);
     }
     Ok(body)
 }
 
-fn no_answer(error: &reqwest::Error) -> NoAnswer {
+fn classify_error(error: &reqwest::Error) -> RequestFailure {
     let is = |kind| {
         let mut errors = causes(error).filter_map(|cause| cause.downcast_ref::<io::Error>());
         error.is_connect() && errors.any(|error| error.kind() == kind)
     };
     if error.is_timeout() {
-        NoAnswer::Timeout
+        RequestFailure::Timeout
     } else if let Some(error) = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>()) {
-        NoAnswer::Tls(error.into())
+        RequestFailure::Tls(error.into())
     } else if is(io::ErrorKind::ConnectionRefused) {
-        NoAnswer::Refused
+        RequestFailure::Refused
     } else if is(io::ErrorKind::UnexpectedEof) {
-        // It was reached, and hung up on a handshake.
-        NoAnswer::Tls(HandshakeFailure::NoTls)
+        // The server accepted the connection and closed it during the TLS handshake.
+        RequestFailure::Tls(HandshakeFailure::NoTls)
     } else {
-        NoAnswer::Unreachable
+        RequestFailure::Unreachable
     }
 }
 
-/// An error and all that are behind it: of one in an [`io::Error`] that is no source tells.
+/// Returns an error and its chain of causes, including an error wrapped in an [`io::Error`], which `source()` skips.
 fn causes(error: &reqwest::Error) -> impl Iterator<Item = &(dyn Error + 'static)> {
     iter::successors(Some(error as &(dyn Error + 'static)), |&error| {
         let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
@@ -253,5 +256,40 @@ fn method(method: HttpMethod) -> Method {
         HttpMethod::Post => Method::POST,
         HttpMethod::Put => Method::PUT,
         HttpMethod::Delete => Method::DELETE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_request_failure_has_its_own_message() {
+        let handshakes = [
+            HandshakeFailure::InvalidServerName,
+            HandshakeFailure::UntrustedCa,
+            HandshakeFailure::NameMismatch,
+            HandshakeFailure::Expired,
+            HandshakeFailure::NotYetValid,
+            HandshakeFailure::InvalidCertificate,
+            HandshakeFailure::ClientRejected,
+            HandshakeFailure::NoTls,
+        ];
+        let others = [
+            RequestFailure::NoAddress,
+            RequestFailure::HostNetwork,
+            RequestFailure::CredentialMissing,
+            RequestFailure::Refused,
+            RequestFailure::Unreachable,
+            RequestFailure::Timeout,
+            RequestFailure::TooLarge,
+        ];
+
+        let failures = others.into_iter().chain(handshakes.map(RequestFailure::Tls));
+        let messages: Vec<String> = failures
+            .map(|failure| format!("{failure:?}: broker-0 {failure}"))
+            .collect();
+
+        insta::assert_snapshot!(messages.join("\n"));
     }
 }

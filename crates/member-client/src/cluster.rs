@@ -1,4 +1,4 @@
-//! What the driver read from the API server, live: the pods that may be asked, and the secret that goes with it.
+//! The input that the operator reads from the API server: a `StatefulSet`, its pods, and the credential for them.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -7,81 +7,83 @@ use reqwest::header::HeaderValue;
 
 use crate::tls::Tls;
 
-/// Longest secret in bytes: a token of a few kilobytes is a mistake.
+/// The maximum length of a credential, in bytes. A longer value is almost certainly a mistake.
 const MAX_SECRET: usize = 4 << 10;
 
-/// A `StatefulSet` and its pods. Only pods that its UID owns may stand here: they get the secret.
+/// A `StatefulSet` and its pods. The pods receive the credential, so `pods` must list only pods whose owner reference
+/// has the `StatefulSet`'s UID.
 #[derive(Debug, Clone)]
 pub struct Cluster {
-    /// Namespace of all of it.
+    /// The namespace of the `StatefulSet`.
     pub namespace: String,
     /// Name of the `StatefulSet`.
     pub target: String,
-    /// Its `spec.serviceName`.
+    /// The `spec.serviceName` of the `StatefulSet`.
     pub service: String,
     /// Domain of the Kubernetes cluster, such as `cluster.local`.
     pub domain: String,
-    /// Its pods, each ordinal once.
+    /// The pods, at most one per ordinal.
     pub pods: Vec<Pod>,
-    /// What goes with each request, if the profile asks for it and there is one for the namespace.
+    /// The credential for each request, if the profile uses one and the namespace has one.
     pub credential: Option<Credential>,
-    /// By what members are known, and the operator by them, if the profile asks for TLS.
+    /// The CA and the client certificate, if the profile requires TLS.
     pub tls: Option<Tls>,
 }
 
-/// One pod.
+/// A pod of the `StatefulSet`.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact about the pod")]
 pub struct Pod {
-    /// Its name.
+    /// The pod's name.
     pub name: String,
-    /// The number at the end of its name.
+    /// The ordinal at the end of the pod's name.
     pub ordinal: u32,
-    /// Its UID.
+    /// The pod's UID.
     pub uid: String,
-    /// Its IP, once it has one.
+    /// The pod's IP, once it is assigned.
     pub ip: Option<IpAddr>,
-    /// Its IP is that of its node: whoever is there may be anybody, so it is not asked.
+    /// Whether the pod uses `hostNetwork`. Such a pod gets no requests, because any process on the node could listen at
+    /// its IP.
     pub host_network: bool,
-    /// Ready, and not being deleted.
+    /// Whether the pod is Ready and not terminating.
     pub is_ready: bool,
-    /// Being deleted.
+    /// Whether the pod is being deleted.
     pub is_terminating: bool,
-    /// It may not know the cluster's credential yet, so requests go without it (M22).
+    /// Whether requests to this pod omit the credential. A new pod might not know the credential yet (M22).
     pub is_credential_withheld: bool,
-    /// Its containers, as far as the kubelet has reported them.
+    /// The containers that the kubelet has reported so far.
     pub containers: Vec<Container>,
 }
 
 /// One container of a pod.
 #[derive(Debug, Clone)]
 pub struct Container {
-    /// Its name.
+    /// The container's name.
     pub name: String,
-    /// The kubelet reports it as running.
+    /// Whether the kubelet reports the container as running.
     pub is_running: bool,
 }
 
-/// The whole value of the header that a profile names. Nothing shows it.
+/// The full value of the profile's credential header. `Debug` output hides it.
 #[derive(Clone)]
 pub struct Credential(HeaderValue);
 
 /// Why a secret cannot be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CredentialError {
-    /// There is nothing in it.
+    /// The secret is empty.
     #[error("failed to use the credential: it is empty")]
     Empty,
-    /// It is too long for one.
+    /// The secret exceeds the length limit.
     #[error("failed to use the credential: it is longer than {MAX_SECRET} bytes")]
     TooLong,
-    /// It has characters that no header may have.
-    #[error("failed to use the credential: it is no value for an HTTP header")]
+    /// The secret contains characters that are invalid in an HTTP header.
+    #[error("failed to use the credential: it is not a valid HTTP header value")]
     NotAHeader,
 }
 
 impl Credential {
-    /// Takes a secret as it is sent.
+    /// Validates a secret and wraps it, unchanged, as a header value.
     pub fn new(secret: &[u8]) -> Result<Self, CredentialError> {
         if secret.is_empty() {
             return Err(CredentialError::Empty);
@@ -110,15 +112,15 @@ impl Cluster {
         self.pods.iter().find(|pod| pod.ordinal == ordinal)
     }
 
-    /// The name of the pod of an ordinal, there or not.
+    /// Returns the pod name for an ordinal, whether or not the pod exists.
     pub(crate) fn pod_name(&self, ordinal: u32) -> String {
         format!("{}-{ordinal}", self.target)
     }
 }
 
 impl Pod {
-    /// Whether the kubelet reports that nothing of the member runs: this container, or where the pod has none of that name, any of
-    /// them. Of a pod that it has not begun with there is nothing to report.
+    /// Returns whether the kubelet reports the member's container as not running. If the pod has no container of that
+    /// name, all its containers must be stopped. A pod without container statuses counts as stopped.
     pub(crate) fn is_reported_stopped(&self, container: Option<&str>) -> bool {
         match self
             .containers
@@ -136,15 +138,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_header_is_no_credential() {
-        let refused = |secret: &[u8]| Credential::new(secret).unwrap_err();
-        assert_eq!(refused(b""), CredentialError::Empty);
-        assert_eq!(refused(b"a\nb"), CredentialError::NotAHeader);
-        assert_eq!(refused(&[b'a'; MAX_SECRET + 1]), CredentialError::TooLong);
+    fn invalid_header_value_is_rejected_as_credential() {
+        let error = |secret: &[u8]| Credential::new(secret).unwrap_err();
+        assert_eq!(error(b""), CredentialError::Empty);
+        assert_eq!(error(b"a\nb"), CredentialError::NotAHeader);
+        assert_eq!(error(&[b'a'; MAX_SECRET + 1]), CredentialError::TooLong);
     }
 
     #[test]
-    fn nothing_shows_a_credential() {
+    fn debug_output_hides_the_credential() {
         let credential = Credential::new(b"hunter2").unwrap();
         assert_eq!(
             format!("{credential:?} {:?}", Some(&credential)),

@@ -1,4 +1,4 @@
-//! From a spec to a profile that can be used, or to every fault of it, each with its field. Nothing is asked of anybody.
+//! Validates and compiles a `MembershipProfile` spec, without I/O. Reports every error with its field path.
 
 mod machine;
 
@@ -14,22 +14,22 @@ use autoscaler_api::profile::{
 use autoscaler_api::{MembershipProfileSpec, SpecError};
 use autoscaler_core::membership::GateTime;
 
-use crate::expression::{Expression, Use};
-use crate::profile::{ActPart, Ask, Compiled, GatePart, Parts, Request, Source, StepPart, UndoPart};
-use crate::template::{Place, Template};
+use crate::expression::{Expression, Options};
+use crate::profile::{ActPart, Compiled, CompiledQuestion, GatePart, Parts, Request, Source, StepPart, UndoPart};
+use crate::template::{Escaping, Template};
 use crate::tls::is_server_name;
 
-/// How long a reply is waited for unless the act says otherwise.
+/// The default of an act's `timeoutSeconds`.
 const ACT_SECONDS: i32 = 10;
-/// The name that a pod of a `StatefulSet` has in the cluster's DNS.
+/// The default of `tls.serverName`: the DNS name of a `StatefulSet` pod.
 const SERVER_NAME: &str = "$(pod).$(service).$(namespace).svc.$(domain)";
 
-/// Variables of every template.
-const OF_THE_TARGET: [&str; 4] = ["namespace", "target", "service", "domain"];
-/// Of the name of a member, besides.
-const OF_A_POD: [&str; 2] = ["pod", "ordinal"];
-/// Of a request, besides: the member that is asked, and the one that leaves.
-const OF_MEMBERS: [&str; 6] = [
+/// The variables that every template may use.
+const TARGET_VARIABLES: [&str; 4] = ["namespace", "target", "service", "domain"];
+/// The additional variables of the templates for a member's name and its TLS server name.
+const POD_VARIABLES: [&str; 2] = ["pod", "ordinal"];
+/// The additional variables of request templates: the member that receives the request, and the leaving member.
+const MEMBER_VARIABLES: [&str; 6] = [
     "member.name",
     "member.pod",
     "member.ordinal",
@@ -39,23 +39,24 @@ const OF_MEMBERS: [&str; 6] = [
 ];
 
 impl Compiled {
-    /// Compiles a profile, or tells every fault of it.
+    /// Compiles a profile, or returns all its errors.
     pub fn compile(spec: &MembershipProfileSpec) -> Result<Self, Vec<SpecError>> {
-        let mut faults = Faults::default();
-        let parts = faults.profile(spec);
+        let mut compiler = Compiler::default();
+        let parts = compiler.profile(spec);
         match parts {
-            Some(parts) if faults.0.is_empty() => Ok(Self(Arc::new(parts))),
-            _ => Err(faults.0),
+            Some(parts) if compiler.0.is_empty() => Ok(Self(Arc::new(parts))),
+            _ => Err(compiler.0),
         }
     }
 }
 
-/// Whatever is wrong, in the order in which it is found.
+/// The compiler's state: the errors found so far, in order.
 #[derive(Debug, Default)]
-struct Faults(Vec<SpecError>);
+struct Compiler(Vec<SpecError>);
 
-impl Faults {
-    /// Notes a fault, and goes on with the rest.
+impl Compiler {
+    /// Returns the value of a successful result. Otherwise records the error under `field`, so that compilation can
+    /// continue.
     fn note<T>(&mut self, field: &str, outcome: Result<T, String>) -> Option<T> {
         outcome
             .map_err(|message| self.0.push(SpecError::new(field, message)))
@@ -63,20 +64,24 @@ impl Faults {
     }
 
     fn profile(&mut self, spec: &MembershipProfileSpec) -> Option<Parts> {
-        let each_member = Position::of(Asked::EachMember).before_anybody_leaves();
+        let each_member = Position::fixed(Asked::EachMember).without_subject();
         let access = self.access(&spec.member);
         let server_name = self.optional(spec.member.tls.as_ref(), Self::tls);
         let members = self.members(&spec.membership.members, each_member);
         let healthy = self.question("spec.membership.healthy", &spec.membership.healthy, each_member.proof());
         let subject = self.subject(spec.subject.as_ref());
-        self.doubt(spec);
+        self.require_leaving_check(spec);
         let gates = self.gates(spec.gates.as_deref().unwrap_or_default());
         let steps = self.steps(spec.drain.as_deref().unwrap_or_default());
-        let drained = self.question("spec.drained", &spec.drained, Position::of(Asked::EachSurvivor).proof());
-        let progress = self.optional(spec.progress.as_ref(), |faults, ask| {
-            faults.question("spec.progress", ask, Position::of(Asked::Leaving).or_prometheus())
+        let drained = self.question(
+            "spec.drained",
+            &spec.drained,
+            Position::fixed(Asked::EachSurvivor).proof(),
+        );
+        let progress = self.optional(spec.progress.as_ref(), |compiler, ask| {
+            compiler.question("spec.progress", ask, Position::fixed(Asked::Leaving).or_prometheus())
         });
-        let forget = self.optional(spec.forget.as_ref(), |faults, act| faults.act("spec.forget", act));
+        let forget = self.optional(spec.forget.as_ref(), |compiler, act| compiler.act("spec.forget", act));
         let machine = machine::profile(self, spec);
         let (name, port) = access?;
         let (idle, leaving) = subject?;
@@ -108,54 +113,62 @@ impl Faults {
         Some((name?, port?))
     }
 
-    fn members(&mut self, question: &Question, position: Position) -> Option<Ask> {
+    fn members(&mut self, question: &Question, position: Position) -> Option<CompiledQuestion> {
         let field = "spec.membership.members";
         if question.http.is_none() {
-            self.fault(field, "needs http: it is what the other questions may read as members");
+            self.error(
+                field,
+                "must set the field `http`, because other expressions read its result as the variable `members`",
+            );
             return None;
         }
         self.question(field, question, position)
     }
 
-    fn subject(&mut self, questions: Option<&SubjectQuestions>) -> Option<(Option<Ask>, Vec<Ask>)> {
-        let position = Position::of(Asked::Leaving);
+    fn subject(
+        &mut self,
+        questions: Option<&SubjectQuestions>,
+    ) -> Option<(Option<CompiledQuestion>, Vec<CompiledQuestion>)> {
+        let position = Position::fixed(Asked::Leaving);
         let idle = questions.and_then(|of| of.idle.as_ref());
         if idle.is_none() && questions.is_some_and(|of| of.may_stay_ready == Some(true)) {
-            self.fault(
+            self.error(
                 "spec.subject.mayStayReady",
-                "requires subject.idle: without it, the operator cannot tell when to remove a Ready pod",
+                "requires spec.subject.idle: without it, the operator cannot tell when to remove a Ready pod",
             );
         }
-        let idle = self.optional(idle, |faults, ask| {
-            faults.question("spec.subject.idle", ask, position.proof())
+        let idle = self.optional(idle, |compiler, ask| {
+            compiler.question("spec.subject.idle", ask, position.proof())
         });
         let leaving = questions.and_then(|of| of.leaving.as_deref()).unwrap_or_default();
-        let leaving = self.each(leaving, |faults, at, ask| {
-            faults.question(&format!("spec.subject.leaving[{at}]"), ask, position)
+        let leaving = self.each(leaving, |compiler, at, ask| {
+            compiler.question(&format!("spec.subject.leaving[{at}]"), ask, position)
         });
         Some((idle?, leaving?))
     }
 
-    /// After a crash only the member itself can tell that what may not be sent twice was never sent (M1).
-    fn doubt(&mut self, spec: &MembershipProfileSpec) {
+    /// Records an error if a commit step is not repeatable and the profile lacks `subject.leaving`. After an operator
+    /// crash, only the member can report whether it received that step (M1).
+    fn require_leaving_check(&mut self, spec: &MembershipProfileSpec) {
         let questions = spec.subject.as_ref().and_then(|of| of.leaving.as_deref());
-        let is_told = questions.is_some_and(|leaving| !leaving.is_empty());
+        let has_leaving_check = questions.is_some_and(|leaving| !leaving.is_empty());
         let once = |step: &&ProfileStep| step.commits.unwrap_or(false) && !step.repeatable.unwrap_or(false);
-        if let (Some(step), false) = (spec.drain.iter().flatten().find(once), is_told) {
+        if let (Some(step), false) = (spec.drain.iter().flatten().find(once), has_leaving_check) {
             let name = &step.name;
             let why = format!(
-                "is needed: {name:?} commits and is not repeatable, and nobody else can tell whether it was begun"
+                "is required: step {name:?} commits and is not repeatable, and only the member can report \
+                 whether it has begun"
             );
-            self.fault("spec.subject.leaving", &why);
+            self.error("spec.subject.leaving", &why);
         }
     }
 
-    fn fault(&mut self, field: &str, message: &str) {
+    fn error(&mut self, field: &str, message: &str) {
         self.0.push(SpecError::new(field, message));
     }
 
-    /// What need not be there.
-    #[expect(clippy::option_option, reason = "it may be faulty, or not there")]
+    /// Compiles an optional part. Returns `Some(None)` if the part is absent, and `None` if it is invalid.
+    #[expect(clippy::option_option, reason = "a part can be invalid or absent")]
     fn optional<S, T>(
         &mut self,
         part: Option<&S>,
@@ -167,7 +180,7 @@ impl Faults {
         }
     }
 
-    /// Every item, so that every fault is told.
+    /// Compiles every item, even after an error, so that all errors are reported.
     fn each<S, T>(
         &mut self,
         items: &[S],
@@ -183,38 +196,38 @@ impl Faults {
 
     fn name(&mut self, name: &str) -> Option<Template> {
         let field = "spec.member.name";
-        let template = self.template(field, name, &[&OF_THE_TARGET, &OF_A_POD], false)?;
+        let template = self.template(field, name, &[&TARGET_VARIABLES, &POD_VARIABLES], false)?;
         if !name.contains("$(pod)") && !name.contains("$(ordinal)") {
-            self.fault(field, "must tell one member from the next: use $(pod) or $(ordinal)");
+            self.error(field, "must be unique for each member: use $(pod) or $(ordinal)");
         }
         Some(template)
     }
 
     fn credential(&mut self, credential: &CredentialRule) {
         if reqwest::header::HeaderName::from_bytes(credential.header.as_bytes()).is_err() {
-            self.fault("spec.member.credential.header", "is not the name of an HTTP header");
+            self.error("spec.member.credential.header", "is not the name of an HTTP header");
         }
         self.file_name("spec.member.credential.name", &credential.name);
     }
 
-    /// It becomes part of a path: whatever could lead out of the directory is refused here too.
+    /// Validates a name that becomes part of a file path, so that it cannot escape the credentials directory.
     fn file_name(&mut self, field: &str, name: &str) {
         let is_plain =
             |character: char| character.is_ascii_lowercase() || character.is_ascii_digit() || character == '-';
         if name.is_empty() || !name.chars().all(is_plain) {
-            self.fault(field, "must be lower case letters, digits and '-'");
+            self.error(field, "must be lower case letters, digits and '-'");
         }
     }
 
-    /// The name that the certificate of a member must be for.
+    /// Validates the TLS settings, and compiles the server name that a member's certificate must match.
     fn tls(&mut self, rule: &TlsRule) -> Option<Template> {
         self.file_name("spec.member.tls.name", &rule.name);
         let field = "spec.member.tls.serverName";
         let name = rule.server_name.as_deref().unwrap_or(SERVER_NAME);
-        let template = self.template(field, name, &[&OF_THE_TARGET, &OF_A_POD], false)?;
-        let sample = template.render(Place::Plain, |_| Some("x".to_owned()));
+        let template = self.template(field, name, &[&TARGET_VARIABLES, &POD_VARIABLES], false)?;
+        let sample = template.render(Escaping::Plain, |_| Some("x".to_owned()));
         if !sample.is_some_and(|sample| is_server_name(&sample)) {
-            self.fault(field, "must be a DNS name in lower case, without port or wildcard");
+            self.error(field, "must be a DNS name in lower case, without port or wildcard");
         }
         Some(template)
     }
@@ -222,14 +235,14 @@ impl Faults {
     fn gates(&mut self, gates: &[ProfileGate]) -> Option<Vec<GatePart>> {
         self.names("spec.gates", gates.iter().map(|gate| gate.name.as_str()));
         let position = Position::chosen(Asked::EachMember).or_prometheus().proof();
-        self.each(gates, |faults, at, gate| {
+        self.each(gates, |compiler, at, gate| {
             Some(GatePart {
                 name: gate.name.clone(),
                 time: match gate.at.unwrap_or_default() {
                     GateAt::Start => GateTime::Start,
                     GateAt::Always => GateTime::Always,
                 },
-                ask: faults.question(&format!("spec.gates[{at}].ask"), &gate.ask, position)?,
+                ask: compiler.question(&format!("spec.gates[{at}].ask"), &gate.ask, position)?,
             })
         })
     }
@@ -242,7 +255,7 @@ impl Faults {
     fn step(&mut self, at: usize, step: &ProfileStep) -> Option<StepPart> {
         let field = format!("spec.drain[{at}]");
         if step.commits.unwrap_or(false) && step.undo.is_some() {
-            self.fault(
+            self.error(
                 &format!("{field}.undo"),
                 "a step that commits cannot be undone: set either undo or commits, not both",
             );
@@ -250,7 +263,7 @@ impl Faults {
         let position = Position::chosen(Asked::Leaving).proof();
         let done = self.question(&format!("{field}.doneWhen"), &step.done_when, position);
         let act = self.act(&format!("{field}.act"), &step.act);
-        let undo = self.optional(step.undo.as_ref(), |faults, undo| faults.undo(&field, undo));
+        let undo = self.optional(step.undo.as_ref(), |compiler, undo| compiler.undo(&field, undo));
         Some(StepPart {
             name: step.name.clone(),
             done: done?,
@@ -276,40 +289,43 @@ impl Faults {
         let mut known = BTreeSet::new();
         for (at, name) in names.enumerate() {
             if at >= MAX_STEPS {
-                return self.fault(field, &format!("has more than {MAX_STEPS} items"));
+                return self.error(field, &format!("has more than {MAX_STEPS} items"));
             }
             if !known.insert(name) {
-                self.fault(&format!("{field}[{at}].name"), &format!("there is another {name:?}"));
+                self.error(&format!("{field}[{at}].name"), &format!("duplicate name {name:?}"));
             }
         }
     }
 
-    fn question(&mut self, field: &str, question: &Question, position: Position) -> Option<Ask> {
+    fn question(&mut self, field: &str, question: &Question, position: Position) -> Option<CompiledQuestion> {
         if position.of.is_some() && question.of.is_some() {
-            self.fault(&format!("{field}.of"), "it is said already who is asked here");
+            self.error(
+                &format!("{field}.of"),
+                "must not be set: this field always queries the same members",
+            );
         }
         let source = match (&question.http, &question.promql) {
             (None, None) => Some(Source::Members),
             (Some(http), None) => self
                 .request(&format!("{field}.http"), http, position.has_leaving, false)
                 .map(Source::Http),
-            (None, Some(_)) if !position.may_ask_prometheus => {
-                self.fault(&format!("{field}.promql"), "is for gates and progress only");
+            (None, Some(_)) if !position.allows_promql => {
+                self.error(&format!("{field}.promql"), "is allowed only in gates and progress");
                 None
             }
             (None, Some(query)) => self.promql(&format!("{field}.promql"), query),
             (Some(_), Some(_)) => {
-                self.fault(field, "ask by http or by promql, not by both");
+                self.error(field, "set either http or promql, not both");
                 None
             }
         };
         let variables = readable(question, position);
-        let purpose = Use {
+        let options = Options {
             variables: &variables,
             is_proof: position.is_proof,
         };
-        let expression = self.note(&format!("{field}.expr"), Expression::compile(&question.expr, purpose));
-        Some(Ask {
+        let expression = self.note(&format!("{field}.expr"), Expression::compile(&question.expr, options));
+        Some(CompiledQuestion {
             field: field.strip_prefix("spec.").unwrap_or(field).to_owned(),
             of: question.of.unwrap_or(position.default_of),
             source: source?,
@@ -318,23 +334,23 @@ impl Faults {
     }
 
     fn act(&mut self, field: &str, act: &Act) -> Option<ActPart> {
-        let for_each = self.optional(act.for_each.as_ref(), |faults, each| {
-            faults.for_each(&format!("{field}.forEach"), each)
+        let for_each = self.optional(act.for_each.as_ref(), |compiler, each| {
+            compiler.for_each(&format!("{field}.forEach"), each)
         });
         let request = self.request(&format!("{field}.http"), &act.http, true, act.for_each.is_some());
-        let reply = Use {
+        let reply = Options {
             variables: &["json", "status", "leaving", "member"],
             is_proof: false,
         };
-        let ok = self.optional(act.ok_when.as_ref(), |faults, text| {
-            faults.note(&format!("{field}.okWhen"), Expression::compile(text, reply))
+        let ok = self.optional(act.ok_when.as_ref(), |compiler, text| {
+            compiler.note(&format!("{field}.okWhen"), Expression::compile(text, reply))
         });
-        let refused = self.optional(act.refused_when.as_ref(), |faults, text| {
-            faults.note(&format!("{field}.refusedWhen"), Expression::compile(text, reply))
+        let refused = self.optional(act.refused_when.as_ref(), |compiler, text| {
+            compiler.note(&format!("{field}.refusedWhen"), Expression::compile(text, reply))
         });
         let seconds = act.timeout_seconds.unwrap_or(ACT_SECONDS);
         if !(1..=MAX_ACT_SECONDS).contains(&seconds) {
-            self.fault(
+            self.error(
                 &format!("{field}.timeoutSeconds"),
                 &format!("must be 1 to {MAX_ACT_SECONDS}"),
             );
@@ -351,48 +367,52 @@ impl Faults {
 
     fn for_each(&mut self, field: &str, each: &ForEach) -> Option<(Request, Expression)> {
         let request = self.request(&format!("{field}.http"), &each.http, true, false);
-        let purpose = Use {
+        let options = Options {
             variables: &["json", "status", "leaving", "member"],
             is_proof: false,
         };
-        let items = self.note(&format!("{field}.expr"), Expression::compile(&each.expr, purpose));
+        let items = self.note(&format!("{field}.expr"), Expression::compile(&each.expr, options));
         Some((request?, items?))
     }
 }
 
-/// Requests and queries: their templates, and that what stands in them is a path, a query and JSON.
-impl Faults {
+/// Compilation of the templates in HTTP requests and PromQL queries.
+impl Compiler {
     fn promql(&mut self, field: &str, query: &str) -> Option<Source> {
         if query.chars().count() > MAX_QUERY {
-            self.fault(field, &format!("has more than {MAX_QUERY} characters"));
+            self.error(field, &format!("has more than {MAX_QUERY} characters"));
             return None;
         }
-        // It is asked once, not of a member: only the one that leaves is known.
-        let of_leaving = &OF_MEMBERS[3..];
-        self.compiled(field, query, &[&OF_THE_TARGET, of_leaving], false)
+        // A PromQL query runs once, not per member, so it may use `leaving.*` but not `member.*`.
+        let of_leaving = &MEMBER_VARIABLES[3..];
+        self.compiled(field, query, &[&TARGET_VARIABLES, of_leaving], false)
             .map(Source::PromQl)
     }
 
     fn request(&mut self, field: &str, request: &HttpRequest, has_leaving: bool, has_item: bool) -> Option<Request> {
-        let of_members = if has_leaving { &OF_MEMBERS[..] } else { &OF_MEMBERS[..3] };
-        let variables = [&OF_THE_TARGET[..], of_members];
+        let of_members = if has_leaving {
+            &MEMBER_VARIABLES[..]
+        } else {
+            &MEMBER_VARIABLES[..3]
+        };
+        let variables = [&TARGET_VARIABLES[..], of_members];
         let path_field = format!("{field}.path");
         let path = self.template(&path_field, &request.path, &variables, has_item);
         if !request.path.starts_with('/') || request.path.starts_with("//") {
-            self.fault(&path_field, "must begin with one '/'");
+            self.error(&path_field, "must begin with one '/'");
         }
-        let may_stand = |character: char| character.is_ascii_graphic() && !"?#\"<>\\^`{|}".contains(character);
+        let is_allowed = |character: char| character.is_ascii_graphic() && !"?#\"<>\\^`{|}".contains(character);
         if let Some(path) = &path
-            && !path.literals().all(|literal| literal.chars().all(may_stand))
+            && !path.literals().all(|literal| literal.chars().all(is_allowed))
         {
-            self.fault(
+            self.error(
                 &path_field,
-                "must be the path of a URL: what stands behind the '?' belongs to query",
+                "must be a plain URL path: put query parameters into the field `query`",
             );
         }
         let query = self.query(&format!("{field}.query"), request, &variables, has_item);
-        let body = self.optional(request.body.as_ref(), |faults, body| {
-            faults.body(&format!("{field}.body"), body, &variables, has_item)
+        let body = self.optional(request.body.as_ref(), |compiler, body| {
+            compiler.body(&format!("{field}.body"), body, &variables, has_item)
         });
         Some(Request {
             method: request.method.unwrap_or_default(),
@@ -409,10 +429,10 @@ impl Faults {
         variables: &[&[&str]],
         has_item: bool,
     ) -> Option<Vec<(Template, Option<Template>)>> {
-        self.each(request.query.as_deref().unwrap_or_default(), |faults, at, part| {
-            let name = faults.template(&format!("{field}[{at}].name"), &part.name, variables, has_item);
-            let value = faults.optional(part.value.as_ref(), |faults, value| {
-                faults.template(&format!("{field}[{at}].value"), value, variables, has_item)
+        self.each(request.query.as_deref().unwrap_or_default(), |compiler, at, part| {
+            let name = compiler.template(&format!("{field}[{at}].name"), &part.name, variables, has_item);
+            let value = compiler.optional(part.value.as_ref(), |compiler, value| {
+                compiler.template(&format!("{field}[{at}].value"), value, variables, has_item)
             });
             Some((name?, value?))
         })
@@ -420,17 +440,17 @@ impl Faults {
 
     fn body(&mut self, field: &str, body: &str, variables: &[&[&str]], has_item: bool) -> Option<Template> {
         let template = self.template(field, body, variables, has_item)?;
-        let sample = template.render(Place::Json, |_| Some("x".to_owned()));
+        let sample = template.render(Escaping::Json, |_| Some("x".to_owned()));
         let is_json = sample.is_some_and(|sample| serde_json::from_str::<serde_json::Value>(&sample).is_ok());
         if !is_json {
-            self.fault(field, "must be JSON, with its variables inside of texts");
+            self.error(field, "must be JSON, with variables only inside strings");
         }
         Some(template)
     }
 
     fn template(&mut self, field: &str, text: &str, variables: &[&[&str]], has_item: bool) -> Option<Template> {
         if text.chars().count() > MAX_TEMPLATE {
-            self.fault(field, &format!("has more than {MAX_TEMPLATE} characters"));
+            self.error(field, &format!("has more than {MAX_TEMPLATE} characters"));
             return None;
         }
         self.compiled(field, text, variables, has_item)
@@ -445,7 +465,7 @@ impl Faults {
     }
 }
 
-/// A field of an item.
+/// Returns whether `name` is a valid field name for `$(item.<name>)`.
 fn is_word(name: &str) -> bool {
     !name.is_empty()
         && name
@@ -453,26 +473,27 @@ fn is_word(name: &str) -> bool {
             .all(|character| character.is_ascii_alphanumeric() || "_-".contains(character))
 }
 
-/// Where a question stands: what it may ask and read, and what it is for.
+/// The validation rules of one profile field that contains a question.
 #[derive(Debug, Clone, Copy)]
 struct Position {
-    /// Who is asked; none if the question may say so itself.
+    /// The members that are always queried for this field of the profile. `None` if the question may choose them with
+    /// its `of` field.
     of: Option<Asked>,
-    /// Who is asked if the question does not say so.
+    /// The members that are queried if the question does not set `of`.
     default_of: Asked,
-    /// There is a member that leaves.
+    /// Whether the `leaving` and `members` variables are available.
     has_leaving: bool,
-    may_ask_prometheus: bool,
+    allows_promql: bool,
     is_proof: bool,
 }
 
 impl Position {
-    const fn of(asked: Asked) -> Self {
+    const fn fixed(asked: Asked) -> Self {
         Self {
             of: Some(asked),
             default_of: asked,
             has_leaving: true,
-            may_ask_prometheus: false,
+            allows_promql: false,
             is_proof: false,
         }
     }
@@ -481,7 +502,7 @@ impl Position {
         Self {
             of: None,
             default_of,
-            ..Self::of(default_of)
+            ..Self::fixed(default_of)
         }
     }
 
@@ -489,7 +510,7 @@ impl Position {
         Self { is_proof: true, ..self }
     }
 
-    const fn before_anybody_leaves(self) -> Self {
+    const fn without_subject(self) -> Self {
         Self {
             has_leaving: false,
             ..self
@@ -498,13 +519,13 @@ impl Position {
 
     const fn or_prometheus(self) -> Self {
         Self {
-            may_ask_prometheus: true,
+            allows_promql: true,
             ..self
         }
     }
 }
 
-/// What the expression of a question may read.
+/// Returns the variables that a question's expression may read.
 fn readable(question: &Question, position: Position) -> Vec<&'static str> {
     if question.promql.is_some() {
         return vec!["value"];

@@ -1,9 +1,11 @@
-//! Expressions in CEL: compiled when a profile is loaded, under bounds that keep every evaluation short.
+//! Compiles and evaluates the CEL expressions of a profile, with limits that keep every evaluation short.
 //!
-//! The crate has no limit of cost of its own, and its parser and its evaluation recurse. So: a text is short; it is parsed on
-//! a stack that is deep enough for the deepest of so short a text; what comes of it is small, shallow, without a loop in a
-//! loop, and makes nothing larger than what it reads ([`grammar`]); and what it reads is bounded ([`values`]). A proof must
-//! not hold of nothing ([`proof`]).
+//! The `cel` crate has no cost limit, and its parser and evaluator are recursive. Therefore:
+//! - The source length is limited, and the parser runs on a stack that fits the deepest source of that length.
+//! - [`grammar`] limits size and depth, and rejects nested loops and results that are larger than their input.
+//! - [`values`] limits the size of the input.
+//!
+//! In addition, [`proof`] rejects a safety condition that is true merely because a list is empty.
 
 mod grammar;
 mod proof;
@@ -16,19 +18,20 @@ use autoscaler_api::limits::MAX_EXPRESSION;
 use cel::extractors::This;
 use cel::{Context, Env, ExecutionError, Program, ResolveResult, Value, extensions};
 
-/// Enough for a text of nothing but brackets. Only the pages that are used are real.
+/// The stack size of the parser thread. It is enough for the deepest expression, one that consists only of brackets.
+/// Unused pages cost no memory.
 const STACK: usize = 64 << 20;
 
 /// A compiled expression.
 #[derive(Debug, Clone)]
 pub(crate) struct Expression(Arc<Program>);
 
-/// What an expression may read, and what it is for.
+/// The compile options of an expression.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Use<'a> {
-    /// The variables that have a value.
+pub(crate) struct Options<'a> {
+    /// The variables that the expression may read.
     pub(crate) variables: &'a [&'a str],
-    /// It must not hold of nothing.
+    /// Whether the expression is a safety condition, which must not be true merely because a list is empty.
     pub(crate) is_proof: bool,
 }
 
@@ -36,28 +39,32 @@ pub(crate) struct Use<'a> {
 pub(crate) type Variables = Vec<(&'static str, Value)>;
 
 impl Expression {
-    /// Compiles a text, or tells what is wrong with it.
-    pub(crate) fn compile(text: &str, purpose: Use<'_>) -> Result<Self, String> {
+    /// Compiles an expression, or returns an error message for the user.
+    pub(crate) fn compile(text: &str, options: Options<'_>) -> Result<Self, String> {
         let length = text.chars().count();
         if length > MAX_EXPRESSION {
-            return Err(format!("it has {length} characters, and may have {MAX_EXPRESSION}"));
+            return Err(format!(
+                "the expression has {length} characters; the limit is {MAX_EXPRESSION}"
+            ));
         }
         thread::scope(|scope| {
             let compile = thread::Builder::new()
                 .stack_size(STACK)
-                .spawn_scoped(scope, || parse(text, purpose));
-            let compile = compile.map_err(|_| "there is no memory for compiling it".to_owned())?;
-            // Whatever the parser trips over is a fault of this text and of nothing else.
-            compile.join().unwrap_or_else(|_| Err("it cannot be parsed".to_owned()))
+                .spawn_scoped(scope, || parse(text, options));
+            let compile = compile.map_err(|_| "not enough memory to compile the expression".to_owned())?;
+            // A panic in the parser rejects only this expression. It must not crash the operator.
+            compile
+                .join()
+                .unwrap_or_else(|_| Err("the expression cannot be parsed".to_owned()))
         })
     }
 
-    /// Its value; none where something it reads is not there, or not of the kind it needs.
+    /// Evaluates the expression. Returns `None` if a value that it reads is missing or has the wrong type.
     pub(crate) fn evaluate(&self, variables: &Variables) -> Option<Value> {
         static STANDARD: LazyLock<Arc<Env>> = LazyLock::new(|| {
             let mut environment = Env::stdlib();
             let added = environment.add_extension(extensions::strings);
-            added.expect("no function of the extension has a name of the standard library");
+            added.expect("the string extension does not clash with the standard library");
             Arc::new(environment)
         });
         let mut context = Context::with_env(Arc::clone(&STANDARD));
@@ -68,30 +75,31 @@ impl Expression {
         self.0.execute(&context).ok()
     }
 
-    /// Whether it reads this variable.
+    /// Returns whether the expression refers to `variable`.
     pub(crate) fn reads(&self, variable: &str) -> bool {
         self.0.references().has_variable(variable)
     }
 }
 
-fn parse(text: &str, purpose: Use<'_>) -> Result<Expression, String> {
+fn parse(text: &str, options: Options<'_>) -> Result<Expression, String> {
     let program = Program::compile(text).map_err(|errors| first_line(&errors.to_string()))?;
-    grammar::check(program.expression(), purpose)?;
-    if purpose.is_proof {
+    grammar::check(program.expression(), options)?;
+    if options.is_proof {
         proof::check(program.expression())?;
     }
     Ok(Expression(Arc::new(program)))
 }
 
-/// Implements `items`: reads a setting that may be a list or a separated text, without blanks and empty items.
-#[expect(clippy::needless_pass_by_value, reason = "the crate passes arguments by value")]
+/// Implements the CEL method `items`: splits a string, or each string of a list, at the separator. Trims the items and
+/// drops empty ones.
+#[expect(clippy::needless_pass_by_value, reason = "the cel crate passes arguments by value")]
 fn items(This(setting): This<Value>, separator: Arc<String>) -> ResolveResult {
     let texts = match setting {
         Value::String(text) => Some(vec![text.to_string()]),
         other => values::as_texts(&other),
     };
-    let texts =
-        texts.ok_or_else(|| ExecutionError::function_error(grammar::ITEMS, "needs a text or a list of texts"))?;
+    let texts = texts
+        .ok_or_else(|| ExecutionError::function_error(grammar::ITEMS, "requires a string or a list of strings"))?;
     let parts = texts
         .iter()
         .flat_map(|text| text.split(separator.as_str()))
@@ -101,9 +109,13 @@ fn items(This(setting): This<Value>, separator: Arc<String>) -> ResolveResult {
     )))
 }
 
-/// What is wrong, without the text and the arrow below it.
+/// Returns the first line of a parser error, without the source excerpt below it.
 fn first_line(message: &str) -> String {
-    message.lines().next().unwrap_or("it cannot be parsed").to_owned()
+    message
+        .lines()
+        .next()
+        .unwrap_or("the expression cannot be parsed")
+        .to_owned()
 }
 
 #[cfg(test)]

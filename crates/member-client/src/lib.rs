@@ -1,19 +1,21 @@
-//! Carries out what the machine of the core asks for, in the words of a profile: HTTP and CEL, no Kubernetes client.
+//! Sends a membership profile's HTTP requests to cluster members, on behalf of the core's state machine.
 //!
-//! - [`Compiled`]: a `MembershipProfile` whose templates and expressions are compiled, under bounds; every fault is told
-//!   with its field.
-//! - [`Members::look`]: asks the members, each at its own IP, and finds the facts of the core's `World`.
-//! - [`Members::act`]: sends one act, and reads its reply.
-//! - [`built_in`]: the shipped profiles.
+//! - [`Compiled`] is a validated `MembershipProfile` with compiled templates and CEL expressions.
+//! - [`Members::look`] runs a membership check: it queries each member at its pod IP, and returns facts for the core's
+//!   `World`.
+//! - [`Members::act`] sends one act (a drain step, its undo, or a request to forget a member) and classifies the
+//!   response.
+//! - [`built_in`] returns a built-in profile.
 //!
-//! It decides nothing, stores nothing, and reads no clock. What is not known is never taken for a yes.
+//! This crate makes no decisions, stores nothing, has no Kubernetes client and does not read the wall clock. It never
+//! treats an unknown fact as true.
 
 mod act;
+mod check;
 mod client;
 mod cluster;
 mod compile;
 mod expression;
-mod look;
 mod profile;
 mod request_context;
 mod shipped;
@@ -21,9 +23,9 @@ mod template;
 mod tls;
 
 pub use act::{ActRequest, Acted};
+pub use check::{CheckRequest, Found, MemberFacts, PromQlSource};
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
-pub use look::{Found, LookRequest, MemberFacts, Questions};
 pub use profile::Compiled;
 pub use shipped::{BUILT_IN, built_in};
 pub use tls::{Tls, TlsError};
@@ -32,29 +34,31 @@ use std::time::Duration;
 
 use client::Client;
 
-/// Asks members and sends them acts.
+/// The client that queries cluster members and sends them acts.
 #[derive(Debug, Clone)]
 pub struct Members(Client);
 
 impl Members {
-    /// One client for all clusters.
+    /// Creates a client, which all clusters can share.
     pub fn new() -> Result<Self, MembersError> {
         Client::new().map(Self)
     }
 
-    /// What a cluster calls the member of an ordinal, there or not.
+    /// Returns the member name for an ordinal, whether or not the pod exists.
     pub fn name(profile: &Compiled, cluster: &Cluster, ordinal: u32) -> String {
         request_context::member_ref(&profile.0, cluster, ordinal).name
     }
 
-    /// One look.
-    pub async fn look(&self, request: LookRequest<'_>, questions: &dyn Questions) -> Found {
-        look::look(&self.0, request, questions).await
+    /// Runs one membership check: sends the profile's read-only requests and evaluates the responses.
+    pub async fn look(&self, request: CheckRequest<'_>, questions: &dyn PromQlSource) -> Found {
+        check::run(&self.0, request, questions).await
     }
 
-    /// Carries out one effect on a member: a step of the drain, its undo, or forgetting. `may_send` is asked just before each
-    /// request, with the time for which its reply is waited for: whether this replica still leads, and the request cannot be under way
-    /// any more when nobody waits for it (M15). What was not sent is `Unclear`, too.
+    /// Sends one act to a member: a drain step, its undo, or a request to forget a member.
+    ///
+    /// Calls `may_send` with the request's timeout just before each request. The callback must check that this operator
+    /// replica is still the leader, and that the request will time out before the profile's `inFlightSeconds` have
+    /// passed (M15). If a request is not sent, the reply is `Unclear`.
     pub async fn act(&self, request: ActRequest<'_>, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Acted {
         act::act(&self.0, request, may_send).await
     }

@@ -1,4 +1,4 @@
-//! A compiled profile: what [`look`](crate::Members::look) and [`act`](crate::Members::act) work with.
+//! The compiled form of a profile, which [`look`](crate::Members::look) and [`act`](crate::Members::act) use.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,52 +10,52 @@ use autoscaler_core::membership::{GateTime, Outliving, Profile};
 use crate::expression::Expression;
 use crate::template::Template;
 
-/// A profile that can be used. Immutable, and cheap to clone.
+/// A validated and compiled profile. It is immutable and cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Compiled(pub(crate) Arc<Parts>);
 
-/// Its parts, each compiled.
+/// The compiled fields of a profile.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) spec: MembershipProfileSpec,
     pub(crate) machine: Profile,
     pub(crate) name: Template,
     pub(crate) port: u16,
-    /// What the certificate of a member must be for; none if it has none.
+    /// The name that a member's certificate must match. `None` without TLS.
     pub(crate) server_name: Option<Template>,
-    pub(crate) members: Ask,
-    pub(crate) healthy: Ask,
-    pub(crate) idle: Option<Ask>,
-    pub(crate) leaving: Vec<Ask>,
+    pub(crate) members: CompiledQuestion,
+    pub(crate) healthy: CompiledQuestion,
+    pub(crate) idle: Option<CompiledQuestion>,
+    pub(crate) leaving: Vec<CompiledQuestion>,
     pub(crate) gates: Vec<GatePart>,
     pub(crate) steps: Vec<StepPart>,
-    pub(crate) drained: Ask,
-    pub(crate) progress: Option<Ask>,
+    pub(crate) drained: CompiledQuestion,
+    pub(crate) progress: Option<CompiledQuestion>,
     pub(crate) forget: Option<ActPart>,
 }
 
-/// A question.
+/// A compiled question: a data source, and the expression that evaluates its response.
 #[derive(Debug, Clone)]
-pub(crate) struct Ask {
-    /// Where it stands in the spec, for people.
+pub(crate) struct CompiledQuestion {
+    /// The question's field path in the spec, for error messages.
     pub(crate) field: String,
     pub(crate) of: Asked,
     pub(crate) source: Source,
     pub(crate) expression: Expression,
 }
 
-/// Where the answer comes from.
+/// The data source of a question.
 #[derive(Debug, Clone)]
 pub(crate) enum Source {
-    /// What the member lists, which is asked for in any case.
+    /// The member list, which every check fetches anyway.
     Members,
-    /// A request of its own.
+    /// A separate HTTP request.
     Http(Request),
-    /// Prometheus.
+    /// A PromQL query.
     PromQl(Template),
 }
 
-/// A request, with its variables.
+/// An HTTP request whose templates are not rendered yet.
 #[derive(Debug, Clone)]
 pub(crate) struct Request {
     pub(crate) method: HttpMethod,
@@ -68,20 +68,20 @@ pub(crate) struct Request {
 pub(crate) struct GatePart {
     pub(crate) name: String,
     pub(crate) time: GateTime,
-    pub(crate) ask: Ask,
+    pub(crate) ask: CompiledQuestion,
 }
 
 #[derive(Debug)]
 pub(crate) struct StepPart {
     pub(crate) name: String,
-    pub(crate) done: Ask,
+    pub(crate) done: CompiledQuestion,
     pub(crate) act: ActPart,
     pub(crate) undo: Option<UndoPart>,
 }
 
 #[derive(Debug)]
 pub(crate) struct UndoPart {
-    pub(crate) residue: Ask,
+    pub(crate) residue: CompiledQuestion,
     pub(crate) act: ActPart,
 }
 
@@ -96,12 +96,13 @@ pub(crate) struct ActPart {
 }
 
 impl Compiled {
-    /// What the machine of the core has to know.
+    /// Returns the part of the profile that the core's state machine needs.
     pub fn machine(&self) -> &Profile {
         &self.0.machine
     }
 
-    /// The steps whose effect the others keep by the name of the member when its pod is gone: they tell of it, and undo it.
+    /// Returns the drain steps whose effect outlives the member's pod, such as an entry in an exclusion list. The
+    /// remaining members store such an effect under the member's name, so they also report it and undo it (M21).
     pub fn outliving(&self) -> Outliving {
         let outlives = |undo: &StepUndo| {
             let is_of_others = undo.residue.of == Some(Asked::EachSurvivor) && undo.act.to == Recipient::AnySurvivor;
@@ -117,27 +118,27 @@ impl Compiled {
         self.0.spec.subject.as_ref().and_then(|subject| subject.may_stay_ready) == Some(true)
     }
 
-    /// The spec it was compiled from.
+    /// Returns the spec that the profile was compiled from.
     pub fn spec(&self) -> &MembershipProfileSpec {
         &self.0.spec
     }
 
-    /// Of the whole profile: another one for every change of it.
+    /// Returns a hash of the spec, which changes with every edit.
     pub fn digest(&self) -> &str {
         &self.0.machine.digest
     }
 
-    /// The secret that goes with each request, if any.
+    /// Returns the settings of the credential that is sent with each request, if any.
     pub fn credential(&self) -> Option<&CredentialRule> {
         self.0.spec.member.credential.as_ref()
     }
 
-    /// The certificates that members are checked by and shown, if they are asked by https.
+    /// Returns the TLS settings, if members are queried over HTTPS.
     pub fn tls(&self) -> Option<&TlsRule> {
         self.0.spec.member.tls.as_ref()
     }
 
-    /// A step by its name: an operation may know others than the profile has now.
+    /// Finds a step by name. An operation may name steps that an edit has since removed from the profile.
     pub(crate) fn step(&self, name: &str) -> Option<&StepPart> {
         self.0.steps.iter().find(|step| step.name == name)
     }

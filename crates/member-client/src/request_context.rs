@@ -1,4 +1,4 @@
-//! The names of one look or act: who is there, who leaves, and what each variable stands for. Asks nobody.
+//! Supplies the variables of a profile's templates and expressions, and renders requests. Does no I/O.
 
 use std::collections::BTreeMap;
 
@@ -8,20 +8,20 @@ use cel::Value;
 use crate::cluster::{Cluster, Pod};
 use crate::expression::Variables;
 use crate::expression::values::{as_field, field, map, text};
-use crate::profile::{Ask, Parts, Request, Source};
-use crate::template::{Place, Template, encoded};
+use crate::profile::{CompiledQuestion, Parts, Request, Source};
+use crate::template::{Escaping, Template, encoded};
 
-/// A member, as the cluster and as Kubernetes name it.
+/// The names of a member in its cluster and in Kubernetes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MemberRef {
-    /// What the cluster calls it.
+    /// The member's name in the clustered system.
     pub(crate) name: String,
-    /// The name of its pod.
+    /// The name of the member's pod.
     pub(crate) pod: String,
     pub(crate) ordinal: u32,
 }
 
-/// A request as it is sent, without host and secret.
+/// A rendered HTTP request, without host and credential.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Rendered {
     pub(crate) method: HttpMethod,
@@ -29,17 +29,18 @@ pub(crate) struct Rendered {
     pub(crate) body: Option<String>,
 }
 
-/// What the templates and expressions of one look or act are filled from.
+/// The source of the variable values for one membership check or act.
 #[derive(Debug, Clone)]
 pub(crate) struct RequestContext<'a> {
     pub(crate) profile: &'a Parts,
     pub(crate) cluster: &'a Cluster,
-    /// The member that leaves, or has come.
+    /// The member that is leaving or joining, if any.
     pub(crate) leaving: Option<MemberRef>,
 }
 
 impl<'a> RequestContext<'a> {
-    /// `name` is what an operation calls the member: it keeps that when the profile is edited (M9).
+    /// Creates a context in which the leaving or joining member has the ordinal `about`. `name` is the member's name as
+    /// stored in the operation. It is preferred because an edit of the profile does not change it (M9).
     pub(crate) fn new(profile: &'a Parts, cluster: &'a Cluster, about: Option<u32>, name: Option<&str>) -> Self {
         let leaving = about.map(|ordinal| {
             let member = member_ref(profile, cluster, ordinal);
@@ -55,7 +56,7 @@ impl<'a> RequestContext<'a> {
         }
     }
 
-    /// The pods that a question is asked of; none if it is about a member that leaves, and there is none.
+    /// Returns the pods to query. Returns `None` for `EachSurvivor` if no member is leaving or joining.
     pub(crate) fn asked(&self, of: Asked) -> Option<Vec<&'a Pod>> {
         let pods = self.cluster.pods.iter();
         let leaving = self.leaving.as_ref().map(|leaving| leaving.ordinal);
@@ -67,20 +68,20 @@ impl<'a> RequestContext<'a> {
         })
     }
 
-    /// A request to a member, if every variable in it has a value.
+    /// Renders a request to a member. Returns `None` if a variable has no value.
     pub(crate) fn request(&self, request: &Request, pod: &Pod, item: Option<&Value>) -> Option<Rendered> {
         let asked = self.member_ref(pod);
         let value = |name: &str| self.text(Some(&asked), item, name);
-        let mut path_and_query = request.path.render(Place::Url, value)?;
+        let mut path_and_query = request.path.render(Escaping::Url, value)?;
         for (at, (name, given)) in request.query.iter().enumerate() {
             path_and_query.push(if at == 0 { '?' } else { '&' });
-            path_and_query.push_str(&encoded(&name.render(Place::Plain, value)?));
+            path_and_query.push_str(&encoded(&name.render(Escaping::Plain, value)?));
             if let Some(given) = given {
                 path_and_query.push('=');
-                path_and_query.push_str(&encoded(&given.render(Place::Plain, value)?));
+                path_and_query.push_str(&encoded(&given.render(Escaping::Plain, value)?));
             }
         }
-        let body = request.body.as_ref().map(|body| body.render(Place::Json, value));
+        let body = request.body.as_ref().map(|body| body.render(Escaping::Json, value));
         Some(Rendered {
             method: request.method,
             path_and_query,
@@ -88,12 +89,12 @@ impl<'a> RequestContext<'a> {
         })
     }
 
-    /// A query, if every variable in it has a value.
+    /// Renders a PromQL query. Returns `None` if a variable has no value.
     pub(crate) fn promql(&self, query: &Template) -> Option<String> {
-        query.render(Place::PromQl, |name| self.text(None, None, name))
+        query.render(Escaping::PromQl, |name| self.text(None, None, name))
     }
 
-    /// What every expression about a member may read.
+    /// Returns the CEL variables `member` and `leaving`.
     pub(crate) fn variables(&self, asked: &Pod) -> Variables {
         let value = |member: &MemberRef| {
             map([
@@ -107,7 +108,7 @@ impl<'a> RequestContext<'a> {
         variables
     }
 
-    /// A pod as a member: the one that leaves keeps the name that its operation gave it.
+    /// Returns the names of a pod's member. A leaving or joining member keeps the name stored in its operation.
     pub(crate) fn member_ref(&self, pod: &Pod) -> MemberRef {
         let leaving = self.leaving.as_ref().filter(|leaving| leaving.ordinal == pod.ordinal);
         leaving
@@ -128,32 +129,32 @@ impl<'a> RequestContext<'a> {
             Some(("leaving", part)) => of(self.leaving.as_ref(), part),
             Some((_, part)) => item.and_then(|item| field(item, part)).and_then(as_field),
             None if variable == "item" => item.and_then(as_field),
-            None => of_the_target(self.cluster, variable),
+            None => target_variable(self.cluster, variable),
         }
     }
 }
 
-/// What the cluster calls the member of an ordinal, there or not.
+/// Returns the names of the member with this ordinal, whether or not its pod exists.
 pub(crate) fn member_ref(profile: &Parts, cluster: &Cluster, ordinal: u32) -> MemberRef {
     MemberRef {
-        name: of_a_pod(&profile.name, cluster, ordinal),
+        name: render_for_pod(&profile.name, cluster, ordinal),
         pod: cluster.pod_name(ordinal),
         ordinal,
     }
 }
 
-/// A text about the pod of an ordinal.
-pub(crate) fn of_a_pod(template: &Template, cluster: &Cluster, ordinal: u32) -> String {
-    let text = template.render(Place::Plain, |variable| match variable {
+/// Renders a template with the variables of the pod with this ordinal.
+pub(crate) fn render_for_pod(template: &Template, cluster: &Cluster, ordinal: u32) -> String {
+    let text = template.render(Escaping::Plain, |variable| match variable {
         "pod" => Some(cluster.pod_name(ordinal)),
         "ordinal" => Some(ordinal.to_string()),
-        other => of_the_target(cluster, other),
+        other => target_variable(cluster, other),
     });
-    // Names of Kubernetes are short, so it never is too long.
+    // Kubernetes names are short, so the result cannot exceed the length limit.
     text.unwrap_or_default()
 }
 
-fn of_the_target(cluster: &Cluster, variable: &str) -> Option<String> {
+fn target_variable(cluster: &Cluster, variable: &str) -> Option<String> {
     let value = match variable {
         "namespace" => &cluster.namespace,
         "target" => &cluster.target,
@@ -164,8 +165,8 @@ fn of_the_target(cluster: &Cluster, variable: &str) -> Option<String> {
     Some(value.clone())
 }
 
-/// The requests of a question, by the pod that is asked.
-pub(crate) fn requests(context: &RequestContext<'_>, ask: &Ask) -> BTreeMap<u32, Rendered> {
+/// Renders a question's request for each pod to query, by ordinal.
+pub(crate) fn requests(context: &RequestContext<'_>, ask: &CompiledQuestion) -> BTreeMap<u32, Rendered> {
     let Source::Http(request) = &ask.source else {
         return BTreeMap::new();
     };

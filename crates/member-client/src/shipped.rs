@@ -1,4 +1,4 @@
-//! The profiles that are compiled in, from the same files that `config/profiles` ships.
+//! The built-in profiles, embedded from the files in `config/profiles`.
 
 use std::sync::LazyLock;
 
@@ -6,7 +6,7 @@ use autoscaler_api::MembershipProfile;
 
 use crate::profile::Compiled;
 
-/// Their names.
+/// The names of the built-in profiles.
 pub const BUILT_IN: [&str; 5] = ["vernemq", "etcd", "rabbitmq", "elasticsearch", "opensearch"];
 
 static COMPILED: LazyLock<[Compiled; 5]> = LazyLock::new(|| {
@@ -20,7 +20,7 @@ static COMPILED: LazyLock<[Compiled; 5]> = LazyLock::new(|| {
     ]
 });
 
-/// A profile that needs nothing installed.
+/// Returns the built-in profile with this name, if there is one.
 pub fn built_in(name: &str) -> Option<Compiled> {
     let at = BUILT_IN.iter().position(|built_in| *built_in == name)?;
     COMPILED.get(at).cloned()

@@ -1,11 +1,11 @@
-//! Texts with variables: `$(pod)`, as Kubernetes writes them in the command of a container.
+//! String templates with variables such as `$(pod)`, the syntax that Kubernetes uses in a container's command.
 //!
-//! What a variable stands for is written in the manner of the place where it stands, so that no value can end a path, a
-//! part of a query, or a text of JSON or PromQL. Nothing here knows what the variables mean.
+//! Values are escaped for their context, so that they cannot break out of a path segment, a query parameter, or a JSON
+//! or PromQL string. The caller defines the variables.
 
 use std::fmt::Write as _;
 
-/// Longest text that comes of a template, in bytes.
+/// The maximum length of a rendered template, in bytes.
 const MAX_RENDERED: usize = 8 << 10;
 
 /// A compiled template.
@@ -18,21 +18,21 @@ enum Part {
     Variable(String),
 }
 
-/// How a value is written where it stands.
+/// The context of a template, which determines how values are escaped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
-    /// As it is.
+pub(crate) enum Escaping {
+    /// No escaping.
     Plain,
-    /// In a path or a query of a URL.
+    /// The path or query of a URL.
     Url,
-    /// In a text of JSON.
+    /// A JSON string.
     Json,
-    /// In a text of PromQL.
+    /// A PromQL string.
     PromQl,
 }
 
 impl Template {
-    /// Compiles a template whose variables are all known.
+    /// Compiles a template. Fails on an unclosed `$(` or an unknown variable.
     pub(crate) fn compile(text: &str, is_known: impl Fn(&str) -> bool) -> Result<Self, String> {
         let mut parts = Vec::new();
         let mut literal = String::new();
@@ -44,9 +44,9 @@ impl Template {
                 literal.push_str("$(");
                 rest = after;
             } else if let Some(after) = rest.strip_prefix("$(") {
-                let (name, after) = after.split_once(')').ok_or("$( without )")?;
+                let (name, after) = after.split_once(')').ok_or("'$(' has no closing ')'")?;
                 if !is_known(name) {
-                    return Err(format!("there is no variable {name:?} here"));
+                    return Err(format!("unknown variable {name:?}"));
                 }
                 parts.extend((!literal.is_empty()).then(|| Part::Text(std::mem::take(&mut literal))));
                 parts.push(Part::Variable(name.to_owned()));
@@ -61,13 +61,13 @@ impl Template {
         Ok(Self(parts))
     }
 
-    /// The text, if every variable has a value and it is not too long.
-    pub(crate) fn render(&self, place: Place, value: impl Fn(&str) -> Option<String>) -> Option<String> {
+    /// Renders the template. Returns `None` if a variable has no value or the result is too long.
+    pub(crate) fn render(&self, escaping: Escaping, value: impl Fn(&str) -> Option<String>) -> Option<String> {
         let mut text = String::new();
         for part in &self.0 {
             match part {
                 Part::Text(literal) => text.push_str(literal),
-                Part::Variable(name) => place.write(&mut text, &value(name)?),
+                Part::Variable(name) => escaping.write(&mut text, &value(name)?),
             }
             if text.len() > MAX_RENDERED {
                 return None;
@@ -76,7 +76,7 @@ impl Template {
         Some(text)
     }
 
-    /// What is written as it stands, without the variables.
+    /// Returns the literal parts between the variables.
     pub(crate) fn literals(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(|part| match part {
             Part::Text(literal) => Some(literal.as_str()),
@@ -85,7 +85,7 @@ impl Template {
     }
 }
 
-impl Place {
+impl Escaping {
     fn write(self, text: &mut String, value: &str) {
         match self {
             Self::Plain => text.push_str(value),
@@ -99,19 +99,19 @@ impl Place {
     }
 }
 
-/// RFC 3986: what is unreserved stays, and so do `@` and `:`, which may stand in a path and in a query alike and do stand
-/// in the names of Erlang's nodes.
+/// Appends `value`, percent-encoded as in RFC 3986. Keeps `@` and `:`, which are valid in paths and queries and occur
+/// in Erlang node names.
 fn percent_encode(text: &mut String, value: &str) {
     for byte in value.bytes() {
         if byte.is_ascii_alphanumeric() || b"-._~@:".contains(&byte) {
             text.push(char::from(byte));
         } else {
-            write!(text, "%{byte:02X}").expect("a String takes everything");
+            write!(text, "%{byte:02X}").expect("writing to a String cannot fail");
         }
     }
 }
 
-/// The same for a text that is not a variable's.
+/// Returns `value`, percent-encoded.
 pub(crate) fn encoded(value: &str) -> String {
     let mut text = String::new();
     percent_encode(&mut text, value);
@@ -125,9 +125,9 @@ mod tests {
 
     use super::*;
 
-    fn rendered(template: &str, place: Place, value: &str) -> Option<String> {
+    fn rendered(template: &str, escaping: Escaping, value: &str) -> Option<String> {
         let compiled = Template::compile(template, |name| name == "x").unwrap();
-        compiled.render(place, |_| Some(value.to_owned()))
+        compiled.render(escaping, |_| Some(value.to_owned()))
     }
 
     #[rstest]
@@ -137,47 +137,52 @@ mod tests {
     #[case::lone("a$b$", "a$b$")]
     #[case::doubled("$$$(x)", "$$(x)")]
     #[case::braces(r#"{"a": "$(x)"}"#, r#"{"a": "V"}"#)]
-    fn variables_are_written_as_in_kubernetes(#[case] template: &str, #[case] text: &str) {
-        assert_eq!(rendered(template, Place::Plain, "V").as_deref(), Some(text));
-    }
-
-    #[rstest]
-    #[case::unknown("$(y)", "there is no variable \"y\" here")]
-    #[case::open("$(x", "$( without )")]
-    #[case::empty("$()", "there is no variable \"\" here")]
-    fn what_is_no_template_is_told(#[case] template: &str, #[case] message: &str) {
-        assert_eq!(Template::compile(template, |name| name == "x").unwrap_err(), message);
+    fn template_variables_use_the_kubernetes_dollar_syntax(#[case] template: &str, #[case] text: &str) {
+        assert_eq!(rendered(template, Escaping::Plain, "V").as_deref(), Some(text));
     }
 
     #[test]
-    fn a_value_ends_neither_a_path_nor_a_query_nor_a_text() {
+    fn invalid_template_is_rejected() {
+        let errors = ["$(y)", "$(x", "$()"].map(|template| {
+            let error = Template::compile(template, |name| name == "x").unwrap_err();
+            format!("{template} => {error}")
+        });
+
+        insta::assert_snapshot!(errors.join("\n"));
+    }
+
+    #[test]
+    fn values_are_escaped_for_url_json_and_promql() {
         let value = "a@b:1/?&=%\"\\\n ";
         assert_eq!(
-            rendered("$(x)", Place::Url, value).unwrap(),
+            rendered("$(x)", Escaping::Url, value).unwrap(),
             "a@b:1%2F%3F%26%3D%25%22%5C%0A%20"
         );
-        assert_eq!(rendered("$(x)", Place::Json, value).unwrap(), r#"a@b:1/?&=%\"\\\n "#);
-        assert_eq!(rendered("$(x)", Place::PromQl, value).unwrap(), r#"a@b:1/?&=%\"\\\n "#);
+        assert_eq!(rendered("$(x)", Escaping::Json, value).unwrap(), r#"a@b:1/?&=%\"\\\n "#);
+        assert_eq!(
+            rendered("$(x)", Escaping::PromQl, value).unwrap(),
+            r#"a@b:1/?&=%\"\\\n "#
+        );
     }
 
     #[test]
-    fn a_variable_without_a_value_or_too_long_a_text_gives_nothing() {
+    fn render_fails_on_missing_value_or_excessive_length() {
         let compiled = Template::compile("$(x)", |_| true).unwrap();
-        assert_eq!(compiled.render(Place::Plain, |_| None), None);
-        assert_eq!(rendered("$(x)", Place::Plain, &"v".repeat(MAX_RENDERED + 1)), None);
+        assert_eq!(compiled.render(Escaping::Plain, |_| None), None);
+        assert_eq!(rendered("$(x)", Escaping::Plain, &"v".repeat(MAX_RENDERED + 1)), None);
     }
 
     proptest! {
         #[test]
-        fn no_text_makes_it_panic(text in "\\PC{0,64}|[$()x]{0,16}") {
+        fn arbitrary_template_does_not_panic(text in "\\PC{0,64}|[$()x]{0,16}") {
             if let Ok(template) = Template::compile(&text, |_| true) {
-                template.render(Place::Url, |name| Some(name.to_owned()));
+                template.render(Escaping::Url, |name| Some(name.to_owned()));
             }
         }
 
         #[test]
-        fn a_json_text_stays_one(value in any::<String>()) {
-            let text = rendered("\"$(x)\"", Place::Json, &value).unwrap();
+        fn any_value_round_trips_through_a_json_string(value in any::<String>()) {
+            let text = rendered("\"$(x)\"", Escaping::Json, &value).unwrap();
             prop_assert_eq!(serde_json::from_str::<String>(&text).unwrap(), value);
         }
     }

@@ -1,7 +1,7 @@
-//! Members over TLS: whom they must prove to be, what they are shown, and what is told of one that is not believed.
+//! TLS for requests to members: server verification, the client certificate, and messages for failed handshakes.
 //!
-//! Certificates are for names, and requests go to the IPs of pods. The name is only what a certificate must be for. It is never
-//! looked up, or whoever answers for DNS would decide who gets the secret. There is no way to do without the proof.
+//! Requests go to pod IPs, and the server name is used only to verify the certificate. The name is never resolved,
+//! because the DNS server could then choose who receives the credential. Verification cannot be turned off.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,24 +13,24 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
 
-/// The authorities that members are checked by, and the certificate that they are shown. Nothing shows its key.
+/// The CAs that verify members, and the operator's client certificate. `Debug` output hides the key.
 #[derive(Clone)]
 pub struct Tls(Arc<ClientConfig>);
 
 /// Why certificates cannot be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TlsError {
-    /// Nobody would be trusted.
-    #[error("it does not hold PEM certificates of authorities")]
+    /// The CA file is empty or invalid.
+    #[error("the file does not contain valid PEM CA certificates")]
     Authorities,
-    /// Nothing could be shown.
-    #[error("it and its key do not make a PEM certificate with a private key")]
+    /// The client certificate or its key is invalid, or they do not match.
+    #[error("the client certificate or its private key is not valid PEM, or the two do not match")]
     Certificate,
 }
 
 impl Tls {
-    /// Of what PEM files hold: the authorities, and the certificate with its key. It takes a fraction of a millisecond, and may be
-    /// made anew for each look.
+    /// Builds the configuration from PEM data: the CAs, and optionally a client certificate and its key. This takes
+    /// less than a millisecond, so each membership check can rebuild the configuration.
     pub fn new(authorities: &[u8], own: Option<(&[u8], &[u8])>) -> Result<Self, TlsError> {
         let mut trusted = RootCertStore::empty();
         for authority in CertificateDer::pem_slice_iter(authorities) {
@@ -52,7 +52,7 @@ impl Tls {
             }
             None => config.with_no_client_auth(),
         };
-        // Each connection proves anew whose it is.
+        // Without session resumption, every connection verifies the member's certificate.
         config.resumption = Resumption::disabled();
         Ok(Self(Arc::new(config)))
     }
@@ -68,44 +68,49 @@ impl fmt::Debug for Tls {
     }
 }
 
-/// Whether a certificate can be for it, and a URL has it as a name: `0x7f.1` would be an address, and be gone to.
+/// Returns whether `name` is a DNS name, and a URL parser does not mistake it for an IP address. For example, `0x7f.1`
+/// would be parsed as an IP address, and the request would go to that address.
 pub(crate) fn is_server_name(name: &str) -> bool {
     let is_host = |url: Url| url.domain() == Some(name);
     DnsName::try_from(name).is_ok() && Url::parse(&format!("https://{name}")).is_ok_and(is_host)
 }
 
-/// Why a member is not believed, or does not believe us.
+/// The reason why a TLS handshake with a member failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum HandshakeFailure {
-    /// The template gives no name that a certificate can be for.
-    Nameless,
-    /// Its certificate is of an authority that is not trusted.
-    Authority,
-    /// Its certificate is for another name.
-    Name,
-    /// Its certificate has expired.
+    /// `tls.serverName` does not render to a DNS name.
+    InvalidServerName,
+    /// The member's certificate was issued by an untrusted CA.
+    UntrustedCa,
+    /// The member's certificate does not match the server name.
+    NameMismatch,
+    /// The member's certificate has expired.
     Expired,
-    /// Its certificate is not valid yet.
-    Early,
-    /// There is something else with its certificate.
-    Certificate,
-    /// It ended the handshake.
-    Ours,
-    /// It does not speak TLS, or none that we do.
+    /// The member's certificate is not valid yet.
+    NotYetValid,
+    /// The member's certificate is invalid for another reason.
+    InvalidCertificate,
+    /// The member aborted the handshake, usually because the operator's client certificate is missing or untrusted.
+    ClientRejected,
+    /// The member supports no TLS version that the operator supports.
     NoTls,
 }
 
 impl fmt::Display for HandshakeFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let flaw = match self {
-            Self::Nameless => return formatter.write_str("is not asked, for what tls.serverName gives is no DNS name"),
-            Self::Ours => return formatter.write_str("refuses the certificate of the operator, or misses one"),
+            Self::InvalidServerName => {
+                return formatter.write_str("is not queried, because tls.serverName does not render to a DNS name");
+            }
+            Self::ClientRejected => {
+                return formatter.write_str("rejects the operator's client certificate, or requires one");
+            }
             Self::NoTls => return formatter.write_str("does not speak TLS 1.2 or 1.3"),
-            Self::Authority => "an authority issued it that is not in ca.crt",
-            Self::Name => "it is for another name than tls.serverName",
+            Self::UntrustedCa => "its CA is not in ca.crt",
+            Self::NameMismatch => "it does not match tls.serverName",
             Self::Expired => "it has expired",
-            Self::Early => "it is not valid yet",
-            Self::Certificate => "it is not one for a server",
+            Self::NotYetValid => "it is not valid yet",
+            Self::InvalidCertificate => "it is not a valid server certificate",
         };
         write!(formatter, "has a certificate that is not trusted: {flaw}")
     }
@@ -115,22 +120,24 @@ impl From<&rustls::Error> for HandshakeFailure {
     fn from(error: &rustls::Error) -> Self {
         match error {
             rustls::Error::InvalidCertificate(flaw) => match flaw {
-                CertificateError::UnknownIssuer | CertificateError::BadSignature => Self::Authority,
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => Self::Name,
+                CertificateError::UnknownIssuer | CertificateError::BadSignature => Self::UntrustedCa,
+                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+                    Self::NameMismatch
+                }
                 CertificateError::Expired | CertificateError::ExpiredContext { .. } => Self::Expired,
-                CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => Self::Early,
-                _ => Self::Certificate,
+                CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => Self::NotYetValid,
+                _ => Self::InvalidCertificate,
             },
-            rustls::Error::AlertReceived(_) => Self::Ours,
+            rustls::Error::AlertReceived(_) => Self::ClientRejected,
             _ => Self::NoTls,
         }
     }
 }
 
-/// Another part of the process may have chosen it already.
+/// Installs `ring` as the process-wide crypto provider, unless a provider is installed already.
 pub(crate) fn use_ring() {
     if CryptoProvider::get_default().is_none() {
-        // Losing a race against another thread leaves a provider installed, which is all that is wanted.
+        // This fails only if another thread has just installed a provider, which is fine.
         let _ = ring::default_provider().install_default();
     }
 }
@@ -146,26 +153,26 @@ mod tests {
     #[case::nothing("")]
     #[case::no_pem("not PEM")]
     #[case::no_certificate("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")]
-    fn files_without_certificates_are_refused(#[case] content: &str) {
+    fn files_without_certificates_are_rejected(#[case] content: &str) {
         let authority = Authority::new().unwrap();
         let own = authority.issue(&[]).unwrap();
         let (trusted, certificate, key) = (authority.pem(), own.certificate.as_bytes(), own.key.as_bytes());
-        let refused = |authorities: &str, own| Tls::new(authorities.as_bytes(), Some(own)).unwrap_err();
-        assert_eq!(refused(content, (certificate, key)), TlsError::Authorities);
-        assert_eq!(refused(&trusted, (content.as_bytes(), key)), TlsError::Certificate);
+        let error = |authorities: &str, own| Tls::new(authorities.as_bytes(), Some(own)).unwrap_err();
+        assert_eq!(error(content, (certificate, key)), TlsError::Authorities);
+        assert_eq!(error(&trusted, (content.as_bytes(), key)), TlsError::Certificate);
         assert_eq!(
-            refused(&trusted, (certificate, content.as_bytes())),
+            error(&trusted, (certificate, content.as_bytes())),
             TlsError::Certificate
         );
     }
 
     #[test]
-    fn the_key_of_another_certificate_is_refused() {
+    fn key_of_another_certificate_is_rejected() {
         let authority = Authority::new().unwrap();
         let (one, another) = (authority.issue(&[]).unwrap(), authority.issue(&[]).unwrap());
         let own = (one.certificate.as_bytes(), another.key.as_bytes());
-        let refused = Tls::new(authority.pem().as_bytes(), Some(own)).unwrap_err();
-        assert_eq!(refused, TlsError::Certificate);
+        let error = Tls::new(authority.pem().as_bytes(), Some(own)).unwrap_err();
+        assert_eq!(error, TlsError::Certificate);
     }
 
     #[rstest]
@@ -179,7 +186,7 @@ mod tests {
     #[case("Etcd", false)]
     #[case("etcd/path", false)]
     #[case("user@etcd", false)]
-    fn a_server_name_is_a_name_and_nothing_else(#[case] name: &str, #[case] is_one: bool) {
+    fn server_name_must_be_a_plain_dns_name(#[case] name: &str, #[case] is_one: bool) {
         assert_eq!(is_server_name(name), is_one);
     }
 }

@@ -1,4 +1,4 @@
-//! Writes the size of a target, unless its pods are members of a cluster: then [`crate::membership`] does.
+//! Writes the target's replica count. With `spec.membership`, [`crate::membership`] writes it instead.
 
 use std::cmp::Reverse;
 
@@ -21,47 +21,47 @@ use crate::status_store::store;
 use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::scale_target::{ScaleOutcome, TargetError, TargetView};
 
-/// What was done.
+/// The plan of an evaluation, together with the result of carrying it out.
 #[derive(Debug)]
 pub(crate) enum Acted {
-    /// A decision was made.
+    /// The evaluation made a decision.
     Decided {
         /// The decision.
         decided: Box<Decided>,
-        /// What came of it.
+        /// The result of carrying out the decision.
         effect: Effect,
     },
-    /// Nothing could be decided.
+    /// The evaluation could not make a decision.
     Blocked {
-        /// Why.
+        /// The reason why no decision was possible.
         blocked: Box<Blocked>,
-        /// What came of restoring the minimum, if that was due.
+        /// The result of scaling up to `minReplicas`, which can be due even without a decision.
         effect: Effect,
     },
 }
 
-/// What came of a change that was due.
+/// The result of a scale write, or the reason why there was none.
 #[derive(Debug)]
 pub(crate) enum Effect {
-    /// Nothing was to be done, or we merely report.
+    /// No write was needed, or the autoscaler is not allowed to write.
     Held,
-    /// The size was written.
+    /// The replica count was written.
     Scaled {
-        /// The size before.
+        /// The previous replica count.
         from: Replicas,
-        /// The size after, as the API server has stored it.
+        /// The new replica count, as stored by the API server.
         to: Replicas,
     },
-    /// No place was free before the next evaluation, which decides anew (R28).
+    /// The write waited too long in the API request queue, and was not sent. The next evaluation decides again (R28).
     Queued,
-    /// The target is no longer what was decided on: observe again.
+    /// The target or the spec changed after the decision, or a conflict appeared. The evaluation must restart.
     Superseded,
-    /// The size could not be written.
+    /// The write failed.
     Failed(TargetError),
 }
 
 impl Acted {
-    /// Nothing was decided or done.
+    /// Creates the result of a blocked evaluation that wrote nothing.
     pub(crate) fn blocked(blocked: Blocked) -> Self {
         Self::Blocked {
             blocked: Box::new(blocked),
@@ -69,7 +69,7 @@ impl Acted {
         }
     }
 
-    /// The time of the evaluation.
+    /// Returns the time of the evaluation.
     pub(crate) fn at(&self) -> Timestamp {
         match self {
             Self::Decided { decided, .. } => decided.seen.now,
@@ -77,14 +77,14 @@ impl Acted {
         }
     }
 
-    /// What came of it.
+    /// Returns the result of the scale write.
     pub(crate) fn effect(&self) -> &Effect {
         match self {
             Self::Decided { effect, .. } | Self::Blocked { effect, .. } => effect,
         }
     }
 
-    /// The decision, if there is one.
+    /// Returns the decision, if there is one.
     pub(crate) fn decided(&self) -> Option<&Decided> {
         match self {
             Self::Decided { decided, .. } => Some(decided),
@@ -93,13 +93,22 @@ impl Acted {
     }
 }
 
-/// Carries the plan out.
+/// Carries out a plan by writing the desired replica count. Without a decision, it only scales up to `minReplicas`, if
+/// that is due.
 pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Plan) -> Acted {
     match plan {
         Plan::Follow(decided) => {
             let change = decided.decision.change();
             let effect = match change.filter(|_| decided.seen.mode == EffectiveMode::Active) {
-                Some(change) => write(context, autoscaler, &decided.seen.target, of_decision(&decided, change)).await,
+                Some(change) => {
+                    write(
+                        context,
+                        autoscaler,
+                        &decided.seen.target,
+                        attempt_for_decision(&decided, change),
+                    )
+                    .await
+                }
                 None => Effect::Held,
             };
             Acted::Decided { decided, effect }
@@ -107,7 +116,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
         Plan::Blocked(blocked) => {
             let due = blocked.restoration.filter(|due| due.at <= blocked.now);
             let effect = match blocked.target.as_ref().zip(due) {
-                Some((target, due)) => write(context, autoscaler, target, of_restoration(target, due)).await,
+                Some((target, due)) => write(context, autoscaler, target, attempt_for_restoration(target, due)).await,
                 None => Effect::Held,
             };
             Acted::Blocked { blocked, effect }
@@ -115,7 +124,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
     }
 }
 
-fn of_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
+fn attempt_for_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
     ScaleAttempt {
         target_uid: seen.target.uid.clone(),
         from,
@@ -126,7 +135,7 @@ fn of_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, 
     }
 }
 
-fn of_restoration(target: &TargetView, Restoration { change, at }: Restoration) -> ScaleAttempt {
+fn attempt_for_restoration(target: &TargetView, Restoration { change, at }: Restoration) -> ScaleAttempt {
     let why = explain::corrected(change);
     ScaleAttempt {
         target_uid: target.uid.clone(),
@@ -138,31 +147,33 @@ fn of_restoration(target: &TargetView, Restoration { change, at }: Restoration) 
     }
 }
 
-/// Writes the size, unless the pods are members of a cluster, which go and come one at a time; and unless the autoscaler is being deleted:
-/// whoever shares its target does not see it any more (R22).
+/// Waits in the API request queue, and then writes the replica count.
+///
+/// Writes nothing with `spec.membership`, because members must join and leave one at a time. Also writes nothing while
+/// the autoscaler is being deleted, because other autoscalers of the target no longer see it as a conflict (R22).
 async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
-    let (priority, before) = (priority(autoscaler, &attempt), autoscaler.ticket.waited);
+    let (priority, before) = (priority(autoscaler, &attempt), autoscaler.queue_entry.waited);
     let Some(placed) = queueing::wait(context, autoscaler, priority).await else {
         return Effect::Queued;
     };
-    let waited = autoscaler.ticket.waited.saturating_sub(before);
-    if !waited.is_zero() && Box::pin(has_a_rival(context, &autoscaler.snapshot)).await {
+    let waited = autoscaler.queue_entry.waited.saturating_sub(before);
+    if !waited.is_zero() && Box::pin(has_conflict(context, &autoscaler.snapshot)).await {
         return Effect::Superseded;
     }
-    // Cooldowns and policies count from the write.
+    // Add the time spent in the queue, because cooldowns and policy periods start at the write, not at the decision.
     let at = attempt.at + waited;
     Box::pin(send(&placed, autoscaler, target, ScaleAttempt { at, ..attempt })).await
 }
 
-/// One may have come while the change waited (R22).
-async fn has_a_rival(context: &Context, snapshot: &Snapshot) -> bool {
-    let spec = snapshot.spec().expect("what is decided was parsed");
-    let me = Contender::of(snapshot, &spec.scale_target_ref);
+/// Returns whether another autoscaler scales the target. One may have appeared while the write was queued (R22).
+async fn has_conflict(context: &Context, snapshot: &Snapshot) -> bool {
+    let spec = snapshot.spec().expect("a decision requires a parsed spec");
+    let me = Contender::new(snapshot, &spec.scale_target_ref);
     matches!(
-        context.conflicts.of(&snapshot.namespace, &me).await,
+        context.conflicts.check(&snapshot.namespace, &me).await,
         Conflict::Writer(_)
     )
 }
@@ -179,7 +190,7 @@ fn priority(autoscaler: &Autoscaler, &ScaleAttempt { from, to, .. }: &ScaleAttem
 async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {
     let ScaleAttempt { from, to, at, .. } = attempt;
     if to == Replicas::ZERO {
-        // Whoever finds no replica then knows that it is no pause (R25).
+        // Store `asleepSince` first, so that the next leader can distinguish a scale to zero from a manual pause (R25).
         let mut asleep = autoscaler.status.newest().clone();
         asleep.asleep_since = Some(Time(explain::whole_seconds(at)));
         let written = store(context, &autoscaler.snapshot, &mut autoscaler.status, &asleep).await;
@@ -205,9 +216,10 @@ async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVie
         }
         Ok(ScaleOutcome::Superseded) => (ScaleWriteOutcome::Superseded, Effect::Superseded),
         Err(error) => {
-            if let TargetError::Unanswered(_) = error {
+            if let TargetError::OutcomeUnknown(_) = error {
                 autoscaler.memory.unconfirmed = Some(attempt);
-                // It may have taken the last replica. If not, the next look at the target forgets this.
+                // The write may have removed the last replica, so record the target as asleep. If the write did not
+                // take effect, the next evaluation clears this.
                 if to == Replicas::ZERO {
                     autoscaler.memory.history.sleep.since = Some(at);
                 }
@@ -219,17 +231,17 @@ async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVie
     effect
 }
 
-/// Writes only if the target and the spec are still what was decided on (R20).
+/// Writes the replica count only if the target and the spec are unchanged since the decision (R20).
 async fn compare_and_write(
     context: &Context,
     autoscaler: &Autoscaler,
     seen: &TargetView,
     to: Replicas,
 ) -> Result<ScaleOutcome, TargetError> {
-    let spec = autoscaler.snapshot.spec().expect("what is decided was parsed");
+    let spec = autoscaler.snapshot.spec().expect("a decision requires a parsed spec");
     let (reference, namespace) = (&spec.scale_target_ref, &autoscaler.snapshot.namespace);
     let target = context.targets.through(&context.guard, reference, namespace).await?;
-    // A rollout that has begun since the decision holds a scale down (R18).
+    // A rollout that began after the decision blocks a scale-down (R18).
     let is_locked =
         |present: &TargetView| Some(to) < seen.replicas && present.rollout.is_some() && seen.rollout.is_none();
     match target.unchanged(seen).await? {

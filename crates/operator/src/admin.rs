@@ -1,4 +1,4 @@
-//! The operator's own HTTP endpoints: `/metrics`, `/healthz` and `/readyz`. They show; nothing can be changed through them.
+//! The operator's read-only HTTP endpoints: `/metrics`, `/healthz` and `/readyz`.
 
 mod connections;
 
@@ -19,25 +19,26 @@ use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 
 use crate::health::Checks;
-use connections::Bounds;
+use connections::Limits;
 
 /// The content type of `OpenMetrics` 1.0.
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// What is shown.
+/// The state that the admin endpoints serve.
 #[derive(Debug)]
 pub(crate) struct Admin {
-    /// Behind `/metrics`.
+    /// The metrics served at `/metrics`.
     pub registry: Registry,
-    /// Behind `/healthz`: whether a restart would help.
+    /// The liveness checks served at `/healthz`. A check fails only if restarting the process would fix the problem.
     pub health: Checks,
-    /// Behind `/readyz`: whether this replica does its part, as the leader or waiting to be.
+    /// The readiness checks served at `/readyz`. They pass if this operator replica is a working leader or a working
+    /// standby.
     pub ready: Checks,
 }
 
-/// Serves until dropped.
+/// Serves the admin endpoints until the future is dropped.
 pub(crate) async fn serve(listener: TcpListener, admin: Admin) {
-    connections::serve(listener, router(admin), Bounds::USUAL).await;
+    connections::serve(listener, router(admin), Limits::DEFAULT).await;
 }
 
 fn router(admin: Admin) -> Router {
@@ -48,11 +49,11 @@ fn router(admin: Admin) -> Router {
         )
         .route(
             "/healthz",
-            get(async |State(admin): State<Arc<Admin>>| verdict(&admin.health)),
+            get(async |State(admin): State<Arc<Admin>>| check_response(&admin.health)),
         )
         .route(
             "/readyz",
-            get(async |State(admin): State<Arc<Admin>>| verdict(&admin.ready)),
+            get(async |State(admin): State<Arc<Admin>>| check_response(&admin.ready)),
         )
         .with_state(Arc::new(admin))
 }
@@ -66,7 +67,8 @@ fn metrics(registry: &Registry) -> Response {
     ([(CONTENT_TYPE, OPEN_METRICS)], body).into_response()
 }
 
-/// A text in pieces. That of ten thousand autoscalers has many megabytes, and one string would take twice as much while it grows.
+/// A string stored in chunks. The metrics of 10,000 autoscalers take many megabytes, and a single `String` would need
+/// twice that memory while it reallocates.
 #[derive(Default)]
 struct Chunks(Vec<String>);
 
@@ -81,7 +83,7 @@ impl fmt::Write for Chunks {
     }
 }
 
-fn verdict(checks: &Checks) -> Response {
+fn check_response(checks: &Checks) -> Response {
     let failures = checks.failures();
     if failures.is_empty() {
         return "ok\n".into_response();
@@ -99,7 +101,7 @@ mod tests {
     use crate::clock::Clock;
     use crate::own_metrics::Metrics;
 
-    async fn ask(router: &Router, path: &str) -> (StatusCode, Option<String>, String) {
+    async fn get_path(router: &Router, path: &str) -> (StatusCode, Option<String>, String) {
         let request = Request::get(path).body(Body::empty()).unwrap();
         let response = router.clone().oneshot(request).await.unwrap();
         let kind = response
@@ -112,7 +114,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn health_and_readiness_say_what_is_wrong() {
+    async fn readiness_endpoint_returns_503_and_names_the_failing_check() {
         let (health, ready) = (Checks::default(), Checks::default());
         let (_, registry) = Metrics::new(&Clock::start());
         let router = router(Admin {
@@ -121,14 +123,14 @@ mod tests {
             ready: ready.clone(),
         });
         let waiting = ready.add("lease", || Err("the Lease cannot be watched".to_owned()));
-        let (status, _, body) = ask(&router, "/readyz").await;
+        let (status, _, body) = get_path(&router, "/readyz").await;
         assert_eq!(
             (status, body.as_str()),
             (StatusCode::SERVICE_UNAVAILABLE, "lease: the Lease cannot be watched\n")
         );
         drop(waiting);
         for path in ["/readyz", "/healthz"] {
-            let (status, _, body) = ask(&router, path).await;
+            let (status, _, body) = get_path(&router, path).await;
             assert_eq!((status, body.as_str()), (StatusCode::OK, "ok\n"));
         }
     }
@@ -141,7 +143,7 @@ mod tests {
             health: Checks::default(),
             ready: Checks::default(),
         });
-        let (status, kind, body) = ask(&router, "/metrics").await;
+        let (status, kind, body) = get_path(&router, "/metrics").await;
         assert_eq!((status, kind.as_deref()), (StatusCode::OK, Some(OPEN_METRICS)));
         assert!(
             body.contains("\nmetric_autoscaler_leader 0\n") && body.ends_with("# EOF\n"),

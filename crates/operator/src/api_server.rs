@@ -1,4 +1,5 @@
-//! Talks to the API server. Knows nothing of decisions.
+//! Access to the Kubernetes API server: clients, watches, caches, the request queue and events. No scaling logic is
+//! here.
 
 pub(crate) mod cache;
 pub(crate) mod client;
@@ -15,10 +16,10 @@ pub(crate) mod watcher;
 
 use kube::api::PatchParams;
 
-/// Our name among the managers of a field.
+/// The operator's field manager name, as it appears in `managedFields`.
 pub(crate) const FIELD_MANAGER: &str = "metric-autoscaler";
 
-/// For a patch under that name.
+/// Returns patch parameters with the operator as the field manager.
 pub(crate) fn as_field_manager() -> PatchParams {
     PatchParams {
         field_manager: Some(FIELD_MANAGER.to_owned()),

@@ -1,4 +1,4 @@
-//! Command line flags, each also an environment variable.
+//! The operator's command-line flags. Each flag can also be set through an environment variable.
 
 use std::ffi::{OsStr, OsString};
 use std::net::SocketAddr;
@@ -6,30 +6,30 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use autoscaler_core::Quantity;
-use autoscaler_promql::typed;
+use autoscaler_promql::user_input;
 use clap::builder::{BoolishValueParser, Resettable, StringValueParser, TypedValueParser};
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, ValueEnum};
 use jiff::SignedDuration;
 
-/// Scales any workload of Kubernetes from PromQL: one process, no adapter, no aggregated API.
+/// Scales any Kubernetes workload from PromQL: one process, no adapter, no aggregated API.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "metric-autoscaler", version)]
 pub struct Args {
-    /// Base URL of Prometheus, or of a server with the same API (Thanos, Mimir, `VictoriaMetrics`). It is the
-    /// source named `default`. CPU, memory and the metrics of adapters need none.
+    /// Base URL of Prometheus, or of a server with the same API (Thanos, Mimir, VictoriaMetrics). This is the source
+    /// named `default`. Not needed for CPU, memory or metrics from an adapter.
     #[arg(long, env = "PROMETHEUS_URL")]
     pub prometheus_url: Option<String>,
 
-    /// File with a bearer token for Prometheus. The operator reads it again when it changes.
+    /// File with a bearer token for Prometheus. Reloaded when it changes.
     #[arg(long, env = "PROMETHEUS_BEARER_TOKEN_FILE")]
     pub prometheus_bearer_token_file: Option<PathBuf>,
 
-    /// File with the certificate authorities (PEM) that the operator trusts. The certificate of Prometheus must come
-    /// from one of them. Without it, the operator trusts those of the system; in the image, the public ones.
+    /// File with the CA certificates (PEM) that verify the certificate of Prometheus. Defaults to the system's CAs,
+    /// which in the container image are the public CAs.
     #[arg(long, env = "PROMETHEUS_CA_FILE")]
     pub prometheus_ca_file: Option<PathBuf>,
 
-    /// File with the operator's client certificate (PEM) for Prometheus. Give the key too.
+    /// File with the operator's client certificate (PEM) for Prometheus. Requires `--prometheus-client-key-file`.
     #[arg(
         long,
         env = "PROMETHEUS_CLIENT_CERTIFICATE_FILE",
@@ -37,7 +37,7 @@ pub struct Args {
     )]
     pub prometheus_client_certificate_file: Option<PathBuf>,
 
-    /// File with the key (PEM) of the client certificate.
+    /// File with the private key (PEM) of the client certificate.
     #[arg(
         long,
         env = "PROMETHEUS_CLIENT_KEY_FILE",
@@ -45,130 +45,133 @@ pub struct Args {
     )]
     pub prometheus_client_key_file: Option<PathBuf>,
 
-    /// Header that is sent with every query, such as `X-Scope-OrgID=tenant`. For several headers, repeat the flag, or
-    /// write one per line in the variable. In headers and parameters, `{namespace}` becomes that of the autoscaler.
+    /// Header to send with every query, such as `X-Scope-OrgID=tenant`. For several headers, repeat the flag, or write
+    /// one per line in the environment variable. In headers and query parameters, `{namespace}` is replaced with the
+    /// autoscaler's namespace.
     #[arg(long, env = "PROMETHEUS_HEADER", value_name = "NAME=VALUE", hide_env_values = true)]
     pub prometheus_header: Vec<String>,
 
-    /// Header whose secret value is read from a file, such as `Authorization=/etc/secrets/login/header`. The operator
-    /// reads the file again when it changes. Repeat it like `--prometheus-header`.
+    /// Header whose secret value is read from a file, such as `Authorization=/etc/secrets/login/header`. The file is
+    /// reloaded when it changes. Can be repeated like `--prometheus-header`.
     #[arg(long, env = "PROMETHEUS_HEADER_FILE", value_name = "NAME=FILE")]
     pub prometheus_header_file: Vec<String>,
 
-    /// Parameter that is sent with every query, such as `dedup=true`. For several parameters, repeat the flag, or write
-    /// one per line in the variable.
+    /// Parameter to send with every query, such as `dedup=true`. For several parameters, repeat the flag, or write one
+    /// per line in the environment variable.
     #[arg(long, env = "PROMETHEUS_QUERY_PARAMETER", value_name = "NAME=VALUE")]
     pub prometheus_query_parameter: Vec<String>,
 
-    /// File with further sources, and with the namespaces that may use each: see docs/guide/tenants.md. The operator
-    /// reads it again when it changes.
+    /// File that defines additional sources, and the namespaces that may use each: see docs/guide/tenants.md. Reloaded
+    /// when it changes.
     #[arg(long, env = "SOURCES", value_name = "FILE")]
     pub sources: Option<PathBuf>,
 
-    /// Longest time for one query, or one request to a metrics API, in seconds. An evaluation never waits longer than four fifths of its interval.
+    /// Timeout for one query or one request to a metrics API, in seconds. Whatever this value is, an evaluation waits
+    /// at most four fifths of its interval.
     #[arg(long, env = "QUERY_TIMEOUT", default_value = "10", value_parser = seconds)]
     pub query_timeout: Duration,
 
-    /// Largest answer of Prometheus that the operator reads, in bytes.
+    /// Maximum size of a Prometheus response, in bytes.
     #[arg(long, env = "MAX_ANSWER_BYTES", default_value = "4194304", value_parser = bytes)]
     pub max_answer_bytes: usize,
 
-    /// Shortest interval between evaluations, in seconds. A shorter `intervalSeconds` of an autoscaler is raised to it,
-    /// and the status says so.
+    /// Minimum interval between evaluations, in seconds. If an autoscaler's `intervalSeconds` is shorter, this value is
+    /// used instead, and the status reports that.
     #[arg(long, env = "MIN_INTERVAL", default_value = "5", value_parser = seconds)]
     pub min_interval: Duration,
 
-    /// The most that any autoscaler may do. `dryrun` makes the whole installation a trial.
+    /// Upper limit for the `mode` of all autoscalers. With `dryrun`, the operator scales no workload.
     #[arg(long, env = "MAX_MODE", default_value = "active", ignore_case = true)]
     pub max_mode: MaxMode,
 
-    /// Watch only the autoscalers of this namespace. Without it, those of all namespaces.
+    /// Watch only the autoscalers in this namespace. Defaults to all namespaces.
     #[arg(long, env = "WATCH_NAMESPACE", value_parser = one_namespace)]
     pub namespace: Option<String>,
 
-    /// Directory with the credentials for members of clusters. The file `NAMESPACE.NAME` is for the autoscalers of that
-    /// namespace; the profile says which name it needs. Certificates are in `NAMESPACE.NAME.ca.crt`,
-    /// `NAMESPACE.NAME.tls.crt` and `NAMESPACE.NAME.tls.key`. The operator reads the files again before each use.
+    /// Directory with the credentials for cluster members. The file `NAMESPACE.NAME` is used by the autoscalers in that
+    /// namespace; the profile specifies `NAME`. Certificates are in `NAMESPACE.NAME.ca.crt`, `NAMESPACE.NAME.tls.crt`
+    /// and `NAMESPACE.NAME.tls.key`. The files are read again before each use.
     #[arg(long, env = "CREDENTIALS_DIR")]
     pub credentials_dir: Option<PathBuf>,
 
-    /// Use only the built-in profiles, and no `MembershipProfile` objects. These objects are cluster-scoped, so an
-    /// operator that is installed for one namespace has no right to read them.
+    /// Use only the built-in profiles, and ignore `MembershipProfile` objects. These objects are cluster-scoped, so an
+    /// operator that is installed for one namespace has no RBAC permission to read them.
     #[arg(long, env = "BUILT_IN_PROFILES_ONLY", action = ArgAction::Set, value_parser = BoolishValueParser::new(),
         num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true")]
     pub built_in_profiles_only: bool,
 
-    /// DNS domain of the Kubernetes cluster, as it appears in the names of members.
+    /// DNS domain of the Kubernetes cluster, as it appears in member names.
     #[arg(long, env = "CLUSTER_DOMAIN", default_value = "cluster.local", value_parser = StringValueParser::new().map(|text| domain(&text)))]
     pub cluster_domain: String,
 
-    /// Kubeconfig file. Without it, the operator uses the service account of its pod. To try the operator on your own
-    /// machine, forward the port of Prometheus, and run `cargo run --release -p metric-autoscaler -- --kubeconfig
-    /// ~/.kube/config --prometheus-url http://localhost:9090 --lease-namespace default`. Do not do this beside an
-    /// installed operator: the two would not know of each other.
+    /// Kubeconfig file. Defaults to the pod's service account. To try the operator on your own machine, forward the
+    /// port of Prometheus, and run `cargo run --release -p metric-autoscaler -- --kubeconfig ~/.kube/config
+    /// --prometheus-url http://localhost:9090 --lease-namespace default`. Do not do this while an operator is installed
+    /// in the cluster, because both would act as the leader.
     #[arg(long, env = "KUBECONFIG")]
     pub kubeconfig: Option<PathBuf>,
 
-    /// Longest time for one request to the API server, in seconds.
+    /// Timeout for one request to the API server, in seconds.
     #[arg(long, env = "API_TIMEOUT", default_value = "5", value_parser = seconds)]
     pub api_timeout: Duration,
 
-    /// Name of the Lease with which the replicas of the operator choose their leader.
+    /// Name of the Lease used for leader election.
     #[arg(long, env = "LEASE_NAME", default_value = "metric-autoscaler")]
     pub lease_name: String,
 
-    /// Namespace of this Lease. Set it to the namespace in which the operator runs.
+    /// Namespace of the Lease. Set it to the namespace in which the operator runs.
     #[arg(long, env = "POD_NAMESPACE", default_value = "metric-autoscaler")]
     pub lease_namespace: String,
 
-    /// How long the lease is valid without a renewal, in seconds. The leader renews it after a third of this time. The
-    /// value of `--api-timeout` may be at most 13/30 of the lease duration. Then every write ends before another replica takes over.
+    /// How long the Lease is valid without a renewal, in seconds. The leader renews it after a third of this time.
+    /// `--api-timeout` must be at most 13/30 of this duration, so that every write ends before another replica takes
+    /// over.
     #[arg(long, env = "LEASE_DURATION", default_value = "30", value_parser = seconds)]
     pub lease_duration: Duration,
 
-    /// Name of this replica in the Lease. Without it, the host name. The operator always adds a random number.
+    /// Name of this replica in the Lease. Defaults to the host name. A random number is always appended.
     #[arg(long, env = "POD_NAME")]
     pub identity: Option<String>,
 
-    /// Address for /metrics, /healthz and /readyz. Without it, port 8080 on all addresses, including IPv6 if the node
-    /// has it.
+    /// Address for /metrics, /healthz and /readyz. Defaults to port 8080 on all addresses, including IPv6 if the node
+    /// supports it.
     #[arg(long, env = "LISTEN_ADDRESS", value_parser = address)]
     pub listen_address: Option<SocketAddr>,
 
-    /// Format of the log.
+    /// Log format.
     #[arg(long, env = "LOG_FORMAT", default_value = "text", ignore_case = true)]
     pub log_format: LogFormat,
 
-    /// What is logged. Examples: `info`, or `metric_autoscaler=debug` for one module. The notation is that of the Rust
-    /// library tracing.
+    /// Log filter, in the syntax of the Rust library tracing. Examples: `info`, or `metric_autoscaler=debug` for one
+    /// module.
     #[arg(long, env = "LOG_LEVEL", default_value = "info", value_parser = StringValueParser::new().map(|text| level(&text)))]
     pub log_level: String,
 }
 
-/// The most that any autoscaler may do.
+/// The upper limit for the `mode` of all autoscalers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum MaxMode {
-    /// Decide, and scale the targets.
+    /// Evaluate the metrics and scale the targets.
     Active,
-    /// Decide and report, but write nothing to any target.
+    /// Evaluate the metrics and report the decisions, but do not change any target.
     #[value(name = "dryrun", alias = "dry-run")]
     DryRun,
-    /// Measure nothing and decide nothing.
+    /// Do not query metrics or make decisions.
     Paused,
 }
 
-/// Format of the log.
+/// The log format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// Lines for people.
+    /// Human-readable lines.
     Text,
     /// One JSON object per line.
     Json,
 }
 
 impl Args {
-    /// From the command line, and for what it does not say from the variables of the process. A variable that holds nothing is not
-    /// set: that is how files of variables leave one out.
+    /// Parses the command line, and falls back to environment variables for flags that are not given. An empty variable
+    /// counts as unset, because env files commonly omit a value that way.
     pub fn read(
         arguments: impl IntoIterator<Item = OsString>,
         variable: impl Fn(&OsStr) -> Option<OsString>,
@@ -180,7 +183,8 @@ impl Args {
         };
         let value = |flag: &Arg| Some(bare(&variable(flag.get_env()?)?)).filter(|value| !value.is_empty());
         let is_blank = |flag: &Arg| flag.get_env().and_then(&variable).is_some() && value(flag).is_none();
-        // Clap would take blanks and quotes as they are. So it gets the values as flags; it still reads the variables, for its help.
+        // Clap would keep the whitespace and quotes around a variable's value. So the values are cleaned here, and
+        // passed to clap as flags. Clap still reads the variables, in order to show them in `--help`.
         let command = Self::command().mut_args(|flag| {
             if is_blank(&flag) {
                 flag.env(Resettable::Reset)
@@ -195,20 +199,21 @@ impl Args {
             (!is_given(&name)).then_some(text)
         });
         let flags: Vec<_> = flags.collect();
-        // After `--help`, which reads no further.
+        // Append the flags made from environment variables last, so that `--help` works even if one of them is invalid.
         arguments.extend(flags);
         Self::from_arg_matches_mut(&mut command.try_get_matches_from(arguments)?)
     }
 }
 
-/// An argument or the value of a variable as it was meant. `--flag="value"` is that too, where no shell has taken the quotes away.
+/// Strips surrounding whitespace and quotes from an argument or variable. Also handles `--flag="value"`, which keeps
+/// its quotes when no shell is involved.
 fn bare(text: &OsStr) -> OsString {
     let Some(text) = text.to_str() else {
         return text.to_owned();
     };
     match text.split_once('=') {
-        Some((flag, value)) if flag.starts_with("--") => format!("{flag}={}", typed::bare(value)).into(),
-        _ => typed::bare(text).into(),
+        Some((flag, value)) if flag.starts_with("--") => format!("{flag}={}", user_input::bare(value)).into(),
+        _ => user_input::bare(text).into(),
     }
 }
 
@@ -217,7 +222,7 @@ fn seconds(text: &str) -> Result<Duration, String> {
     let seconds: f64 = text
         .parse()
         .or_else(|_| with_units())
-        .map_err(|_| "write a number of seconds, such as 5 or 0.5".to_owned())?;
+        .map_err(|_| "expected a number of seconds, such as 5 or 0.5".to_owned())?;
     if !(0.1..=86_400.0).contains(&seconds) {
         return Err("must be between 0.1 and 86400 seconds".to_owned());
     }
@@ -228,27 +233,28 @@ fn bytes(text: &str) -> Result<usize, String> {
     let quantity = text.trim_end_matches('B').parse::<Quantity>().ok();
     let bytes = quantity.and_then(|quantity| usize::try_from(quantity.nanos() / 1_000_000_000).ok());
     let bytes = bytes.filter(|bytes| *bytes > 0);
-    bytes.ok_or_else(|| "write a number of bytes, such as 4194304 or 4Mi".to_owned())
+    bytes.ok_or_else(|| "expected a number of bytes, such as 4194304 or 4Mi".to_owned())
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {
     let parsed = text.parse();
-    parsed.map_err(|_| "write an IP address and a port, such as 0.0.0.0:8080 or [::]:8080".to_owned())
+    parsed.map_err(|_| "expected an IP address and a port, such as 0.0.0.0:8080 or [::]:8080".to_owned())
 }
 
-/// Names of members have it between dots of their own.
+/// Strips leading and trailing dots, because member name templates put their own dots around the domain.
 fn domain(text: &str) -> String {
     text.trim_matches('.').to_owned()
 }
 
-/// tracing takes `warning` for a module, and would log nothing else.
+/// Replaces `warning` with `warn`. The `tracing` crate would treat `warning` as a module name, and log only that
+/// module.
 fn level(text: &str) -> String {
     text.replace("warning", "warn")
 }
 
 fn one_namespace(text: &str) -> Result<String, String> {
     if text.contains([',', ' ']) {
-        return Err("write one namespace, or none for all of them".to_owned());
+        return Err("expected one namespace; omit the flag to watch all namespaces".to_owned());
     }
     Ok(text.to_owned())
 }
@@ -260,11 +266,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_flags_are_consistent() {
+    fn flag_definitions_pass_claps_consistency_checks() {
         Args::command().debug_assert();
     }
 
-    /// What the operator makes of a command line and a file of variables.
+    /// Parses the given flags and environment variables.
     fn read(flags: &[&str], variables: &[(&str, &str)]) -> Result<Args, clap::Error> {
         let variable = |name: &OsStr| {
             variables
@@ -276,16 +282,13 @@ mod tests {
     }
 
     #[test]
-    fn help_begins_with_what_the_program_is_for() {
+    fn help_begins_with_the_program_description() {
         let help = Args::command().render_long_help().to_string();
-        assert!(
-            help.starts_with("Scales any workload of Kubernetes from PromQL"),
-            "{help}"
-        );
+        insta::assert_snapshot!(help.lines().next().unwrap());
     }
 
     #[test]
-    fn a_flag_wins_over_its_variable() {
+    fn flag_overrides_its_environment_variable() {
         let variables = [
             ("PROMETHEUS_URL", "http://variable"),
             ("PROMETHEUS_HEADER", "A=variable"),
@@ -303,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_read_as_people_type_them() {
+    fn settings_accept_quotes_whitespace_units_and_any_letter_case() {
         let variables = [
             ("PROMETHEUS_URL", "\"http://prometheus:9090\""),
             ("PROMETHEUS_CA_FILE", " '/etc/ca.crt'\r\n"),
@@ -325,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_switch_is_on_off_or_what_its_value_says() {
+    fn boolean_flag_can_be_given_without_a_value_or_with_yes_no_or_1() {
         let is_on = |flags: &[&str], value| {
             read(flags, &[("BUILT_IN_PROFILES_ONLY", value)])
                 .unwrap()
@@ -336,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_that_holds_nothing_is_not_set() {
+    fn empty_environment_variable_counts_as_unset() {
         let names = [
             "PROMETHEUS_URL",
             "PROMETHEUS_CA_FILE",
@@ -354,26 +357,28 @@ mod tests {
     }
 
     #[test]
-    fn what_can_mean_several_things_is_refused_with_its_cause() {
+    fn invalid_value_is_rejected_with_a_hint() {
         let table = [
-            ("WATCH_NAMESPACE", "shop,blog", "one namespace"),
+            ("WATCH_NAMESPACE", "shop,blog", "--namespace"),
             ("LISTEN_ADDRESS", ":8080", "0.0.0.0:8080"),
             ("MAX_ANSWER_BYTES", "4 megabytes", "4Mi"),
-            ("QUERY_TIMEOUT", "soon", "a number of seconds"),
+            ("QUERY_TIMEOUT", "soon", "--query-timeout"),
             (
                 "PROMETHEUS_CLIENT_KEY_FILE",
                 "/etc/tls.key",
                 "--prometheus-client-certificate-file",
             ),
         ];
-        for (name, value, cause) in table {
+        let first_lines = table.map(|(name, value, hint)| {
             let error = read(&[], &[(name, value)]).unwrap_err().to_string();
-            assert!(error.contains(cause), "{name}: {error}");
-        }
+            assert!(error.contains(hint), "{name}: {error}");
+            format!("{name}: {}", error.lines().next().unwrap())
+        });
+        insta::assert_snapshot!(first_lines.join("\n"));
     }
 
     #[test]
-    fn durations_are_seconds_with_fractions() {
+    fn durations_accept_fractions_but_not_negative_values_or_nan() {
         let args = Args::parse_from(["x", "--min-interval", "0.5"]);
         assert_eq!(args.min_interval, Duration::from_millis(500));
         assert!(Args::try_parse_from(["x", "--min-interval", "-1"]).is_err());

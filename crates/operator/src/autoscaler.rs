@@ -1,5 +1,7 @@
-//! The state of one autoscaler, in parts by who changes them. Evaluating borrows `memory` and `pods`, storing borrows `status`, and
-//! looking after members borrows [`MembershipParts`]. Nothing here talks to anybody.
+//! The in-memory state of one autoscaler, split by the code that changes it. This module does no I/O.
+//!
+//! An evaluation borrows `memory` and `pods`, a status write borrows `status`, and a membership check borrows
+//! [`MembershipParts`].
 
 pub(crate) mod membership;
 pub(crate) mod membership_parts;
@@ -33,28 +35,28 @@ use crate::clock::{Clock, Correction};
 use crate::sources::Sources;
 use crate::workload::pods::TargetPods;
 
-/// An autoscaler that is older has a status, or has lost it.
-const YOUNG: SignedDuration = SignedDuration::from_mins(1);
+/// The age up to which an autoscaler without a status counts as new. An older one is assumed to have lost its status.
+const MAX_AGE_WITHOUT_STATUS: SignedDuration = SignedDuration::from_mins(1);
 
-/// See the module.
+/// The state of one MetricAutoscaler, owned by its worker task.
 #[derive(Debug)]
 pub(crate) struct Autoscaler {
-    /// Its newest version: people change it.
+    /// The version of the object that the worker currently acts on.
     pub snapshot: Arc<Snapshot>,
-    /// What its spec comes down to.
+    /// The compiled spec, or the reason why the spec is invalid.
     pub spec: Result<CompiledSpec, SpecError>,
-    /// Evaluations change it.
+    /// The history and other state that one evaluation passes to the next.
     pub memory: Memory,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
-    /// Looks at the members of the target change it.
+    /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
-    /// Whoever stores the status changes it.
+    /// The stored status, and the state of pending status writes.
     pub status: StoredStatus,
-    /// What has happened and when, until the API server has time for events.
+    /// Kubernetes events with their times, queued until the API server has capacity for them.
     pub events: VecDeque<(EventNote, Timestamp)>,
-    /// Waiting for the API server changes it.
-    pub ticket: QueueEntry,
+    /// The autoscaler's entry in the queue to the API server.
+    pub queue_entry: QueueEntry,
     min_interval: Duration,
     newest: watch::Receiver<Arc<Snapshot>>,
     correction: Correction,
@@ -62,7 +64,7 @@ pub(crate) struct Autoscaler {
 }
 
 impl Autoscaler {
-    /// Takes an autoscaler up in the term of this number: at its creation, or with what its status remembers.
+    /// Builds the state from the object and its stored status, if any. `epoch` is the number of the leader's term.
     pub(crate) fn resume(
         mut newest: watch::Receiver<Arc<Snapshot>>,
         min_interval: Duration,
@@ -87,14 +89,14 @@ impl Autoscaler {
                 allowed_skew: allowed,
             },
         );
-        // What is found to be missing must be stored before the lease may be given up: the next leader would know nothing
-        // of it (R16).
+        // A newly detected gap in the history must be stored before the Lease is released. Otherwise the next leader
+        // would not know about the gap (R16).
         let owed = memory.history.uncertain_since == Some(now);
-        let mut membership = MembershipState::found(&status);
-        membership.inherit(epoch);
+        let mut membership = MembershipState::from_status(&status);
+        membership.begin_term(epoch);
         let has_no_status = lost || status.observed_generation.is_none();
-        if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > YOUNG {
-            membership.lose(clock.boot());
+        if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS {
+            membership.record_status_loss(clock.boot());
         }
         memory.unconfirmed = unfinished(&membership, now);
         Self {
@@ -102,9 +104,9 @@ impl Autoscaler {
             memory,
             pods: None,
             membership,
-            status: StoredStatus::found(status, snapshot.resource_version.clone(), owed),
+            status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
             events: VecDeque::new(),
-            ticket: QueueEntry::default(),
+            queue_entry: QueueEntry::default(),
             min_interval,
             newest,
             snapshot,
@@ -113,18 +115,19 @@ impl Autoscaler {
         }
     }
 
-    /// The time to decide at: our clock's, set right by the API server's where they differ by more than is allowed (R17).
+    /// Returns the time to use for decisions. It is the local time, unless the clock skew exceeds the limit. Then it is
+    /// the API server's time (R17).
     ///
-    /// It does not go backwards. Where it would have to by more than that, the API server's clock was set back, and what
-    /// was stamped before cannot be trusted any more than what a leader with a wrong clock leaves behind
-    /// (`docs/decisions.md`, Wrong clocks).
+    /// If the time jumps back slightly, the result stays at its previous value. A jump beyond the skew limit means that
+    /// the API server's clock was set back. The history's timestamps are then unreliable, so the history is reloaded as
+    /// after a leader with a wrong clock (`docs/decisions.md`, Wrong clocks).
     pub(crate) fn now(&mut self, clock: &Clock) -> Timestamp {
         let allowed = skew_allowed(&self.spec);
         self.correction.follow(clock.skew(), allowed);
         let now = self.correction.apply(clock.now());
         let latest = self.memory.history.not_before(self.latest);
         self.latest = if latest.duration_since(now) > allowed {
-            self.remember_anew(Continuity::Unbroken, now);
+            self.reload_history(Continuity::Unbroken, now);
             self.memory.rollout_since = None;
             now
         } else {
@@ -133,8 +136,8 @@ impl Autoscaler {
         self.latest
     }
 
-    /// Waits for a newer version that asks for an evaluation: our own writes of status do not. None if the autoscaler
-    /// is gone.
+    /// Waits for a change of the object that requires an evaluation. The operator's own status writes do not count.
+    /// Returns `None` if the autoscaler was deleted.
     pub(crate) async fn edited(&mut self) -> Option<()> {
         loop {
             self.newest.changed().await.ok()?;
@@ -144,52 +147,57 @@ impl Autoscaler {
         }
     }
 
-    /// The same without taking it up.
+    /// Waits until the object is changed or deleted, like [`Self::edited`], but keeps using the current snapshot.
     pub(crate) async fn superseded(&self) {
         let mut newest = self.newest.clone();
-        drop(newest.wait_for(|newest| !newest.asks_as(&self.snapshot)).await);
+        drop(
+            newest
+                .wait_for(|newest| !newest.has_same_requests(&self.snapshot))
+                .await,
+        );
     }
 
-    /// Whether the spec was edited since it was last taken up, or the object deleted: what is decided now would be on the old one.
+    /// Returns whether the spec was edited or the object deleted since `snapshot` was taken. A decision based on that
+    /// snapshot is then stale.
     pub(crate) fn is_outdated(&self) -> bool {
         self.is_deleted() || self.newest.borrow().generation != self.snapshot.generation
     }
 
-    /// Whether the watch has told of its end.
+    /// Returns whether the watch has reported the autoscaler's deletion.
     pub(crate) fn is_deleted(&self) -> bool {
         self.newest.has_changed().is_err()
     }
 
-    /// Takes the newest version up. Returns whether it asks for an evaluation.
+    /// Adopts the newest version from the watch. Returns whether the change requires an evaluation.
     pub(crate) fn catch_up(&mut self) -> bool {
         let snapshot = self.newest.borrow_and_update().clone();
-        let changed = self.status.is_gone || !snapshot.asks_as(&self.snapshot);
+        let changed = self.status.is_gone || !snapshot.has_same_requests(&self.snapshot);
         if changed || self.spec.as_ref().is_ok_and(CompiledSpec::is_unfinished) {
             self.spec = compile(&snapshot, self.min_interval);
         }
         if snapshot.generation != self.snapshot.generation {
-            // Somebody else wrote the object: its version is newer than the one that our last write returned.
+            // The spec was edited, so the snapshot's resourceVersion is newer than the one from the last status write.
             self.status.resource_version.clone_from(&snapshot.resource_version);
         }
         if snapshot.version != self.snapshot.version {
-            self.status.owe();
+            self.status.mark_pending();
         }
         self.snapshot = snapshot;
         self.status.is_gone = false;
         changed
     }
 
-    /// What a write of the status means for the other parts. Returns whether it was accepted.
+    /// Applies the outcome of a status write to the rest of the state. Returns whether the write was accepted.
     pub(crate) fn note_write(&mut self, written: StatusWrite) -> bool {
         if written == StatusWrite::Overwritten {
-            self.remember_anew(Continuity::Broken, self.latest);
-            self.membership.compare(&self.status.accepted);
+            self.reload_history(Continuity::Broken, self.latest);
+            self.membership.merge_foreign_status(&self.status.accepted);
         }
         self.pods.take_if(|_| self.status.is_gone);
         written == StatusWrite::Accepted
     }
 
-    /// For a look at the members, from now on.
+    /// Borrows the state that a membership check needs, and records the check's start time.
     pub(crate) fn membership_parts(&mut self, clock: &Clock) -> MembershipParts<'_> {
         MembershipParts {
             began: self.now(clock),
@@ -203,10 +211,10 @@ impl Autoscaler {
         }
     }
 
-    /// What a look at the members means for the memory.
-    pub(crate) fn note_look(&mut self, outcome: CheckOutcome) {
+    /// Applies the outcome of a membership check to the history.
+    pub(crate) fn apply_check_outcome(&mut self, outcome: CheckOutcome) {
         if outcome.is_overwritten {
-            self.remember_anew(Continuity::Broken, self.latest);
+            self.reload_history(Continuity::Broken, self.latest);
         }
         if let Some(change) = outcome.change {
             self.record_change(change);
@@ -214,47 +222,50 @@ impl Autoscaler {
         self.memory.unconfirmed = outcome.unconfirmed.or(self.memory.unconfirmed.take());
     }
 
-    /// Chooses the sources for an evaluation. What others have recommended says nothing of these: a change is an interruption (R27).
+    /// Chooses the sources for an evaluation. A change of sources counts as a gap in the history, because the earlier
+    /// recommendations came from other data (R27).
     pub(crate) fn choose_sources(&mut self, sources: &Sources) {
         let Ok(spec) = &self.spec else { return };
         let chosen = sources.choose(spec.sources(), &self.snapshot.namespace);
         if chosen.identities != self.memory.sources.identities && self.memory.history.last_replicas.is_some() {
-            self.remember_anew(Continuity::Broken, self.latest);
+            self.reload_history(Continuity::Broken, self.latest);
         }
         self.memory.sources = chosen;
     }
 
-    fn remember_anew(&mut self, continuity: Continuity, now: Timestamp) {
+    fn reload_history(&mut self, continuity: Continuity, now: Timestamp) {
         let allowed_skew = skew_allowed(&self.spec);
         self.memory.resume_again(Resumption {
             continuity,
             now,
             allowed_skew,
         });
-        self.status.owe();
+        self.status.mark_pending();
     }
 
-    /// Remembers a change of size that has happened.
+    /// Adds a completed change of the replica count to the history.
     pub(crate) fn record_change(&mut self, change: Change) {
         if let Ok(spec) = &self.spec {
             self.memory.history.record_change(change, &spec.policy);
         }
     }
 
-    /// How often it is evaluated.
+    /// Returns the evaluation interval, or one minute if the spec is invalid.
     pub(crate) fn interval(&self) -> Duration {
         const UNUSABLE: Duration = Duration::from_mins(1);
         self.spec.as_ref().map_or(UNUSABLE, |spec| spec.interval)
     }
 
-    /// Whether the size is not written at once: the pods are members of a cluster, or one of them is on its way.
+    /// Returns whether scaling goes through membership operations: `spec.membership` is set, or an operation is in
+    /// progress.
     pub(crate) fn has_members(&self) -> bool {
         let spec = self.snapshot.spec();
         spec.is_some_and(|spec| spec.membership.is_some()) || self.membership.is_busy()
     }
 }
 
-/// The last term may have changed the size for an operation and not lived to remember it.
+/// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was
+/// never recorded.
 fn unfinished(membership: &MembershipState, now: Timestamp) -> Option<ScaleAttempt> {
     let (from, to) = membership.unfinished_change()?;
     let operation = membership.operation()?;
@@ -269,7 +280,7 @@ fn unfinished(membership: &MembershipState, now: Timestamp) -> Option<ScaleAttem
     })
 }
 
-/// How far a stored time may be ahead of our clock (R17).
+/// Returns how far a stored timestamp may be ahead of the local clock (R17).
 fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
     let interval = spec.as_ref().map_or(Seconds::ZERO, |spec| spec.policy.interval);
     allowed_skew(interval)
@@ -277,7 +288,7 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
     match &snapshot.parsed {
-        Ok(spec) => CompiledSpec::of(&spec.whole()?, min_interval),
+        Ok(spec) => CompiledSpec::new(&spec.whole()?, min_interval),
         Err(error) => Err(error.clone()),
     }
 }

@@ -1,7 +1,8 @@
-//! The one file that reads a clock.
+//! The operator's clock. No other file reads the system time.
 //!
-//! Time is the wall clock at start plus `CLOCK_BOOTTIME` (R17): it never steps back, and it goes on while the process is
-//! stopped or the machine sleeps, which a leader that wakes up late must notice.
+//! The current time is the wall clock at startup plus the `CLOCK_BOOTTIME` elapsed since then (R17). It never steps
+//! back, and it keeps running while the process is stopped or the machine is suspended. A leader that resumes late
+//! therefore notices that its Lease has expired.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -10,18 +11,18 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use rustix::time::{ClockId, clock_gettime};
 
-/// Time since boot, for deadlines: comparable within one machine only.
+/// The time since boot, used for deadlines. Values are comparable only within one machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub(crate) struct BootTime(Duration);
 
 impl BootTime {
-    /// A later point.
+    /// Returns the time `duration` later.
     #[must_use]
     pub(crate) fn plus(self, duration: Duration) -> Self {
         Self(self.0.saturating_add(duration))
     }
 
-    /// How long after `earlier` this is; zero if it is not.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub(crate) fn since(self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
     }
@@ -36,12 +37,12 @@ pub(crate) struct Clock {
     skew_milliseconds: Arc<AtomicI64>,
 }
 
-/// Where time comes from.
+/// The underlying source of time.
 #[derive(Debug, Clone, Copy)]
 enum Source {
     /// `CLOCK_BOOTTIME`.
     Boot,
-    /// Tokio's clock, which a test can pause and move, running fast or slow by so many parts in a thousand.
+    /// Tokio's clock, which tests can pause and advance. It drifts by `permille` parts per thousand.
     #[cfg(test)]
     Simulated {
         origin: tokio::time::Instant,
@@ -50,9 +51,9 @@ enum Source {
 }
 
 impl Clock {
-    /// Reads the wall clock, once.
+    /// Creates the clock. The wall clock is read only here.
     pub(crate) fn start() -> Self {
-        let (wall_at_start, boot_at_start) = same_moment();
+        let (wall_at_start, boot_at_start) = read_both_clocks();
         Self {
             source: Source::Boot,
             wall_at_start,
@@ -61,7 +62,7 @@ impl Clock {
         }
     }
 
-    /// A clock for tests that follows tokio's, faster or slower by so many parts in a thousand.
+    /// Creates a test clock that follows tokio's clock, with a drift of `permille` parts per thousand.
     #[cfg(test)]
     pub(crate) fn simulated(permille: i32) -> Self {
         let source = Source::Simulated {
@@ -76,65 +77,66 @@ impl Clock {
         }
     }
 
-    /// The time now, in whole milliseconds as it is stored.
+    /// Returns the current time, truncated to milliseconds, which is the precision of stored timestamps.
     pub(crate) fn now(&self) -> Timestamp {
         let elapsed = SignedDuration::try_from(self.boot().since(self.boot_at_start)).unwrap_or(SignedDuration::MAX);
         let now = self.wall_at_start.saturating_add(elapsed).unwrap_or(Timestamp::MAX);
         Timestamp::from_millisecond(now.as_millisecond()).unwrap_or(now)
     }
 
-    /// When the process started.
+    /// Returns the time at which the process started.
     pub(crate) fn started(&self) -> Timestamp {
         self.wall_at_start
     }
 
-    /// Time since boot, for deadlines.
+    /// Returns the time since boot, for use in deadlines.
     pub(crate) fn boot(&self) -> BootTime {
         self.source.read()
     }
 
-    /// Tokio's timers stand still while the machine sleeps, and this clock does not: many short sleeps notice soon.
+    /// Sleeps until `due`. Tokio's timers stop while the machine is suspended and this clock does not, so the sleep is
+    /// split into short steps that recheck the time.
     pub(crate) async fn sleep_until(&self, due: BootTime) {
-        const LONGEST: Duration = Duration::from_secs(10);
+        const MAX_STEP: Duration = Duration::from_secs(10);
         loop {
             let left = due.since(self.boot());
             if left.is_zero() {
                 return;
             }
-            tokio::time::sleep(left.min(LONGEST)).await;
+            tokio::time::sleep(left.min(MAX_STEP)).await;
         }
     }
 
-    /// Notes the `Date` that the API server put on an answer that has just arrived.
+    /// Measures the clock skew from the `Date` header of a response that has just arrived from the API server.
     ///
-    /// The header has whole seconds, so anything within the second that it names counts as no skew.
+    /// The header has a resolution of one second, so a local time within that second counts as no skew.
     pub(crate) fn note_server_date(&self, date: Timestamp) {
         let ahead = self.now().as_millisecond() - date.as_millisecond();
         let skew = if (0..1_000).contains(&ahead) { 0 } else { ahead };
         self.skew_milliseconds.store(skew, Ordering::Relaxed);
     }
 
-    /// How far this clock is ahead of the API server's.
+    /// Returns how far this clock is ahead of the API server's clock.
     pub(crate) fn skew(&self) -> SignedDuration {
         SignedDuration::from_millis(self.skew_milliseconds.load(Ordering::Relaxed))
     }
 }
 
-/// What is taken off our clock to have the API server's time: what is stored outlasts this process, and is read by others
-/// whose clocks may be right (`docs/decisions.md`, Wrong clocks).
+/// The offset to subtract from the local clock to get the API server's time. It is applied to timestamps before they
+/// are stored, because other operator replicas with correct clocks read them later (`docs/decisions.md`, Wrong clocks).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Correction(SignedDuration);
 
 impl Correction {
-    /// Follows the measured skew, but only where the corrected clock would be off by more than is allowed: a `Date` has
-    /// whole seconds and took a while to come, and time must not jump to and fro with it.
+    /// Adopts the measured skew if it differs from the current offset by more than `allowed`. Smaller differences are
+    /// ignored, because the `Date` header's resolution and latency would make the time jitter.
     pub(crate) fn follow(&mut self, skew: SignedDuration, allowed: SignedDuration) {
         if skew.saturating_sub(self.0).abs() > allowed {
             self.0 = skew;
         }
     }
 
-    /// A time of our clock, corrected.
+    /// Converts a local timestamp to the API server's time.
     pub(crate) fn apply(self, time: Timestamp) -> Timestamp {
         time.saturating_sub(self.0).unwrap_or(time)
     }
@@ -158,9 +160,9 @@ impl Source {
     }
 }
 
-/// Both clocks at once: if the process is held up between the two readings, it is behind for good. The quickest of a few
-/// attempts was not held up.
-fn same_moment() -> (Timestamp, BootTime) {
+/// Reads the wall clock and the boot clock as close together as possible. A delay between the two reads would become a
+/// permanent offset, so the fastest of several attempts is used.
+fn read_both_clocks() -> (Timestamp, BootTime) {
     const ATTEMPTS: usize = 5;
     let attempt = |_| {
         let before = boot_time();
@@ -172,7 +174,7 @@ fn same_moment() -> (Timestamp, BootTime) {
     (wall, boot)
 }
 
-/// What this process has used of the CPUs.
+/// Returns the CPU time that this process has used.
 pub(crate) fn cpu_time() -> Duration {
     read(ClockId::ProcessCPUTime)
 }
@@ -193,12 +195,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn r17_the_clock_counts_milliseconds() {
+    fn r17_timestamps_have_millisecond_precision() {
         assert_eq!(Clock::start().now().as_nanosecond() % 1_000_000, 0);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r17_the_clock_goes_on_with_the_time_since_boot_whatever_the_wall_clock_does() {
+    async fn r17_clock_advances_with_the_time_since_boot() {
         let clock = Clock::simulated(0);
         let began = clock.now();
         tokio::time::advance(Duration::from_hours(1)).await;
@@ -206,7 +208,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r17_a_date_of_the_same_second_is_no_skew() {
+    async fn r17_date_header_within_the_same_second_means_zero_skew() {
         let clock = Clock::simulated(0);
         let second = clock.now();
         let skew_after = async |wait: u64, date: Timestamp| {
@@ -221,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn r17_a_correction_follows_the_skew_but_not_its_jitter() {
+    fn r17_clock_offset_follows_the_measured_skew_but_ignores_jitter() {
         const HOUR: i64 = 3_600_000;
         let allowed = SignedDuration::from_secs(5);
         let mut correction = Correction::default();
@@ -229,12 +231,12 @@ mod tests {
             correction.follow(SignedDuration::from_millis(skew), allowed);
             correction.apply(Timestamp::UNIX_EPOCH).as_millisecond()
         };
-        // Within what is allowed our own clock is as good.
+        // A skew within the tolerance is not corrected.
         assert_eq!([0, 4_900, -4_900, 1_000].map(&mut corrected), [0; 4]);
-        // An hour ahead, measured by dates of whole seconds.
+        // The local clock is an hour ahead, and the measurements jitter because `Date` has whole seconds.
         let jitter = [HOUR, HOUR + 999, HOUR + 1_700, HOUR - 300, HOUR + 4_999];
         assert_eq!(jitter.map(&mut corrected), [-HOUR; 5]);
-        // The clocks are set right.
+        // The skew disappears, because a clock was corrected.
         assert_eq!([400, -200].map(&mut corrected), [-400; 2]);
     }
 }

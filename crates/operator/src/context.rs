@@ -1,4 +1,4 @@
-//! What all evaluations of one term of leadership share.
+//! The clients, caches and settings that all evaluations share during one leadership term.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,60 +20,58 @@ use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
 use crate::workload::scale_target::Targets;
 
-/// What the operator was told by its flags.
+/// The settings from the command-line flags that evaluations need.
 #[derive(Debug, Clone)]
 pub(crate) struct Settings {
-    /// Shortest interval between evaluations.
+    /// The minimum interval between evaluations.
     pub min_interval: Duration,
-    /// Longest time for one query.
+    /// The timeout for one query.
     pub query_timeout: Duration,
-    /// The most that any autoscaler may do.
+    /// The upper limit for the `mode` of all autoscalers.
     pub max_mode: MaxMode,
-    /// Watch autoscalers of this namespace only.
+    /// The only namespace to watch, or `None` for all namespaces.
     pub namespace: Option<String>,
-    /// Where credentials for members are.
+    /// The directory with the credentials for cluster members.
     pub credentials_dir: Option<PathBuf>,
-    /// The DNS domain of the cluster.
+    /// The DNS domain of the Kubernetes cluster.
     pub cluster_domain: String,
 }
 
-/// See the module.
+/// The clients, caches and settings that all evaluations share during one leadership term.
 #[derive(Clone)]
 pub(crate) struct Context {
-    /// For calls to the API server; every one of them but the watches passes the guard.
+    /// The API server client. Every call except watches must go through `guard`.
     pub client: Client,
-    /// See [`ApiGuard`].
+    /// The wrapper that applies the request queue, timeouts and the fence to API server calls.
     pub guard: ApiGuard,
-    /// See [`Clock`].
     pub clock: Clock,
-    /// Flags.
     pub settings: Arc<Settings>,
-    /// Where queries go.
+    /// The configured Prometheus servers.
     pub sources: Arc<Sources>,
-    /// See [`Throttle`].
+    /// The limit on how many evaluations start at once (R31).
     pub throttle: Arc<Throttle>,
-    /// CPU and memory, and the metrics of adapters.
+    /// The client for the resource, custom and external metrics APIs.
     pub metrics_api: Arc<MetricsApi>,
-    /// The workloads.
+    /// The cache of scale targets.
     pub targets: Arc<Targets>,
-    /// Their pods.
+    /// The cache of the targets' pods.
     pub pods: Arc<Pods>,
-    /// Who else scales them.
+    /// The index of conflicting autoscalers, such as HPAs with the same target.
     pub conflicts: Arc<Conflicts>,
-    /// Our own metrics.
+    /// The operator's own Prometheus metrics.
     pub metrics: Arc<Metrics>,
-    /// Kubernetes events.
+    /// The sender of Kubernetes events.
     pub events: Arc<Events>,
-    /// The members of clusters.
+    /// The client for requests to cluster members.
     pub members: Arc<dyn MemberClient>,
-    /// How they are asked.
+    /// The membership profiles, which define the requests sent to members.
     pub profiles: Profiles,
-    /// The number of this term (M15).
+    /// The number of this leadership term (M15).
     pub epoch: u64,
 }
 
 impl Context {
-    /// The same, with calls that pass another guard.
+    /// Returns a copy of this context whose API calls use `guard`.
     pub(crate) fn through(&self, guard: ApiGuard) -> Box<Self> {
         Box::new(Self { guard, ..self.clone() })
     }

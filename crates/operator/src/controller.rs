@@ -1,7 +1,7 @@
 //! Runs the operator, from the process down to one autoscaler.
 //!
-//! `run` starts the process and campaigns for leadership. `leading` runs one term as leader. `supervisor` keeps one task for each
-//! autoscaler, and `worker` is that task. `liveness` detects a task that has stopped making progress.
+//! `run` starts the process and campaigns for leadership. `leading` runs one term as leader. `supervisor` keeps one
+//! task for each autoscaler, and `worker` is that task. `liveness` detects a task that has stopped making progress.
 
 mod leading;
 mod liveness;

@@ -1,4 +1,4 @@
-//! How many replicas a target should have: observe, read, decide, probe. Writes nothing to the cluster.
+//! Computes a target's desired replicas in four steps: observe, read, decide and probe. Writes nothing to the cluster.
 
 pub(crate) mod decide;
 pub(crate) mod observe;

@@ -1,4 +1,4 @@
-//! For tests: a context and autoscalers on the scripted API server.
+//! Test fixtures that create a `Context` and autoscalers on the scripted API server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,19 +28,19 @@ use crate::workload::pods::Pods;
 use crate::workload::scale_target::Targets;
 
 impl ScriptedServer {
-    /// What one replica of the operator has that leads. It must be called within a runtime.
+    /// Returns the context of a leader. Must be called inside a tokio runtime.
     pub(crate) fn context(&self) -> Context {
         self.context_with(Arc::new(Members::new().unwrap()), 1)
     }
 
-    /// The same in this term, with these members.
+    /// Returns the context of a leader with the given member client and term number.
     pub(crate) fn context_with(&self, members: Arc<dyn MemberClient>, epoch: u64) -> Context {
         const LONG: Duration = Duration::from_hours(24);
         let (client, clock) = (self.client(), self.clock());
         let fence = Fence::closed(clock.clone());
         fence.open_until(clock.boot().plus(LONG));
         let guard = ApiGuard::new(Duration::from_secs(5), fence);
-        // Nothing is watched.
+        // Cancel the token immediately, so that no watches run.
         let watches = CancellationToken::new();
         watches.cancel();
         let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), None, watches.clone());
@@ -82,26 +82,26 @@ impl ScriptedServer {
         }
     }
 
-    /// A new autoscaler, and what its watch comes from.
+    /// Creates an autoscaler. Also returns the sender through which a test delivers new snapshots to it.
     pub(crate) fn create(&self, name: &str, clock: &Clock) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
         self.put(name, "Deployment", &json!({}));
-        self.take_up(name, 1, clock)
+        self.resume(name, 1, clock)
     }
 
-    /// What a replica has that leads no more.
+    /// Returns the context of a former leader, whose fence is closed.
     pub(crate) fn deposed(&self, members: Arc<dyn MemberClient>) -> Context {
         let context = self.context_with(members, 1);
         let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(context.clock.clone()));
         Context { guard, ..context }
     }
 
-    /// Takes an autoscaler up as it is kept, as a leader does that has just begun.
-    pub(crate) fn take_up(&self, name: &str, epoch: u64, clock: &Clock) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
-        self.take_up_after(Continuity::Unbroken, name, epoch, clock)
+    /// Loads a stored autoscaler, as a new leader does after a clean handover.
+    pub(crate) fn resume(&self, name: &str, epoch: u64, clock: &Clock) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
+        self.resume_after(Continuity::Unbroken, name, epoch, clock)
     }
 
-    /// The same, after a leader that gave the lease up, or one that was killed.
-    pub(crate) fn take_up_after(
+    /// Loads a stored autoscaler. `continuity` states whether the previous leader released the Lease or was killed.
+    pub(crate) fn resume_after(
         &self,
         continuity: Continuity,
         name: &str,
@@ -109,7 +109,7 @@ impl ScriptedServer {
         clock: &Clock,
     ) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
         let typed: DynamicObject = serde_json::from_value(self.object(name)).unwrap();
-        let (newest, receiver) = watch::channel(Arc::new(Snapshot::of(&typed).unwrap()));
+        let (newest, receiver) = watch::channel(Arc::new(Snapshot::from_object(&typed).unwrap()));
         let autoscaler = Autoscaler::resume(receiver, Duration::from_secs(5), continuity, epoch, clock);
         (autoscaler, newest)
     }

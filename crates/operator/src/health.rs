@@ -1,7 +1,7 @@
-//! Answers: is this process well, and is it ready? Named conditions behind `/healthz` and `/readyz`.
+//! The named checks behind `/healthz` and `/readyz`.
 //!
-//! A check lives as long as its guard, so a term that ends takes its checks with it. Health is progress: a loop that
-//! still runs but gets nothing done must fail its check.
+//! A check stays registered until its guard is dropped, so the checks of a leadership term disappear when the term
+//! ends. Liveness checks measure progress: a loop that still runs but achieves nothing must fail its check.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use crate::clock::{BootTime, Clock};
 
-type Verdict = dyn Fn() -> Result<(), String> + Send + Sync;
+type CheckFn = dyn Fn() -> Result<(), String> + Send + Sync;
 
-/// A set of checks. Clones share it.
+/// A set of named checks. Clones share the same set.
 #[derive(Clone, Default)]
 pub(crate) struct Checks {
     entries: Arc<Mutex<Entries>>,
@@ -21,20 +21,20 @@ pub(crate) struct Checks {
 #[derive(Default)]
 struct Entries {
     next: u64,
-    present: BTreeMap<u64, (String, Arc<Verdict>)>,
+    present: BTreeMap<u64, (String, Arc<CheckFn>)>,
 }
 
 impl Checks {
-    /// Adds a check: nothing if all is well, else a sentence that says what is not.
+    /// Adds a check. The function returns `Ok` if the check passes, or else a description of the problem.
     pub(crate) fn add(
         &self,
         name: impl Into<String>,
-        verdict: impl Fn() -> Result<(), String> + Send + Sync + 'static,
+        check_fn: impl Fn() -> Result<(), String> + Send + Sync + 'static,
     ) -> Check {
         let mut entries = self.lock();
         let key = entries.next;
         entries.next += 1;
-        entries.present.insert(key, (name.into(), Arc::new(verdict)));
+        entries.present.insert(key, (name.into(), Arc::new(check_fn)));
         Check {
             checks: self.clone(),
             key,
@@ -44,9 +44,9 @@ impl Checks {
     /// Adds a check that fails when a loop has made no progress for longer than `allowed`.
     pub(crate) fn heartbeat(&self, clock: &Clock, name: impl Into<String>, allowed: Duration) -> Heartbeat {
         let last = Arc::new(Mutex::new(clock.boot()));
-        let (heard, of) = (Arc::clone(&last), clock.clone());
+        let (last_beat, check_clock) = (Arc::clone(&last), clock.clone());
         let check = self.add(name, move || {
-            let silent = of.boot().since(*lock(&heard));
+            let silent = check_clock.boot().since(*lock(&last_beat));
             if silent <= allowed {
                 return Ok(());
             }
@@ -63,11 +63,11 @@ impl Checks {
         }
     }
 
-    /// A line for each check that fails.
+    /// Runs all checks, and returns one line for each failure.
     pub(crate) fn failures(&self) -> Vec<String> {
-        // Not under the lock: a verdict may take its time, or end a check.
+        // Run the checks outside the lock, because a check may be slow or may drop another check.
         let present: Vec<_> = self.lock().present.values().cloned().collect();
-        let failing = |(name, verdict): (String, Arc<Verdict>)| verdict().err().map(|why| format!("{name}: {why}"));
+        let failing = |(name, check_fn): (String, Arc<CheckFn>)| check_fn().err().map(|why| format!("{name}: {why}"));
         present.into_iter().filter_map(failing).collect()
     }
 
@@ -83,7 +83,7 @@ impl fmt::Debug for Checks {
     }
 }
 
-/// Keeps a check in force until it is dropped.
+/// A guard that keeps a check registered until it is dropped.
 #[derive(Debug)]
 #[must_use = "the check ends when this is dropped"]
 pub(crate) struct Check {
@@ -97,7 +97,7 @@ impl Drop for Check {
     }
 }
 
-/// By which a loop shows that it gets on. Its check ends when this is dropped.
+/// A handle with which a loop reports progress. Dropping it removes the loop's check.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
     clock: Clock,
@@ -106,13 +106,13 @@ pub(crate) struct Heartbeat {
 }
 
 impl Heartbeat {
-    /// There was progress now.
+    /// Records that the loop has made progress.
     pub(crate) fn beat(&self) {
         *lock(&self.last) = self.clock.boot();
     }
 }
 
-/// What is behind these locks is whole after every statement, so a panic elsewhere does not spoil it.
+/// Locks the mutex and ignores poisoning, because the protected data is consistent after every statement.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_check_counts_until_its_guard_is_dropped() {
+    fn check_is_removed_when_its_guard_is_dropped() {
         let checks = Checks::default();
         let watch = checks.add("watch", || Err("not synced".to_owned()));
         let _fine = checks.add("fine", || Ok(()));
@@ -132,13 +132,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_loop_that_falls_silent_fails_until_it_beats_again() {
+    async fn heartbeat_check_fails_after_its_limit_and_recovers_on_a_beat() {
         let (checks, clock) = (Checks::default(), Clock::simulated(0));
         let heartbeat = checks.heartbeat(&clock, "loop", Duration::from_secs(10));
         tokio::time::advance(Duration::from_secs(10)).await;
         assert_eq!(checks.failures(), Vec::<String>::new());
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert_eq!(checks.failures(), ["loop: no progress for 12 s (limit: 10 s)"]);
+        insta::assert_snapshot!(checks.failures().join("\n"));
         heartbeat.beat();
         assert_eq!(checks.failures(), Vec::<String>::new());
     }

@@ -1,13 +1,14 @@
-//! Answers: may this replica act? Leader election on a Lease, with a fence that closes before anybody else may act.
+//! Leader election on a Lease, with a fence that stops this replica's writes before another replica can lead.
 //!
-//! The lease is renewed by a PUT with `resourceVersion` every third of its duration. A renewal that succeeds opens the
-//! fence until some time after it was *sent* ([`Timing::fence_until`]); without renewals the fence closes by itself, on
-//! `CLOCK_BOOTTIME`, also while the process is stopped. When others may take over is in `candidacy.rs`. This module
-//! decides nothing about workloads, and writes nothing but its Lease.
+//! The leader renews the Lease after a third of its duration, with a PUT that carries the `resourceVersion`. A
+//! successful renewal keeps the fence open until a fixed time after the request was *sent* ([`Timing::fence_until`]).
+//! Without renewals, the fence closes by itself. It uses `CLOCK_BOOTTIME`, so it also closes while the process is
+//! stopped. `candidacy.rs` decides when a standby may take over. This module writes only the Lease.
 //!
-//! What it cannot promise: an API server that carries out a request later than [`Timing`] allows for, or a person who
-//! replaces the Lease of a running leader by one that looks as if it had never been held (the leader sees it at once and
-//! takes it back, unless a replica that has just started was faster). Writes therefore also carry preconditions (R20, R21).
+//! Two cases can defeat the fence, so writes also carry preconditions (R20, R21):
+//! - The API server applies a request later than [`Timing`] allows for.
+//! - A user replaces the Lease of a running leader with one that looks as if it had never been held. The leader
+//!   reclaims it immediately, but a replica that has just started may be faster.
 
 mod candidacy;
 mod lease_watch;
@@ -25,7 +26,7 @@ use kube::{Api, Client};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::candidacy::Handover;
-use self::candidacy::{Sighting, Step};
+use self::candidacy::{LeaseObservation, Step};
 use self::lease_watch::LeaseWatch;
 use self::record::{Hold, Holder};
 pub(crate) use self::timing::{Timing, TimingError};
@@ -33,62 +34,64 @@ use crate::api_server::guard::{CallError, Fence};
 use crate::clock::{BootTime, Clock};
 use crate::health::{Checks, Heartbeat};
 
-/// Without a word from the API server for ten leases (5 minutes), a restart is the better hope.
-const SILENT_LEASES_UNTIL_UNWELL: u32 = 10;
+/// The liveness check fails if the API server has not responded for this many lease durations (5 minutes by default),
+/// because a restart might help.
+const SILENT_LEASES_UNTIL_UNHEALTHY: u32 = 10;
 
-/// Without a word for two leases, this replica does not do its part. One lease may pass before a standby has to ask.
+/// The readiness check fails if the API server has not responded for this many lease durations. One would be too few,
+/// because a standby can wait that long before it sends a request.
 const SILENT_LEASES_UNTIL_UNREADY: u32 = 2;
 
-/// A lease that is given up is given up in so many attempts, or left to expire.
+/// The number of attempts to release the Lease. After that, the Lease is left to expire.
 const RELEASE_ATTEMPTS: usize = 3;
 
-/// All of these attempts together take no longer than that.
+/// The total time allowed for all attempts to release the Lease.
 pub(crate) const LONGEST_RELEASE: Duration = Duration::from_secs(10);
 
-/// Which lease, and who we are.
+/// The configuration of leader election.
 #[derive(Debug, Clone)]
 pub(crate) struct Settings {
-    /// Its namespace.
+    /// The namespace of the Lease.
     pub namespace: String,
-    /// Its name.
+    /// The name of the Lease.
     pub name: String,
-    /// Our name in it; see [`identity`].
+    /// This replica's `holderIdentity`; see [`identity`].
     pub identity: String,
-    /// Its durations.
+    /// The lease duration and the timeouts derived from it.
     pub timing: Timing,
 }
 
-/// A name that no other process has: that of the pod or the host, and a random number.
+/// Returns a `holderIdentity` that is unique to this process: the pod or host name, and a random number.
 pub(crate) fn identity(pod: Option<&str>) -> String {
     let host = rustix::system::uname();
     let name = pod.map_or_else(|| host.nodename().to_string_lossy(), Into::into);
-    // The keys of a RandomState are random, whatever is hashed.
+    // `RandomState` has random keys, so the hash is random for any input.
     let random = RandomState::new().hash_one(std::process::id());
     format!("{name}_{random:016x}")
 }
 
-/// A time during which this replica is the leader, as long as its fence is open.
+/// A period during which this replica is the leader. It lasts as long as the fence is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Term {
-    /// Grows from term to term, whoever leads (`leaseTransitions`).
+    /// The term's number (`leaseTransitions`). It increases with every term, across all replicas.
     pub epoch: i32,
-    /// What went before.
+    /// How the previous term ended.
     pub handover: Handover,
 }
 
-/// Why a term has ended.
+/// The reason why this replica lost the Lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Lost {
     /// No renewal succeeded in time.
     Expired,
-    /// Somebody else is named in the lease.
+    /// The Lease names another holder.
     Taken {
-        /// Who.
+        /// The identity of the new holder.
         by: String,
     },
 }
 
-/// Takes part in the election for this process.
+/// The leader election state of this process. It acquires, renews and releases the Lease.
 pub(crate) struct Elector {
     api: Api<Lease>,
     clock: Clock,
@@ -96,12 +99,12 @@ pub(crate) struct Elector {
     settings: Settings,
     watch: LeaseWatch,
     contact: Contact,
-    sighting: Option<Sighting>,
+    observed: Option<LeaseObservation>,
     held: Option<Held>,
     failures: u32,
 }
 
-/// Shows when the API server was last heard of.
+/// The liveness and readiness heartbeats that record the last response from the API server.
 struct Contact {
     health: Heartbeat,
     ready: Heartbeat,
@@ -111,7 +114,7 @@ impl Contact {
     fn new(clock: &Clock, lease: Duration, health: &Checks, ready: &Checks) -> Self {
         let name = "api server";
         Self {
-            health: health.heartbeat(clock, name, lease * SILENT_LEASES_UNTIL_UNWELL),
+            health: health.heartbeat(clock, name, lease * SILENT_LEASES_UNTIL_UNHEALTHY),
             ready: ready.heartbeat(clock, name, lease * SILENT_LEASES_UNTIL_UNREADY),
         }
     }
@@ -122,17 +125,18 @@ impl Contact {
     }
 }
 
-/// The lease in hand.
+/// The state of the Lease while this replica holds it.
 struct Held {
     hold: Hold,
-    /// As the API server last showed it.
+    /// The Lease as the API server last returned it.
     lease: Lease,
-    /// When the last renewal that succeeded was sent.
+    /// The time at which the last successful renewal was sent.
     renewed: BootTime,
 }
 
 impl Elector {
-    /// `client` should be this elector's own: a renewal must not queue behind other requests.
+    /// Creates an elector. `client` should have its own connections, so that a renewal never waits behind other
+    /// requests.
     pub(crate) fn new(
         client: Client,
         clock: Clock,
@@ -151,13 +155,13 @@ impl Elector {
             clock,
             fence,
             settings,
-            sighting: None,
+            observed: None,
             held: None,
             failures: 0,
         }
     }
 
-    /// Waits until this replica is the leader; none if shut down before. The fence is then open.
+    /// Waits until this replica is the leader, and opens the fence. Returns `None` if `shutdown` is cancelled first.
     pub(crate) async fn acquire(&mut self, shutdown: &CancellationToken) -> Option<Term> {
         tokio::select! {
             biased;
@@ -166,47 +170,51 @@ impl Elector {
         }
     }
 
-    /// Renews the lease until it is lost. The fence is then closed.
+    /// Renews the Lease until it is lost, and then closes the fence.
     ///
-    /// May be abandoned at any point, to [`release`](Self::release) the lease or to call this again.
+    /// Cancel-safe: after dropping the future, the caller may [`release`](Self::release) the Lease or call this again.
     pub(crate) async fn keep(&mut self) -> Lost {
         let lost = self.renew_until_lost().await;
         self.abandon();
         lost
     }
 
-    /// Ends the term and leaves the lease to expire.
+    /// Ends the term without releasing the Lease, which then expires.
     pub(crate) fn abandon(&mut self) {
         self.fence.close();
         self.held = None;
     }
 
-    /// Ends the term and gives the lease up, so that another replica takes it at once.
+    /// Ends the term and releases the Lease, so that another replica can acquire it immediately.
     ///
-    /// Only after all writes have ended: the next leader does not wait for them. Takes [`LONGEST_RELEASE`] at most.
+    /// Call this only after all writes have ended, because the next leader does not wait for them. Takes at most
+    /// [`LONGEST_RELEASE`].
     pub(crate) async fn release(&mut self) {
         self.fence.close();
         let Some(held) = self.held.take() else { return };
-        if tokio::time::timeout(LONGEST_RELEASE, self.give_up(held)).await.is_err() {
-            tracing::warn!("the lease could not be given up in time: it is left to expire");
+        if tokio::time::timeout(LONGEST_RELEASE, self.try_release(held))
+            .await
+            .is_err()
+        {
+            tracing::warn!("failed to release the Lease in time; it will expire instead");
         }
     }
 
-    async fn give_up(&mut self, mut held: Held) {
+    async fn try_release(&mut self, mut held: Held) {
         for _ in 0..RELEASE_ATTEMPTS {
             let released = held
                 .hold
                 .release(held.lease.clone(), &self.settings.timing, self.clock.now());
-            match self.write("give the lease up", &released).await {
+            match self.write("release the lease", &released).await {
                 Ok(_) => return,
-                Err(error) => report(&error),
+                Err(error) => log_failure(&error),
             }
-            match self.look().await {
+            match self.fetch().await {
                 Ok(Some(lease)) if record::holder(&lease) == Holder::Named(held.hold.identity.clone()) => {
                     held.lease = lease;
                 }
                 Ok(_) => return,
-                Err(error) => report(&error),
+                Err(error) => log_failure(&error),
             }
         }
     }
@@ -227,26 +235,28 @@ impl fmt::Debug for Elector {
     }
 }
 
-/// How long to wait after so many failures: growing to five times `base`, and up to half more or less than that, lest
-/// replicas that failed together try again together.
-fn pause(base: Duration, failures: u32, of: impl Hash) -> Duration {
+/// Returns the retry delay: `base` times the number of failures, up to five, with up to 50% of jitter in either
+/// direction so that replicas do not retry in step.
+fn backoff(base: Duration, failures: u32, seed: impl Hash) -> Duration {
     let mut hasher = DefaultHasher::new();
-    (of, failures).hash(&mut hasher);
+    (seed, failures).hash(&mut hasher);
     let permille = u32::try_from(hasher.finish() % 1_000).unwrap_or_default();
     base * failures.clamp(1, 5) * (500 + permille) / 1_000
 }
 
-/// Gets the lease: follows the steps of `candidacy.rs` until one of them succeeds.
+/// Acquisition of the Lease: runs the steps that `candidacy.rs` chooses until this replica is the leader.
 impl Elector {
     async fn campaign(&mut self) -> Term {
         loop {
-            match self.sighting.as_ref().map(|sighting| sighting.step(self.clock.boot())) {
-                None => self.see().await,
+            match self.observed.as_ref().map(|observed| observed.step(self.clock.boot())) {
+                None => self.await_lease_change().await,
                 Some(Step::Wait(until)) => {
-                    // In short waits: tokio's clock stands still while the machine sleeps, and ours does not.
+                    // Wait in short steps, because tokio's clock stops while the machine is suspended and `Clock` does
+                    // not.
                     let left = until.since(self.clock.boot()).min(self.settings.timing.renew_after());
-                    // Whether it changed or the time is up: the next step depends on both.
-                    let _ = tokio::time::timeout(left, self.see()).await;
+                    // Ignore the result, because the loop chooses its next step in the same way after a Lease change
+                    // and after a timeout.
+                    let _ = tokio::time::timeout(left, self.await_lease_change()).await;
                 }
                 Some(Step::Create) => self.create().await,
                 Some(Step::Take(handover)) => {
@@ -258,48 +268,48 @@ impl Elector {
         }
     }
 
-    /// Keeps what the API server showed.
-    fn note(&mut self, lease: Option<Lease>) {
+    /// Records the state of the Lease that the API server returned.
+    fn observe(&mut self, lease: Option<Lease>) {
         self.contact.beat();
         let (own, now) = (self.settings.timing.lease(), self.clock.boot());
-        self.sighting = Some(match self.sighting.take() {
-            Some(sighting) => sighting.then(lease, own, now),
-            None => Sighting::first(lease, own, now),
+        self.observed = Some(match self.observed.take() {
+            Some(observed) => observed.then(lease, own, now),
+            None => LeaseObservation::first(lease, own, now),
         });
     }
 
-    async fn see(&mut self) {
+    async fn await_lease_change(&mut self) {
         let lease = self.watch.next().await;
-        self.note(lease);
+        self.observe(lease);
     }
 
     async fn create(&mut self) {
-        let epoch = self.sighting.as_ref().map_or(0, Sighting::epoch);
+        let epoch = self.observed.as_ref().map_or(0, LeaseObservation::epoch);
         let missing = record::missing(&self.settings.namespace, &self.settings.name);
-        let lease = record::in_doubt(missing, epoch, &self.settings.timing, self.clock.now());
+        let lease = record::with_unknown_holder(missing, epoch, &self.settings.timing, self.clock.now());
         match self.write("create the lease", &lease).await {
             Ok(lease) => {
                 let seconds = self.settings.timing.lease_seconds();
                 tracing::info!(
                     seconds,
-                    "the lease was missing: created it, and wait in case somebody believes to hold it"
+                    "created the missing Lease; waiting in case another replica still acts as leader"
                 );
-                self.note(Some(lease));
+                self.observe(Some(lease));
             }
-            Err(error) => self.stumble(&error).await,
+            Err(error) => self.handle_failure(&error).await,
         }
     }
 
     async fn take(&mut self, handover: Handover) -> Option<Term> {
-        let sighting = self.sighting.as_ref()?;
+        let observed = self.observed.as_ref()?;
         let hold = Hold {
             identity: self.settings.identity.clone(),
-            epoch: sighting.epoch().saturating_add(1),
+            epoch: observed.epoch().saturating_add(1),
             acquired: self.clock.now(),
         };
-        let wanted = hold.write(sighting.lease()?.clone(), &self.settings.timing, hold.acquired);
+        let wanted = hold.write(observed.lease()?.clone(), &self.settings.timing, hold.acquired);
         let sent = self.clock.boot();
-        match self.write("take the lease", &wanted).await {
+        match self.write("acquire the lease", &wanted).await {
             Ok(lease) => {
                 self.failures = 0;
                 self.fence.open_until(self.settings.timing.fence_until(sent));
@@ -313,36 +323,37 @@ impl Elector {
             }
             Err(error) => {
                 if handover == Handover::TakenOver && has_changed(&error) {
-                    // The watch should have told us long ago.
+                    // The Lease has changed, but the watch never reported the change. The watch is probably stuck, so
+                    // restart it.
                     self.watch.restart();
                 }
-                self.stumble(&error).await;
+                self.handle_failure(&error).await;
                 None
             }
         }
     }
 
-    /// After a request that did not succeed: look at the lease if it has changed, else wait a little.
-    async fn stumble(&mut self, error: &CallError) {
-        if has_changed(error) && self.look().await.is_ok() {
+    /// Handles a failed request: reads the Lease again if it has changed, and otherwise backs off.
+    async fn handle_failure(&mut self, error: &CallError) {
+        if has_changed(error) && self.fetch().await.is_ok() {
             return;
         }
-        report(error);
+        log_failure(error);
         self.failures = self.failures.saturating_add(1);
         let retry_after = self.settings.timing.retry_after();
-        tokio::time::sleep(pause(retry_after, self.failures, &self.settings.identity)).await;
+        tokio::time::sleep(backoff(retry_after, self.failures, &self.settings.identity)).await;
     }
 }
 
-/// Why a renewal did not succeed.
+/// The reason why a renewal failed.
 enum NotRenewed {
-    /// To be tried again.
+    /// The request failed and can be retried.
     Failed(CallError),
-    /// For good.
+    /// The Lease is lost, and the term is over.
     Lost(Lost),
 }
 
-/// Keeps the lease: renews it in time, and notices when it is somebody else's.
+/// Renewal of the Lease, and detection of a takeover by another replica.
 impl Elector {
     async fn renew_until_lost(&mut self) -> Lost {
         let timing = self.settings.timing;
@@ -358,7 +369,7 @@ impl Elector {
             let now = self.clock.boot();
             if now < due {
                 let seen = tokio::time::timeout(left.min(due.since(now)), self.watch.next()).await;
-                if seen.is_ok_and(|lease| !self.note_own(lease)) {
+                if seen.is_ok_and(|lease| !self.observe_as_leader(lease)) {
                     due = due.min(tried.plus(timing.retry_after()));
                 }
                 continue;
@@ -371,36 +382,38 @@ impl Elector {
                 }
                 Ok(Err(NotRenewed::Lost(lost))) => return lost,
                 Ok(Err(NotRenewed::Failed(error))) => {
-                    report(&error);
+                    log_failure(&error);
                     failures = failures.saturating_add(1);
-                    let of = (&self.settings.identity, failures);
-                    self.clock.boot().plus(pause(timing.retry_after(), 1, of))
+                    let seed = (&self.settings.identity, failures);
+                    self.clock.boot().plus(backoff(timing.retry_after(), 1, seed))
                 }
                 Err(_elapsed) => return Lost::Expired,
             };
         }
     }
 
-    /// Keeps what the watch showed, and says whether the lease is still ours by it. It may be late: only a renewal tells.
-    fn note_own(&mut self, lease: Option<Lease>) -> bool {
+    /// Records a Lease from the watch, and returns whether this replica is its holder. The watch can lag behind, so
+    /// only a renewal request can confirm that the Lease is lost.
+    fn observe_as_leader(&mut self, lease: Option<Lease>) -> bool {
         let is_own = lease.as_ref().map(record::holder) == Some(Holder::Named(self.settings.identity.clone()));
-        self.note(lease);
+        self.observe(lease);
         is_own
     }
 
-    /// Renews the lease and extends the fence; says when the renewal was sent.
+    /// Renews the Lease and extends the fence. Returns the time at which the renewal was sent.
     async fn renew(&mut self) -> Result<BootTime, NotRenewed> {
         match self.send_renewal().await {
             Err(error) if has_changed(&error) => {}
             Err(error) => return Err(NotRenewed::Failed(error)),
             Ok(sent) => return Ok(sent),
         }
-        // Somebody edited or deleted it, or an earlier renewal of ours was carried out without an answer.
-        let live = self.look().await.map_err(NotRenewed::Failed)?;
+        // Another client edited or deleted the Lease, or an earlier renewal was applied but its response was lost.
+        let live = self.fetch().await.map_err(NotRenewed::Failed)?;
         match live.as_ref().map(record::holder) {
             Some(Holder::Named(by)) if by != self.settings.identity => Err(NotRenewed::Lost(Lost::Taken { by })),
             None | Some(Holder::Named(_) | Holder::Never | Holder::Released { .. } | Holder::Unknown) => {
-                // Nobody else can have led since our last renewal: that takes a whole lease unchanged.
+                // No other replica can have led since the last renewal, because a takeover requires that the Lease
+                // stays unchanged for a whole lease duration.
                 self.adopt(live);
                 self.send_renewal().await.map_err(NotRenewed::Failed)
             }
@@ -430,9 +443,10 @@ impl Elector {
     }
 }
 
-/// Asks the API server about the lease, each time with a deadline of its own. Decides nothing.
+/// Requests for the Lease. They bypass the request queue and the fence, and have their own timeout.
 impl Elector {
-    /// Writes the lease as it was seen: with its `resourceVersion`, or as a new one if it was missing.
+    /// Updates the Lease, with its observed `resourceVersion` as a precondition. Creates the Lease if it has no
+    /// `resourceVersion`.
     async fn write(&mut self, what: &'static str, lease: &Lease) -> Result<Lease, CallError> {
         let (api, name, contact) = (&self.api, &self.settings.name, &self.contact);
         let limit = self.settings.timing.request_deadline();
@@ -443,12 +457,12 @@ impl Elector {
         }
     }
 
-    /// The lease as it is now, not as a cache has it.
-    async fn look(&mut self) -> Result<Option<Lease>, CallError> {
+    /// Reads the Lease from the API server, bypassing the watch.
+    async fn fetch(&mut self) -> Result<Option<Lease>, CallError> {
         let limit = self.settings.timing.request_deadline();
         let live = self.api.get_opt(&self.settings.name);
         let lease = call(&self.contact, limit, "read the lease", live).await?;
-        self.note(lease.clone());
+        self.observe(lease.clone());
         Ok(lease)
     }
 }
@@ -459,27 +473,27 @@ async fn call<T>(
     what: &'static str,
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, CallError> {
-    let answer = tokio::time::timeout(limit, request).await;
-    let answer = answer.map_err(|_elapsed| CallError::Timeout { what, limit })?;
-    let answer = answer.map_err(|source| CallError::Api {
+    let result = tokio::time::timeout(limit, request).await;
+    let result = result.map_err(|_elapsed| CallError::Timeout { what, limit })?;
+    let result = result.map_err(|source| CallError::Api {
         what,
         source: Box::new(source),
     });
-    if answer.as_ref().map_or_else(|error| error.code().is_some(), |_| true) {
+    if result.as_ref().map_or_else(|error| error.code().is_some(), |_| true) {
         contact.beat();
     }
-    answer
+    result
 }
 
-/// Whether the lease is no longer what it was when we last saw it.
+/// Returns whether the error means that the Lease was changed or deleted since it was last read.
 fn has_changed(error: &CallError) -> bool {
     matches!(error.code(), Some(404 | 409))
 }
 
-fn report(error: &CallError) {
+fn log_failure(error: &CallError) {
     tracing::warn!(
         error = error as &dyn std::error::Error,
-        "a request about the lease failed"
+        "a request for the Lease failed"
     );
 }
 

@@ -1,4 +1,5 @@
-//! The operator: observe, decide, act, report.
+//! The MetricAutoscaler operator. It watches autoscalers, reads their metrics, scales their targets and reports the
+//! result in the status.
 
 mod act;
 mod admin;

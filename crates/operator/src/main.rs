@@ -1,4 +1,4 @@
-//! The binary: flags, log, cryptography, and then [`run`].
+//! The operator's entry point: parses the flags, sets up logging and TLS, and calls [`run`].
 
 use std::process::ExitCode;
 
@@ -18,23 +18,26 @@ async fn main() -> ExitCode {
     match logs.map(|()| start(args)) {
         Ok(started) => match started.await {
             Ok(()) => return ExitCode::SUCCESS,
-            // One line with its causes, in the form of the log.
-            Err(error) => tracing::error!(error = format!("{error:#}"), "the operator ends"),
+            // Log the error and its causes as one line, in the configured log format.
+            Err(error) => tracing::error!(
+                error = format!("{error:#}"),
+                "the operator is exiting because of an error"
+            ),
         },
-        Err(error) => complain(&error.into()),
+        Err(error) => print_error(&error.into()),
     }
     ExitCode::FAILURE
 }
 
 async fn start(args: Args) -> anyhow::Result<()> {
-    // One provider for the whole process, chosen before anybody makes a TLS connection.
+    // Install the process-wide crypto provider before any TLS connection is made.
     let installed = rustls::crypto::ring::default_provider().install_default();
-    installed.ok().context("failed to install the cryptography of rustls")?;
+    installed.ok().context("failed to install the rustls crypto provider")?;
     Box::pin(run(args)).await?;
     Ok(())
 }
 
-#[expect(clippy::print_stderr, reason = "there is no log to say it in")]
-fn complain(error: &anyhow::Error) {
+#[expect(clippy::print_stderr, reason = "logging could not be set up")]
+fn print_error(error: &anyhow::Error) {
     eprintln!("error: {error:#}");
 }

@@ -1,26 +1,26 @@
-//! The members as the driver sees them: they are asked, and acted on. The one implementation outside tests is
-//! `autoscaler-member-client`.
+//! The interface through which the operator queries cluster members and sends them drain requests. It is a trait so
+//! that tests can replace it. The real implementation is in `autoscaler-member-client`.
 
 use std::time::Duration;
 
-use autoscaler_member_client::{ActRequest, Acted, Found, LookRequest, Members, Questions};
+use autoscaler_member_client::{ActRequest, Acted, CheckRequest, Found, Members, PromQlSource};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
-/// Whether a request may be sent whose reply is waited for so long.
+/// A callback that returns whether a request with the given timeout may be sent now.
 pub(crate) type MaySend = Box<dyn Fn(Duration) -> bool + Send + Sync>;
 
-/// See the module.
+/// A client for the members of a cluster.
 pub(crate) trait MemberClient: Send + Sync {
-    /// What the members tell.
-    fn look<'a>(&'a self, request: LookRequest<'a>, questions: &'a dyn Questions) -> BoxFuture<'a, Found>;
+    /// Runs one membership check against the members.
+    fn look<'a>(&'a self, request: CheckRequest<'a>, questions: &'a dyn PromQlSource) -> BoxFuture<'a, Found>;
 
-    /// Carries out one act, if it may be sent at that moment.
+    /// Sends one drain, undo or forget request, if `may_send` allows it at that moment.
     fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted>;
 }
 
 impl MemberClient for Members {
-    fn look<'a>(&'a self, request: LookRequest<'a>, questions: &'a dyn Questions) -> BoxFuture<'a, Found> {
+    fn look<'a>(&'a self, request: CheckRequest<'a>, questions: &'a dyn PromQlSource) -> BoxFuture<'a, Found> {
         Self::look(self, request, questions).boxed()
     }
 

@@ -1,9 +1,16 @@
-//! The operator carries out operations on the members of a cluster: what a decision asks for is never written directly for
-//! an autoscaler with `spec.membership`, but is the wish of the machine in `autoscaler_core::membership`.
+//! Scales a target with `spec.membership` through operations in which one member joins, leaves or is forgotten.
 //!
-//! One look reads the target, its pods and the members live; the machine says what to store and then do; what it says is
-//! stored in `status.operation`, with its resourceVersion, before anything is done. Looks come with every evaluation that needs one,
-//! and about every second while an operation is under way. At rest nobody is asked but every five minutes (M14b).
+//! An evaluation does not write the replicas of such a target. Its decision is the input of the state machine in
+//! `autoscaler_core::membership`, which this module drives:
+//!
+//! 1. `driver` decides when a membership check is due.
+//! 2. `member_check` reads the target and its pods from the API server, and queries the members.
+//! 3. `execute` steps the state machine, stores the next step in `status.operation`, and only then performs it. The
+//!    status write is conditional on the resourceVersion.
+//!
+//! Checks run after each evaluation that needs one, and about once a second during an operation. In steady state they
+//! run every five minutes (M14b). [`MembershipState`](crate::autoscaler::membership::MembershipState) describes a leave
+//! from start to end.
 
 mod conditions;
 mod credentials;

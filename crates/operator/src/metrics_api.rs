@@ -1,12 +1,12 @@
-//! Metrics from the APIs that a `HorizontalPodAutoscaler` reads: CPU and memory from metrics-server (`metrics.k8s.io`), others
-//! from adapters (`custom.metrics.k8s.io`, `external.metrics.k8s.io`). Decides nothing.
+//! Reads metrics from the APIs that the HPA uses: CPU and memory from metrics-server (`metrics.k8s.io`), and other
+//! metrics from adapters (`custom.metrics.k8s.io`, `external.metrics.k8s.io`).
 //!
-//! One request for the CPU and memory of a namespace serves all its autoscalers. Other requests are those that the HPA
-//! sends, and identical ones are shared too (R26).
+//! One request for the CPU and memory of a namespace serves all autoscalers in that namespace. The other requests are
+//! the same as the HPA's, and identical requests are shared too (R26).
 
-mod answer;
 mod failure;
 mod metric;
+mod metric_list;
 mod reading;
 mod resource;
 
@@ -19,47 +19,49 @@ use autoscaler_api::autoscaler::split_api_version;
 use autoscaler_api::v1beta1::ObjectReference;
 use autoscaler_core::per_pod::{PodPhase, PodSamples};
 use autoscaler_core::{Failure, FailureClass, Reading};
-use autoscaler_promql::share::{Share, Sharing};
+use autoscaler_promql::single_flight::{Sharing, SingleFlight};
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, discovery};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::answer::Answer;
 pub(crate) use self::metric::ApiMetric;
 use self::metric::{Api, escaped, query};
-use crate::api_server::client::HEAD_OF_ANSWER;
+use self::metric_list::MetricList;
+use crate::api_server::client::RESPONSE_HEADER_TIMEOUT;
 use crate::api_server::guard::ApiGuard;
-use crate::workload::pods::OwnPod;
+use crate::workload::pods::TargetPod;
 
-/// Requests in flight at once to each API: one that hangs keeps nothing else waiting.
+/// The maximum number of concurrent requests to each API. The limits are separate, so that a hanging API does not block
+/// the others.
 const IN_FLIGHT: usize = 8;
 
-/// The part of an interval for which an answer is handed out again: the next evaluation of whoever asked gets a new one.
-const SHARED: f64 = 0.9;
+/// The fraction of an interval for which a response is reused. It is below 1, so that the autoscaler that sent the
+/// request gets a new response in its next evaluation.
+const SHARED_FRACTION: f64 = 0.9;
 
-/// The longest time for which a response is shared, whatever the interval. It is the sync period of the HPA.
+/// The longest time for which a response is reused, regardless of the interval. It equals the HPA's sync period.
 const LONGEST_SHARED: Duration = Duration::from_secs(15);
 
-/// How long it is remembered what a kind is called in a path.
-const KINDS: Duration = Duration::from_hours(1);
+/// How long the plural resource name of a kind is cached.
+const PLURAL_CACHE_TTL: Duration = Duration::from_hours(1);
 
-/// See the module.
+/// A client for the resource, custom and external metrics APIs, which shares responses between autoscalers.
 pub(crate) struct MetricsApi {
     client: Client,
-    /// One for each [`Api`].
+    /// One `ApiGuard` for each [`Api`], so that each API has its own limit on concurrent requests.
     guards: [ApiGuard; 3],
-    answers: Arc<Share<Response>>,
-    plurals: Arc<Share<Result<String, Failure>>>,
+    responses: Arc<SingleFlight<Response>>,
+    plurals: Arc<SingleFlight<Result<String, Failure>>>,
 }
 
-/// When an answer is wanted, and by when.
+/// The timing of one metric read.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct When {
-    /// Now, by the API server's clock.
+    /// The current time, by the API server's clock.
     pub now: Timestamp,
-    /// How often the one who asks does so.
+    /// The evaluation interval of the calling autoscaler.
     pub interval: Duration,
-    /// It is of no use after that.
+    /// The time at which the read times out.
     pub deadline: Instant,
 }
 
@@ -69,22 +71,22 @@ pub(crate) struct Scope<'a> {
     pub namespace: &'a str,
     /// The label selector of the target's scale subresource.
     pub selector: Option<&'a str>,
-    /// The pods whose samples count.
-    pub pods: &'a [OwnPod],
+    /// The target's pods. Only their samples are used.
+    pub pods: &'a [TargetPod],
 }
 
-type Response = Result<Arc<Answer>, Failure>;
+type Response = Result<Arc<MetricList>, Failure>;
 
 impl MetricsApi {
-    /// Nothing has been asked.
+    /// Creates a client with empty caches.
     pub(crate) fn new(client: Client, guard: &ApiGuard) -> Self {
         Self {
             client,
-            // An adapter queries its backend during the request, so the caller's query deadline applies instead of
-            // `--api-timeout`, up to the limit of the client.
-            guards: std::array::from_fn(|_| guard.with_own_places(IN_FLIGHT).with_timeout(HEAD_OF_ANSWER)),
-            answers: Share::new(),
-            plurals: Share::new(),
+            // Do not apply `--api-timeout`, because an adapter queries its backend during the request and can be slow.
+            // The caller's query deadline applies instead, up to the client's timeout for response headers.
+            guards: std::array::from_fn(|_| guard.with_own_slots(IN_FLIGHT).with_timeout(RESPONSE_HEADER_TIMEOUT)),
+            responses: SingleFlight::new(),
+            plurals: SingleFlight::new(),
         }
     }
 
@@ -97,26 +99,28 @@ impl MetricsApi {
         when: When,
     ) -> (Reading, Option<PodSamples>) {
         let began = Instant::now();
-        let sharing = within(when.interval.mul_f64(SHARED).min(LONGEST_SHARED));
+        let sharing = within(when.interval.mul_f64(SHARED_FRACTION).min(LONGEST_SHARED));
         let response = timeout_at(when.deadline, async {
-            let answer = self.fetch(metric, scope, sharing, when.deadline).await?;
-            let cached_for = SignedDuration::try_from(began.duration_since(answer.received)).unwrap_or_default();
+            let list = self.fetch(metric, scope, sharing, when.deadline).await?;
+            let cached_for = SignedDuration::try_from(began.duration_since(list.received)).unwrap_or_default();
             let has_expired = |age| age > max_sample_age && age - cached_for <= max_sample_age;
-            if !metric.ages(&answer, scope.pods, when.now).into_iter().any(has_expired) {
-                return Ok(answer);
+            if !metric.ages(&list, scope.pods, when.now).into_iter().any(has_expired) {
+                return Ok(list);
             }
-            // A sample became too old in the cache, and the server may have a newer one.
-            let not_before = Some(answer.received);
+            // A sample has exceeded its maximum age while it was cached. Request it again, because the server might
+            // have a newer one.
+            let not_before = Some(list.received);
             self.fetch(metric, scope, Sharing { not_before, ..sharing }, when.deadline)
                 .await
         });
         match response.await.unwrap_or(Err(Failure::of(FailureClass::Timeout))) {
-            Ok(answer) => metric.read(&answer, scope.pods, max_sample_age, when.now),
+            Ok(list) => metric.read(&list, scope.pods, max_sample_age, when.now),
             Err(failure) => (Reading::Failed(failure), None),
         }
     }
 
-    /// Sends the request for a metric, and a second one where the first can fail although the metric exists.
+    /// Requests a metric. If the first request fails, a resource metric is requested again with a label selector, and
+    /// an external metric with the original spelling of its name.
     async fn fetch(&self, metric: &ApiMetric, scope: Scope<'_>, sharing: Sharing, deadline: Instant) -> Response {
         let Scope {
             namespace, selector, ..
@@ -125,7 +129,8 @@ impl MetricsApi {
             ApiMetric::Resource(_) => Box::pin(self.usage(metric, scope, sharing, deadline)).await,
             ApiMetric::Pods(_) => self.find(metric, namespace, selector, sharing).await,
             ApiMetric::Object(..) => self.find(metric, namespace, None, sharing).await,
-            // client-go sends the name in lower case. The name as written is for adapters that know only that spelling.
+            // Send the name in lower case first, as client-go does. After an HTTP 404, retry with the name as the user
+            // wrote it, because some adapters know only that spelling.
             ApiMetric::External(written) => {
                 let lower = written.to_lowercase();
                 let differs = lower.name != written.name;
@@ -139,13 +144,14 @@ impl MetricsApi {
         }
     }
 
-    /// Requests the usage of all pods of the namespace. An adapter that serves this API may fail for a large namespace,
-    /// return an empty list or be slow. Then the target's selector narrows the request.
+    /// Requests the resource usage of all pods in the namespace. For a large namespace, an adapter that serves this API
+    /// might fail, return an empty list or be slow. In those cases, a second request asks only for the pods that match
+    /// the target's selector.
     async fn usage(&self, metric: &ApiMetric, scope: Scope<'_>, sharing: Sharing, deadline: Instant) -> Response {
         let running = || scope.pods.iter().filter(|own| own.pod.phase == PodPhase::Running);
         let is_final = |response: &Response| match response {
-            Ok(answer) => running().next().is_none() || running().any(|own| answer.of(&own.pod.name).is_some()),
-            // These errors do not depend on the selector.
+            Ok(list) => running().next().is_none() || running().any(|own| list.item(&own.pod.name).is_some()),
+            // A request with a selector would fail in the same way, so these errors are not retried.
             Err(failure) => matches!(failure.status, Some(401 | 403 | 404 | 429 | 503)),
         };
         let mut selected = pin!(self.find(metric, scope.namespace, scope.selector, sharing));
@@ -165,13 +171,13 @@ impl MetricsApi {
     async fn find(&self, metric: &ApiMetric, namespace: &str, pods: Option<&str>, sharing: Sharing) -> Response {
         let api = metric.api();
         let versions = || self.get(api, format!("/apis/{api}"), sharing);
-        // Of custom metrics older adapters have only the first version, and some newer ones only the second.
+        // Older adapters serve custom metrics only as v1beta1, and some newer adapters only as v1beta2.
         let version = if api == Api::Custom && versions().await?.serves("v1beta2") {
             "v1beta2"
         } else {
             "v1beta1"
         };
-        // As `k8s.io/metrics/pkg/client` writes them.
+        // The paths and parameters match those of `k8s.io/metrics/pkg/client`.
         let pods = ("labelSelector", pods.unwrap_or_default());
         let rest = match metric {
             ApiMetric::Resource(_) => format!("pods{}", query(&[pods])),
@@ -194,14 +200,14 @@ impl MetricsApi {
         let path = format!("/apis/{api}/{version}/namespaces/{namespace}/{rest}");
         match self.get(api, path, sharing).await {
             Err(failure) if failure.status == Some(404) => versions().await.and(Err(failure::no_such(metric))),
-            answer => answer,
+            response => response,
         }
     }
 
-    /// Sends a request, unless `sharing` accepts an identical one.
+    /// Sends a request, or reuses the response to an identical request that is recent enough for `sharing`.
     async fn get(&self, api: Api, path: String, sharing: Sharing) -> Response {
         let (client, guard) = (self.client.clone(), self.guards[api as usize].clone());
-        let asked = self.answers.ask(
+        let shared = self.responses.ask(
             &path.as_str().into(),
             sharing,
             |_| true,
@@ -211,23 +217,25 @@ impl MetricsApi {
                     request.map_err(|_| Failure::of(FailureClass::BadQuery).because("its selector is too long"))?;
                 sent.now();
                 let text = guard.read("read a metric", client.request_text(request)).await;
-                Answer::parse(&text.map_err(|error| failure::of(api, &error))?).map(Arc::new)
+                MetricList::parse(&text.map_err(|error| failure::from_call_error(api, &error))?).map(Arc::new)
             },
         );
-        asked.answer.await
+        shared.answer.await
     }
 
-    /// An object in a path: `services/web`, `ingresses.networking.k8s.io/web`.
+    /// Returns the URL path segment for the `describedObject` of a metric, such as `services/web` or
+    /// `ingresses.networking.k8s.io/web`.
     async fn object(&self, object: &ObjectReference) -> Result<String, Failure> {
         if is_namespace(object) {
-            // The autoscaler's own, whatever the name says: others may be other people's.
+            // For a metric of a Namespace object, always use the autoscaler's own namespace and ignore the object's
+            // name. Other namespaces might belong to other tenants.
             return Ok("metrics".to_owned());
         }
         let (client, guard) = (self.client.clone(), self.guards[Api::Custom as usize].clone());
         let (group, kind) = (group(object).to_owned(), object.kind.clone());
-        let asked = self.plurals.ask(
+        let shared = self.plurals.ask(
             &format!("{kind}.{group}").into(),
-            within(KINDS),
+            within(PLURAL_CACHE_TTL),
             Result::is_ok,
             |_| async move {
                 let found = match guard.read("discover a kind", discovery::group(&client, &group)).await {
@@ -240,7 +248,7 @@ impl MetricsApi {
                 Ok(format!("{}.{group}", resource.plural).trim_end_matches('.').to_owned())
             },
         );
-        Ok(format!("{}/{}", asked.answer.await?, escaped(&object.name)))
+        Ok(format!("{}/{}", shared.answer.await?, escaped(&object.name)))
     }
 }
 

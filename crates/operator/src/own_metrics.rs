@@ -1,5 +1,5 @@
-//! The operator's own metrics: one struct, registered once. Says nothing of a user's queries, and names objects only in
-//! gauges that vanish with them.
+//! The operator's own Prometheus metrics. They never contain a user's queries. Only gauges have autoscaler names as
+//! labels, and those series are removed with the autoscaler.
 
 mod labels;
 mod objects;
@@ -27,15 +27,15 @@ use self::objects::{Live, Objects};
 use self::process::Process;
 use crate::clock::Clock;
 
-/// Of every name but those that all programs have.
+/// The prefix of all metric names except the standard `process_*` metrics.
 const PREFIX: &str = "metric_autoscaler";
 
-/// Seconds, from a fast answer of a near server to the longest deadline there is.
-const SECONDS: [f64; 12] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
+/// The histogram buckets in seconds, from a fast response of a nearby server to the longest timeout.
+const DURATION_BUCKETS: [f64; 12] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
 type Histograms<Labels> = Family<Labels, Histogram, fn() -> Histogram>;
 
-/// Records what happens. Clones share the numbers.
+/// The handle for recording the operator's metrics. Clones share the same values.
 #[derive(Debug, Clone)]
 pub(crate) struct Metrics {
     evaluations: Family<ByOutcome, Counter>,
@@ -61,7 +61,7 @@ pub(crate) struct Metrics {
 }
 
 impl Metrics {
-    /// The metrics, and the registry that shows them. The skew is read from the clock at each scrape.
+    /// Creates the metrics and the registry that exposes them. The clock skew is read from `clock` at each scrape.
     pub(crate) fn new(clock: &Clock) -> (Self, Registry) {
         let metrics = Self {
             evaluations: by_outcome(EvaluationOutcome::ALL.map(EvaluationOutcome::as_str)),
@@ -89,90 +89,92 @@ impl Metrics {
         (metrics, registry)
     }
 
-    /// One evaluation of one autoscaler has ended, so long after it was due.
+    /// Records a finished evaluation. `lateness` is how long after its scheduled time it started.
     pub(crate) fn evaluated(&self, outcome: EvaluationOutcome, lateness: Duration, took: Duration) {
         count(&self.evaluations, outcome.as_str());
         self.evaluation_lateness.observe(lateness.as_secs_f64());
         self.evaluation_duration.observe(took.as_secs_f64());
     }
 
-    /// What counts the requests to a source.
-    pub(crate) fn of_source(&self, name: &str) -> OfSource {
-        OfSource {
+    /// Returns an observer that records the requests to the named source.
+    pub(crate) fn source_observer(&self, name: &str) -> SourceObserver {
+        SourceObserver {
             name: name.to_owned(),
             metrics: self.clone(),
         }
     }
 
-    /// The file of sources cannot be used, or can again.
-    pub(crate) fn sources_are_outdated(&self, are: bool) {
-        self.sources_outdated.set(are.into());
+    /// Sets the gauge that reports whether an older version of the sources file is in use because the current one is
+    /// invalid.
+    pub(crate) fn set_sources_outdated(&self, is_outdated: bool) {
+        self.sources_outdated.set(is_outdated.into());
     }
 
-    /// A decision was made, whether or not anything is written because of it.
+    /// Counts a decision, whether or not it leads to a write.
     pub(crate) fn decided(&self, decision: &Decision) {
-        self.decisions.get_or_create(&ByDecision::of(decision)).inc();
+        self.decisions.get_or_create(&ByDecision::new(decision)).inc();
     }
 
-    /// A change of size was tried.
+    /// Counts an attempt to change a target's replicas.
     pub(crate) fn scale_write(&self, outcome: ScaleWriteOutcome) {
         count(&self.scale_writes, outcome.as_str());
     }
 
-    /// A status was written, or could not be for an error of this category.
+    /// Counts an attempt to write a status. `failure` is the error category if the attempt failed.
     pub(crate) fn status_written(&self, failure: Option<&'static str>) {
         count(&self.status_writes, failure.unwrap_or("written"));
     }
 
-    /// There was an event to be sent.
+    /// Counts a Kubernetes event by outcome.
     pub(crate) fn event(&self, outcome: EventOutcome) {
         count(&self.events, outcome.as_str());
     }
 
-    /// An operation on a member has ended.
+    /// Counts a finished membership operation.
     pub(crate) fn operation_ended(&self, operation: &Operation, ended: Ended) {
-        self.operations.get_or_create(&ByOperation::of(operation, ended)).inc();
+        self.operations.get_or_create(&ByOperation::new(operation, ended)).inc();
     }
 
-    /// An operation is found stuck that was not before.
+    /// Counts a membership operation that has just become stalled.
     pub(crate) fn operation_stalled(&self) {
         self.operation_stalls.inc();
     }
 
-    /// The replicas were lowered so long after the look began that proved a member gone.
+    /// Records the time from the start of the check that showed that a member has left until the replica count was
+    /// lowered.
     pub(crate) fn proof_to_patch(&self, took: Duration) {
         self.proof_to_patch.observe(took.as_secs_f64());
     }
 
-    /// What one autoscaler shows until the next evaluation, and the operation on a member that it has under way.
+    /// Sets the gauges of one autoscaler after an evaluation, including those of its current membership operation.
     pub(crate) fn show(&self, object: ObjectName, uid: &str, gauges: Gauges, operation: Option<OperationGauge>) {
         self.objects.show(object, uid, gauges, operation);
     }
 
-    /// What a look at the members between two evaluations has changed of it.
-    pub(crate) fn show_look(
+    /// Updates an autoscaler's condition and operation gauges after a membership check between two evaluations.
+    pub(crate) fn show_membership_check(
         &self,
         object: &ObjectName,
         conditions: Vec<ConditionGauge>,
         operation: Option<OperationGauge>,
     ) {
-        self.objects.show_look(object, conditions, operation);
+        self.objects.show_membership_check(object, conditions, operation);
     }
 
-    /// An autoscaler is gone: so are all series that name it, unless another one has taken its name.
+    /// Removes all series of a deleted autoscaler, unless a new autoscaler with another UID has the same name.
     pub(crate) fn forget(&self, object: &ObjectName, uid: &str) {
         self.objects.forget(object, uid);
     }
 
-    /// This replica has begun to lead, or has stopped. One that does not lead shows no autoscalers.
-    pub(crate) fn leads(&self, leads: bool) {
-        self.leader.set(leads.into());
-        if !leads {
+    /// Records whether this replica is the leader. A replica that stops leading drops all per-autoscaler series.
+    pub(crate) fn set_leader(&self, is_leader: bool) {
+        self.leader.set(is_leader.into());
+        if !is_leader {
             self.objects.clear();
         }
     }
 
-    /// A request to the API server got an answer with this status code, or none.
+    /// Records a request to the API server. `code` is `None` if there was no response.
     pub(crate) fn api_request(&self, verb: &'static str, resource: &str, code: Option<u16>, took: Duration) {
         let code = code.map_or_else(|| "none".into(), |code| code.to_string());
         let resource = resource.to_owned();
@@ -184,7 +186,7 @@ impl Metrics {
             .observe(took.as_secs_f64());
     }
 
-    /// How many requests of each priority wait for a place, and for how long the oldest has.
+    /// Records the number of queued API requests per priority, and the wait time of the oldest.
     pub(crate) fn backlog(&self, waiting: impl IntoIterator<Item = (&'static str, usize)>, longest: Duration) {
         for (priority, count) in waiting {
             let gauge = self.api_queue_requests.get_or_create(&[("priority", priority)]);
@@ -226,13 +228,13 @@ impl Metrics {
         );
         registry.register_with_unit(
             "evaluation_lateness",
-            "How late evaluations began",
+            "Delay between the scheduled and the actual start of evaluations",
             Unit::Seconds,
             self.evaluation_lateness.clone(),
         );
         registry.register_with_unit(
             "evaluation_duration",
-            "How long evaluations took",
+            "Duration of evaluations",
             Unit::Seconds,
             self.evaluation_duration.clone(),
         );
@@ -246,17 +248,17 @@ impl Metrics {
     fn register_operations(&self, registry: &mut Registry) {
         registry.register(
             "operations",
-            "Finished operations on members of clusters, by operation, outcome and cause",
+            "Finished membership operations, by operation, outcome and cause",
             self.operations.clone(),
         );
         registry.register(
             "operation_stalls",
-            "How often an operation got stuck in a phase that cannot be taken back",
+            "Number of times that a membership operation stalled in a phase that cannot be aborted",
             self.operation_stalls.clone(),
         );
         registry.register_with_unit(
             "operation_proof_to_patch",
-            "Time from the start of the check that proved a leave until the replicas were lowered",
+            "Time from the start of the membership check that proved a leave until the replicas were lowered",
             Unit::Seconds,
             self.proof_to_patch.clone(),
         );
@@ -270,7 +272,7 @@ impl Metrics {
         );
         registry.register_with_unit(
             "query_duration",
-            "How long requests to Prometheus took",
+            "Duration of requests to Prometheus",
             Unit::Seconds,
             self.query_duration.clone(),
         );
@@ -281,7 +283,7 @@ impl Metrics {
         );
         registry.register(
             "sources_outdated",
-            "1 if the file of sources cannot be used and the last good one stays, otherwise 0",
+            "1 if the sources file is invalid and its last good version is in use, otherwise 0",
             self.sources_outdated.clone(),
         );
     }
@@ -309,52 +311,52 @@ impl Metrics {
         );
         registry.register_with_unit(
             "api_request_duration",
-            "Time until the API server began to answer",
+            "Time from sending a request to the API server until the response headers arrived",
             Unit::Seconds,
             self.api_request_duration.clone(),
         );
         registry.register(
             "api_queue_requests",
-            "Requests that wait for their turn at the API server, by priority",
+            "API server requests waiting in the operator's queue, by priority",
             self.api_queue_requests.clone(),
         );
         registry.register_with_unit(
             "api_queue_wait",
-            "How long the oldest of the waiting requests has waited",
+            "Wait time of the oldest API server request in the operator's queue",
             Unit::Seconds,
             self.api_queue_wait.clone(),
         );
     }
 }
 
-/// Counts the requests to one source.
+/// An observer that records the requests to one Prometheus source.
 #[derive(Debug)]
-pub(crate) struct OfSource {
+pub(crate) struct SourceObserver {
     name: String,
     metrics: Metrics,
 }
 
-impl Observer for OfSource {
+impl Observer for SourceObserver {
     fn finished(&self, kind: RequestKind, outcome: Outcome, took: Duration) {
         let Self { name, metrics } = self;
-        metrics.queries.get_or_create(&ByQuery::of(name, kind, outcome)).inc();
+        metrics.queries.get_or_create(&ByQuery::new(name, kind, outcome)).inc();
         metrics
             .query_duration
-            .get_or_create(&ByKind::of(name, kind))
+            .get_or_create(&ByKind::new(name, kind))
             .observe(took.as_secs_f64());
     }
 
     fn shared(&self, kind: RequestKind) {
         let Self { name, metrics } = self;
-        metrics.queries_shared.get_or_create(&ByKind::of(name, kind)).inc();
+        metrics.queries_shared.get_or_create(&ByKind::new(name, kind)).inc();
     }
 }
 
 fn histogram() -> Histogram {
-    Histogram::new(SECONDS)
+    Histogram::new(DURATION_BUCKETS)
 }
 
-/// Counters that stand at zero from the start: a rate sees their first step.
+/// Creates a counter family whose given series start at zero, so that `rate()` sees their first increment.
 fn from_zero<Labels>(all: impl IntoIterator<Item = Labels>) -> Family<Labels, Counter>
 where
     Labels: Clone + Hash + Eq,

@@ -1,8 +1,9 @@
-//! Profiles: what is built in, and above it the objects of the cluster. Those are watched, each is judged as it comes, and its
-//! status tells the verdict (`answers.rs`). Where the definition is not installed, or the right is missing, only what is built
-//! in is known.
+//! Looks up membership profiles by name. A `MembershipProfile` object overrides a built-in profile of the same name.
+//!
+//! The objects are watched and validated as they arrive, and `status_writer` reports the result in their status. If the
+//! CRD is not installed or the RBAC permission is missing, only the built-in profiles are available.
 
-mod answers;
+mod status_writer;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,72 +17,78 @@ use kube::runtime::watcher;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio_util::sync::CancellationToken;
 
-use self::answers::{Answer, Answers};
+use self::status_writer::{StatusUpdate, StatusWriter};
 use crate::api_server::cache::{Cache, Listing, WatchFailure};
 use crate::api_server::guard::ApiGuard;
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 use crate::clock::Clock;
 
-/// How long a first look waits to learn of the objects.
+/// How long a lookup waits for the watch's initial list of `MembershipProfile` objects.
 const FIRST_LIST: Duration = Duration::from_secs(10);
 
-/// The definition may be installed after us: how often we look.
-const LOOK_AGAIN: Duration = Duration::from_mins(5);
+/// The interval for retrying the watch, because the CRD may be installed after the operator.
+const WATCH_RETRY_INTERVAL: Duration = Duration::from_mins(5);
 
-/// A profile that can be used, with the text that an operation keeps of it (M9).
+/// A valid profile, with the copy of its spec that an operation stores in the status (M9).
 #[derive(Debug)]
 pub(crate) struct CheckedProfile {
-    /// Compiled.
+    /// The compiled profile.
     pub compiled: Compiled,
-    /// Its spec as JSON.
+    /// The profile's spec as JSON.
     pub text: String,
 }
 
 /// Why a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ProfileError {
-    /// There is none of this name.
-    #[error("there is no MembershipProfile {name}, and none of this name is built in{}", .right.as_ref().map_or(String::new(), |right| format!("; {right}")))]
+    /// No profile has this name.
+    #[error(
+        "there is no MembershipProfile {name}, and no built-in profile has this name{}",
+        .permission.as_ref().map_or(String::new(), |permission| format!("; {permission}"))
+    )]
     NotFound {
-        /// Its name.
+        /// The requested name.
         name: String,
-        /// The right that the operator lacks to ask for the object.
-        right: Option<MissingRight>,
+        /// The RBAC permission to list `MembershipProfile` objects, if the operator lacks it.
+        permission: Option<MissingPermission>,
     },
-    /// It is not valid.
+    /// The profile is invalid.
     #[error("MembershipProfile {name} cannot be used: {why}")]
     NotAccepted {
-        /// Its name.
+        /// The profile's name.
         name: String,
-        /// The field, and what is wrong with it.
+        /// The invalid fields and their errors.
         why: String,
     },
-    /// It is not known whether there is an object of this name.
-    #[error("it is not known which MembershipProfiles there are{}", .0.as_ref().map_or(String::new(), |trouble| format!("; {trouble}")))]
+    /// The watch has not listed the `MembershipProfile` objects, so it is unknown whether one has this name.
+    #[error(
+        "the operator has no current list of MembershipProfiles{}",
+        .0.as_ref().map_or(String::new(), |failure| format!("; {failure}"))
+    )]
     Unknown(Option<WatchFailure>),
 }
 
 impl CheckedProfile {
-    /// From a spec.
-    fn of(spec: &MembershipProfileSpec) -> Result<Self, Vec<SpecError>> {
+    /// Compiles a spec, and checks that it fits into an operation's status.
+    fn new(spec: &MembershipProfileSpec) -> Result<Self, Vec<SpecError>> {
         Self::compiled(Compiled::compile(spec)?).map_err(|fault| vec![fault])
     }
 
     fn compiled(compiled: Compiled) -> Result<Self, SpecError> {
         let text = serde_json::to_string(compiled.spec()).map_err(|error| SpecError::new("spec", error.to_string()))?;
         if text.chars().count() > MAX_STORED_PROFILE {
-            let why = format!("it is longer than {MAX_STORED_PROFILE} characters");
+            let why = format!("is longer than {MAX_STORED_PROFILE} characters");
             return Err(SpecError::new("spec", why));
         }
         Ok(Self { compiled, text })
     }
 
-    /// From what an operation keeps.
+    /// Compiles the copy of a profile that an operation has stored.
     pub(crate) fn stored(text: &str) -> Result<Self, ProfileError> {
-        let name = "of the operation under way";
+        let name = "of the operation in progress";
         let spec = serde_json::from_str(text).map_err(|error| not_accepted(name, &error.to_string()))?;
-        Self::of(&spec).map_err(|faults| not_accepted(name, &all(&faults)))
+        Self::new(&spec).map_err(|faults| not_accepted(name, &all(&faults)))
     }
 }
 
@@ -95,40 +102,43 @@ fn all(faults: &[SpecError]) -> String {
     faults.join("; ")
 }
 
-/// What became of an object.
-type Judged = Arc<Result<Arc<CheckedProfile>, Vec<SpecError>>>;
+/// The result of validating a `MembershipProfile` object.
+type Validated = Arc<Result<Arc<CheckedProfile>, Vec<SpecError>>>;
 
-/// See the module.
+/// The available profiles: the watched `MembershipProfile` objects and the built-in profiles.
 #[derive(Debug, Clone)]
 pub(crate) struct Profiles {
-    /// None for an operator that has rights in one namespace only: objects are in none.
-    objects: Option<Arc<Cache<Judged>>>,
+    /// The watched `MembershipProfile` objects. `None` if the operator is limited to one namespace, because they are
+    /// cluster-scoped.
+    objects: Option<Arc<Cache<Validated>>>,
 }
 
 impl Profiles {
-    /// Nothing but what is built in.
+    /// Returns a set with only the built-in profiles.
     pub(crate) fn only_built_in() -> Self {
         Self { objects: None }
     }
 
-    /// For tests: this one besides what is built in.
+    /// Returns the built-in profiles plus this one, for tests.
     #[cfg(test)]
     pub(crate) fn with(name: &str, spec: &MembershipProfileSpec) -> Self {
         let objects = Cache::new(|_| None);
-        objects.put("", name, Arc::new(CheckedProfile::of(spec).map(Arc::new)));
+        objects.put("", name, Arc::new(CheckedProfile::new(spec).map(Arc::new)));
         objects.complete();
         let objects = Some(Arc::new(objects));
         Self { objects }
     }
 
-    /// Watches the objects and answers them, until `stop`.
+    /// Starts tasks that watch `MembershipProfile` objects and write their status, until `stop` is cancelled.
     pub(crate) fn watch(client: &Client, guard: &ApiGuard, clock: &Clock, stop: &CancellationToken) -> Self {
-        let (said, verdicts) = tokio::sync::mpsc::unbounded_channel();
-        let judging = clock.clone();
-        let objects = Arc::new(Cache::new(move |object| Some(judge(object, &judging, &said))));
+        let (sender, updates) = tokio::sync::mpsc::unbounded_channel();
+        let clock_of_watch = clock.clone();
+        let objects = Arc::new(Cache::new(move |object| {
+            Some(validate(object, &clock_of_watch, &sender))
+        }));
         let resource = ApiResource::erase::<MembershipProfile>(&());
         let api = dynamic(client, &resource, None);
-        let answers = Answers::new(api.clone(), guard.clone(), verdicts);
+        let writer = StatusWriter::new(api.clone(), guard.clone(), updates);
         let (watched, stopped) = (objects.clone(), stop.clone());
         tokio::spawn(async move {
             let follow = async {
@@ -136,18 +146,18 @@ impl Profiles {
                     let config = watcher::Config::default();
                     watched.follow_while_served(&resource, api.clone(), config).await;
                     watched.clear();
-                    tokio::time::sleep(LOOK_AGAIN).await;
+                    tokio::time::sleep(WATCH_RETRY_INTERVAL).await;
                 }
             };
             stopped.run_until_cancelled(follow).await;
         });
         let stopped = stop.clone();
-        tokio::spawn(async move { stopped.run_until_cancelled(answers.send()).await });
+        tokio::spawn(async move { stopped.run_until_cancelled(writer.send()).await });
         Self { objects: Some(objects) }
     }
 
-    /// Returns whether the profile of this name is known to differ from the one with this digest (M9). While the objects
-    /// cannot be listed, a missing object or a built-in profile of the same name proves nothing.
+    /// Returns whether the profile `name` is known to have a digest other than `digest` (M9). Returns `false` while
+    /// `MembershipProfile` objects cannot be listed, because an unchanged object with that name may still exist.
     pub(crate) async fn has_changed(&self, name: &str, digest: &str) -> bool {
         let present = self.get(name).await;
         if self
@@ -164,43 +174,45 @@ impl Profiles {
         }
     }
 
-    /// The profile of this name: the object, else what is built in.
+    /// Returns the `MembershipProfile` with this name or, if there is none, the built-in profile.
     pub(crate) async fn get(&self, name: &str) -> Result<Arc<CheckedProfile>, ProfileError> {
-        let mut right = None;
+        let mut permission = None;
         if let Some(objects) = &self.objects {
             match objects.settled(FIRST_LIST).await {
                 Listing::Done => {}
-                Listing::Pending(trouble) => return Err(ProfileError::Unknown(trouble)),
-                Listing::Stale(trouble) => return Err(ProfileError::Unknown(Some(trouble))),
+                Listing::Pending(failure) => return Err(ProfileError::Unknown(failure)),
+                Listing::Stale(failure) => return Err(ProfileError::Unknown(Some(failure))),
                 Listing::Forbidden => {
-                    right = Some(MissingRight::to_read(&ApiResource::erase::<MembershipProfile>(&())));
+                    permission = Some(MissingPermission::to_read(
+                        &ApiResource::erase::<MembershipProfile>(&()),
+                    ));
                 }
             }
-            if let Some(judged) = objects.get("", name) {
-                return (*judged).clone().map_err(|faults| not_accepted(name, &all(&faults)));
+            if let Some(validated) = objects.get("", name) {
+                return (*validated).clone().map_err(|faults| not_accepted(name, &all(&faults)));
             }
         }
         let Some(compiled) = built_in(name) else {
             let name = name.to_owned();
-            return Err(ProfileError::NotFound { name, right });
+            return Err(ProfileError::NotFound { name, permission });
         };
         let known = CheckedProfile::compiled(compiled).map_err(|fault| not_accepted(name, &fault.to_string()))?;
         Ok(Arc::new(known))
     }
 }
 
-/// Whether an object can be used; if its status does not say so yet, it will.
-fn judge(object: &DynamicObject, clock: &Clock, said: &UnboundedSender<Answer>) -> Judged {
+/// Validates a `MembershipProfile`, and queues a status update if its status does not show the result yet.
+fn validate(object: &DynamicObject, clock: &Clock, sender: &UnboundedSender<StatusUpdate>) -> Validated {
     let spec = object.data.get("spec").cloned().unwrap_or_default();
-    let judged = serde_json::from_value(spec)
+    let validated = serde_json::from_value(spec)
         .map_err(|error| vec![SpecError::new("spec", error.to_string())])
-        .and_then(|spec| CheckedProfile::of(&spec));
-    let faults = judged.as_ref().err().map_or(&[][..], Vec::as_slice);
-    if let Some(answer) = Answer::to(object, faults, clock.now()) {
-        // Whoever answers ends with the term.
-        let _ = said.send(answer);
+        .and_then(|spec| CheckedProfile::new(&spec));
+    let faults = validated.as_ref().err().map_or(&[][..], Vec::as_slice);
+    if let Some(update) = StatusUpdate::new(object, faults, clock.now()) {
+        // Sending fails only if the status writer has stopped, at the end of the leader's term.
+        let _ = sender.send(update);
     }
-    Arc::new(judged.map(Arc::new))
+    Arc::new(validated.map(Arc::new))
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! One turn of one autoscaler. The only place where evaluating and looking after members meet.
+//! Runs an autoscaler's next piece of work: an evaluation, or a check of its cluster's members. This is the only module
+//! that connects the two.
 
 use std::pin::pin;
 
@@ -19,43 +20,43 @@ use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::read_metrics;
 use crate::membership;
 use crate::own_metrics::EvaluationOutcome;
-use crate::report::{report, report_look};
+use crate::report::{report, report_membership_check};
 use crate::throttle::Permit;
 
-/// How often one evaluation may start over because the target changed under it.
+/// The maximum number of attempts of one evaluation. It restarts if the target changes before the write.
 const ATTEMPTS: usize = 3;
 
-/// What it is time for.
+/// The kind of work that is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Turn {
     /// An evaluation.
     Evaluate,
-    /// A look at the members of the target, between two evaluations.
-    Look,
+    /// A membership check between two evaluations.
+    CheckMembers,
 }
 
-/// Evaluates, or looks. Boxed by the worker.
+/// Runs an evaluation or a membership check. The worker boxes this future.
 pub(crate) async fn take_turn(
     context: &Context,
     autoscaler: &mut Autoscaler,
     turn: Turn,
     stop: &CancellationToken,
 ) -> EvaluationOutcome {
-    let of_members = autoscaler
+    let for_members = autoscaler
         .has_members()
-        .then(|| context.through(context.guard.of_members()));
-    let context = of_members.as_deref().unwrap_or(context);
+        .then(|| context.through(context.guard.for_members()));
+    let context = for_members.as_deref().unwrap_or(context);
     match turn {
         Turn::Evaluate => reconcile(context, autoscaler, stop).await,
-        Turn::Look => {
-            Box::pin(look_between(context, autoscaler)).await;
+        Turn::CheckMembers => {
+            Box::pin(run_membership_check(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
         }
     }
 }
 
-/// Evaluates once. When the term ends before anything is written, the evaluation is abandoned; what has begun to be
-/// written is finished and reported.
+/// Runs one evaluation, carries out its decision and reports it. If leadership ends before a write begins, the
+/// evaluation is abandoned. A write that has begun is finished and reported.
 async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &CancellationToken) -> EvaluationOutcome {
     autoscaler.memory.confirmed = None;
     for attempt in 1..=ATTEMPTS {
@@ -66,7 +67,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
             return EvaluationOutcome::Abandoned;
         };
         autoscaler
-            .ticket
+            .queue_entry
             .allow_until(context.clock.boot().plus(autoscaler.interval() / 5));
         let acted = act(context, autoscaler, plan).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
@@ -77,10 +78,11 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         Box::pin(reconcile_members(context, autoscaler)).await;
         return report(context, autoscaler, acted).await;
     }
-    unreachable!("the last attempt is reported whatever came of it")
+    unreachable!("the last attempt always returns")
 }
 
-/// Waits until the evaluation may begin. A cluster does not: its members are looked after meanwhile (M2).
+/// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs
+/// none, because its membership checks must not be delayed (M2).
 async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
     if autoscaler.has_members() {
         return Permit::default();
@@ -89,16 +91,17 @@ async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
     let source = autoscaler.spec.as_ref().ok().and_then(|spec| spec.sources().next());
     let permit = context.throttle.permit(source.unwrap_or_default()).await;
     let wait = context.clock.boot().since(began);
-    autoscaler.ticket.add_wait(wait);
-    autoscaler.ticket.throttled += wait;
+    autoscaler.queue_entry.add_wait(wait);
+    autoscaler.queue_entry.throttled += wait;
     permit
 }
 
-/// Observe, read, decide; and if the size is to change, probe and decide again. None if the term ends first.
+/// Reads the target and the metrics, and decides. If the replicas would change, probes the data and decides again.
+/// Returns `None` if leadership ends first.
 async fn evaluate(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    is_anew: bool,
+    is_retry: bool,
     stop: &CancellationToken,
 ) -> Option<Plan> {
     let now = autoscaler.now(&context.clock);
@@ -109,7 +112,7 @@ async fn evaluate(
         spec: &autoscaler.spec,
         outdated_crd: autoscaler.status.outdated_crd.as_deref(),
         has_members: autoscaler.has_members(),
-        is_anew,
+        is_retry,
         now,
     };
     let observed = Box::pin(observe(input, &mut autoscaler.memory, &mut autoscaler.pods));
@@ -134,24 +137,25 @@ async fn evaluate(
     }
 
     let has_goal = autoscaler.membership.goal().is_some();
-    let mut decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
+    let mut decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
     if decided.needs_probe() {
         let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
         let seen = decided.probed(probed).resized(resized);
-        decided = Decided::of(seen, &autoscaler.memory.history, has_goal);
+        decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
     }
     Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
 }
 
-/// Waits for an answer about the load, and looks after the members all the while: a source that hangs must not keep a member that has
-/// left from being removed (M2, M19). Also returns the new size and the time, if that has changed the size.
+/// Awaits a metric query, and keeps running membership checks meanwhile. Otherwise a hanging source could delay the
+/// removal of a member that has left (M2, M19). If a check scaled the target, also returns the new replica count and
+/// the current time.
 ///
-/// None if the term ends first. A look that has begun may be writing, and is not broken off for that (M15).
+/// Returns `None` if leadership ends first. A check that has begun is never cancelled, because it may be writing (M15).
 pub(crate) async fn poll_members_while<T>(
     context: &Context,
     autoscaler: &mut Autoscaler,
     stop: &CancellationToken,
-    answer: impl Future<Output = T>,
+    response: impl Future<Output = T>,
 ) -> Option<(T, Option<(Replicas, Timestamp)>)> {
     membership::resume(
         context,
@@ -160,44 +164,49 @@ pub(crate) async fn poll_members_while<T>(
         &mut autoscaler.membership,
     );
     let before = autoscaler.memory.history.last_replicas;
-    let mut answer = pin!(stop.run_until_cancelled(answer));
-    let answer = loop {
+    let mut response = pin!(stop.run_until_cancelled(response));
+    let response = loop {
         let Some(due) = autoscaler.membership.due().filter(|_| autoscaler.membership.is_busy()) else {
-            break answer.await;
+            break response.await;
         };
         tokio::select! {
             biased;
-            answer = &mut answer => break answer,
+            response = &mut response => break response,
             () = context.clock.sleep_until(due) => {}
         }
-        if let Either::Right((answer, look)) = select(Box::pin(look_between(context, autoscaler)), &mut answer).await {
-            look.await;
-            break answer;
+        if let Either::Right((response, check)) =
+            select(Box::pin(run_membership_check(context, autoscaler)), &mut response).await
+        {
+            check.await;
+            break response;
         }
     };
-    let answer = answer.filter(|_| !stop.is_cancelled())?;
+    let response = response.filter(|_| !stop.is_cancelled())?;
     let resized = autoscaler
         .memory
         .history
         .last_replicas
-        .filter(|size| Some(*size) != before);
-    Some((answer, resized.map(|size| (size, autoscaler.now(&context.clock)))))
+        .filter(|replicas| Some(*replicas) != before);
+    Some((
+        response,
+        resized.map(|replicas| (replicas, autoscaler.now(&context.clock))),
+    ))
 }
 
-/// Between two evaluations, or while one waits: a look at the members, and the report of it.
-pub(crate) async fn look_between(context: &Context, autoscaler: &mut Autoscaler) {
+/// Runs and reports a membership check, between two evaluations or while a query is pending.
+pub(crate) async fn run_membership_check(context: &Context, autoscaler: &mut Autoscaler) {
     reconcile_members(context, autoscaler).await;
-    report_look(context, autoscaler).await;
+    report_membership_check(context, autoscaler).await;
 }
 
 async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
     let mut parts = autoscaler.membership_parts(&context.clock);
     Box::pin(membership::reconcile_members(context, &mut parts)).await;
     let outcome = parts.outcome;
-    autoscaler.note_look(outcome);
+    autoscaler.apply_check_outcome(outcome);
 }
 
-/// What an evaluation asks of the members: all that they learn of it.
+/// Converts the result of an evaluation to an `Intent`. The membership code learns nothing else about the evaluation.
 fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
     match acted {
         Acted::Decided { decided, .. } if decided.seen.mode != EffectiveMode::Active => {

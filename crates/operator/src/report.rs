@@ -1,4 +1,4 @@
-//! What was done becomes status, events, metrics and one line of log.
+//! Reports the result of an evaluation in the status, events, the operator's metrics and the log.
 
 pub(crate) mod delivery;
 mod grace;
@@ -23,12 +23,13 @@ use crate::context::Context;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use status::ConditionChange;
 
-/// Reports. Thousands may wait for the API server at once, so what was done is dropped before.
+/// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
+/// memory, because thousands of autoscalers may wait for the API server at once.
 pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
     let (outcome, now) = (outcome(&acted), acted.at());
     if grace::withhold(autoscaler, &acted) {
         gauge(context, autoscaler, &acted, &autoscaler.status.newest().conditions);
-        note_look(context, autoscaler);
+        note_membership_check(context, autoscaler);
     } else {
         note_evaluation(context, autoscaler, &acted);
     }
@@ -37,30 +38,30 @@ pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted
     outcome
 }
 
-/// Reports a look at the members between two evaluations.
-pub(crate) async fn report_look(context: &Context, autoscaler: &mut Autoscaler) {
-    let now = note_look(context, autoscaler);
+/// Reports a membership check that ran between two evaluations.
+pub(crate) async fn report_membership_check(context: &Context, autoscaler: &mut Autoscaler) {
+    let now = note_membership_check(context, autoscaler);
     deliver(context, autoscaler, now).await;
 }
 
-/// Log and metrics; and status and events, which are still to be delivered.
+/// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
     let next = status::after(autoscaler, acted, acted.at());
-    let changes = news(&mut autoscaler.status, &next);
+    let changes = unreported_changes(&mut autoscaler.status, &next);
     log(autoscaler, acted, &changes);
     gauge(context, autoscaler, acted, &next.conditions);
     note_events(context, autoscaler, acted, &changes);
     keep_status(&mut autoscaler.status, next, acted.at());
 }
 
-/// The same of a look. Returns its time.
-fn note_look(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
+/// Logs a membership check, updates the operator's metrics, and queues the status and events. Returns the current time.
+fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
     let now = autoscaler.now(&context.clock);
-    let next = status::after_look(autoscaler, now);
-    let changes = news(&mut autoscaler.status, &next);
+    let next = status::after_membership_check(autoscaler, now);
+    let changes = unreported_changes(&mut autoscaler.status, &next);
     log_changes(&autoscaler.snapshot, &autoscaler.membership, &changes);
     let conditions = next.conditions.iter().map(condition).collect();
-    context.metrics.show_look(
+    context.metrics.show_membership_check(
         &name(&autoscaler.snapshot),
         conditions,
         operation(&autoscaler.membership),
@@ -71,8 +72,9 @@ fn note_look(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
     now
 }
 
-/// What is to be told in log and events: each change once, whether or not the status can be written.
-fn news(stored: &mut StoredStatus, next: &MetricAutoscalerStatus) -> Vec<ConditionChange> {
+/// Returns the condition changes that have not been logged or sent as events yet, and marks them as reported. Each
+/// change is reported once, even if the status write fails.
+fn unreported_changes(stored: &mut StoredStatus, next: &MetricAutoscalerStatus) -> Vec<ConditionChange> {
     let changes = ConditionChange::between(stored.reported(), &next.conditions);
     stored.report(&next.conditions);
     changes
@@ -88,7 +90,7 @@ fn outcome(acted: &Acted) -> EvaluationOutcome {
     }
 }
 
-/// Why the size is what was written, or was to be.
+/// Explains the change to `to` replicas, for the log and the event.
 fn why(acted: &Acted, to: Replicas) -> String {
     match acted {
         Acted::Decided { decided, .. } => explain::why(&decided.decision, to),
@@ -99,11 +101,11 @@ fn why(acted: &Acted, to: Replicas) -> String {
     }
 }
 
-/// One line for every act and every change of a condition; nothing at rest.
+/// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
-        tracing::info!(%namespace, %name, %from, %to, %why, "scaled, although no answer had come");
+        tracing::info!(%namespace, %name, %from, %to, %why, "scaled, although the API server had not responded to the write");
     }
     match (acted.effect(), acted.decided()) {
         (Effect::Held, Some(decided)) => {
@@ -125,9 +127,10 @@ fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[Con
     }
     for change in changes {
         let (condition, reason, detail) = (change.condition.as_str(), &change.reason, &change.message);
-        match (change.good, change.is_news) {
+        match (change.good, change.causes_event) {
             (true, _) => tracing::info!(%namespace, %name, condition, %reason, "condition changed"),
-            // A limit that comes and goes with the load, a member that is on its way: no trouble.
+            // Log at info level, because this is not a problem. Examples are a limit that varies with the load, and a
+            // member that is joining.
             (false, false) => tracing::info!(%namespace, %name, condition, %reason, %detail, "condition changed"),
             (false, true) => tracing::warn!(%namespace, %name, condition, %reason, %detail, "condition changed"),
         }
@@ -176,15 +179,15 @@ fn reading(step: &MetricStep) -> ReadingGauges {
     }
 }
 
-fn condition(of: &Condition) -> ConditionGauge {
+fn condition(condition: &Condition) -> ConditionGauge {
     ConditionGauge {
-        condition: of.type_.clone(),
-        status: of.status.clone(),
-        reason: of.reason.clone(),
+        condition: condition.type_.clone(),
+        status: condition.status.clone(),
+        reason: condition.reason.clone(),
     }
 }
 
-/// Events for a change of size, and for conditions that people wait for.
+/// Queues the events of an evaluation: replica changes, important condition changes and membership events.
 fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let mut events = events(&mut autoscaler.membership, changes);
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
@@ -197,7 +200,8 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     keep_events(context, autoscaler, events, acted.at());
 }
 
-/// Returns the warning that goes with a scale to zero on a query that may be wrong (R25).
+/// Returns a warning event if the target was scaled to zero although its query has had no series for hours. Such a
+/// query may be wrong, and would then never wake the target (R25).
 fn never_seen(acted: &Acted) -> Option<EventNote> {
     let decision = acted.decided().map(|decided| &decided.decision);
     let mut findings = decision
@@ -210,13 +214,14 @@ fn never_seen(acted: &Acted) -> Option<EventNote> {
     Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
 }
 
-/// Conditions that people wait for, and what happened to members, each once.
+/// Returns the pending membership events and removes them from `membership`. Adds an event for each important condition
+/// change.
 fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<EventNote> {
-    let news = changes.iter().filter(|change| change.is_news);
+    let important = changes.iter().filter(|change| change.causes_event);
     let of_conditions =
-        news.map(|change| EventNote::condition(change.good, change.reason.clone(), change.message.clone()));
-    let of_members = membership.take_events();
-    of_members.into_iter().chain(of_conditions).collect()
+        important.map(|change| EventNote::condition(change.good, change.reason.clone(), change.message.clone()));
+    let for_members = membership.take_events();
+    for_members.into_iter().chain(of_conditions).collect()
 }
 
 #[cfg(test)]
@@ -231,7 +236,7 @@ mod tests {
     use crate::own_metrics::Metrics;
 
     #[tokio::test(start_paused = true)]
-    async fn a_look_between_two_evaluations_shows_the_conditions_that_it_writes() {
+    async fn membership_check_exports_its_conditions_as_metrics() {
         let server = ScriptedServer::default();
         let context = server.context();
         let (metrics, registry) = Metrics::new(&context.clock);
@@ -246,12 +251,12 @@ mod tests {
             condition: ConditionType::AbleToScale,
             status: Status::True,
             reason: reason::READY_FOR_NEW_SCALE,
-            message: "it is".to_owned(),
+            message: "any message".to_owned(),
             observed_generation: None,
         };
         let now = autoscaler.now(&context.clock);
         set_condition(&mut autoscaler.status.accepted.conditions, verdict, now);
-        report_look(&context, &mut autoscaler).await;
+        report_membership_check(&context, &mut autoscaler).await;
         let mut shown = String::new();
         encode(&mut shown, &registry).unwrap();
         let series = r#"metric_autoscaler_condition{namespace="default",name="web",type="AbleToScale",status="True""#;

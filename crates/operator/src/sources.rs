@@ -1,4 +1,5 @@
-//! The sources of queries, and which namespace may ask which (R27). A query never goes to another source than the one it names.
+//! The Prometheus servers (sources) that autoscalers can query, and the namespaces that may use each (R27). A query is
+//! sent only to the source that it names; there is no fallback to another source.
 
 mod chosen;
 mod file;
@@ -16,66 +17,67 @@ use tokio::task::spawn_blocking;
 
 use crate::args::Args;
 use crate::own_metrics::Metrics;
-pub(crate) use chosen::Chosen;
+pub(crate) use chosen::ResolvedSources;
 use file::{Entry, Namespaces};
 
-/// The source of the flags, and of every query that names none.
+/// The name of the source that the `--prometheus-*` flags define. Queries use it unless they name another source.
 pub(crate) const DEFAULT: &str = "default";
 
-/// How often the file is read.
-const POLL: Duration = Duration::from_secs(1);
+/// The interval at which the sources file is checked for changes.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Why the sources cannot be set up.
+/// An error in the configuration of the sources.
 #[derive(Debug, thiserror::Error)]
 pub enum SourcesError {
-    /// `--prometheus-url` and its like.
+    /// One of the `--prometheus-*` flags is invalid.
     #[error(transparent)]
     Flags(#[from] SourceError),
-    /// `--sources`.
+    /// The file given with `--sources` cannot be read or is invalid.
     #[error("failed to use {}: {why}", path.display())]
     File {
-        /// The flag.
+        /// The path of the file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The description of the problem.
         why: String,
     },
 }
 
-/// See the module.
+/// The configured Prometheus sources, kept in sync with the sources file.
 #[derive(Debug)]
 pub(crate) struct Sources {
     args: Arc<Args>,
     metrics: Metrics,
-    /// None if no URL is given.
-    of_flags: Option<Arc<Prometheus>>,
+    /// The client of the default source, or `None` if `--prometheus-url` is not set.
+    default_source: Option<Arc<Prometheus>>,
     list: RwLock<List>,
 }
 
-/// The sources at one moment.
+/// A snapshot of the configured sources.
 #[derive(Debug, Clone, Default)]
 struct List {
     sources: Arc<BTreeMap<String, Source>>,
-    /// The file has changed since, into something that cannot be used.
+    /// Whether the sources file has become invalid. If so, `sources` comes from the file's last valid version.
     is_outdated: bool,
 }
 
 #[derive(Debug)]
 struct Source {
     entry: Entry,
-    /// Or why there is none, in words for whoever may use the source.
+    /// The client, or the reason why it could not be created. The reason is safe to show in the namespaces that may use
+    /// the source.
     client: Result<Arc<Prometheus>, String>,
 }
 
 impl Sources {
-    /// Those of the flags and of the file as it is now. Nothing is sent.
+    /// Loads the sources from the flags and the sources file. Sends no requests.
     pub(crate) fn open(args: Arc<Args>, metrics: Metrics) -> Result<Self, SourcesError> {
-        let of_flags = flags::config(&args)
+        let default_source = flags::config(&args)
             .map(|config| connect(DEFAULT, config, &metrics))
             .transpose()?;
         let sources = Self {
             args,
             metrics,
-            of_flags,
+            default_source,
             list: RwLock::default(),
         };
         if let Some(path) = sources.args.sources.clone() {
@@ -92,26 +94,27 @@ impl Sources {
         Ok(sources)
     }
 
-    /// The client by which a namespace asks a source.
+    /// Returns the client of the named source, or a failure if `namespace` cannot use that source.
     pub(crate) fn client(&self, name: &str, namespace: &str) -> Result<Arc<Prometheus>, Failure> {
         self.list().client(name, namespace)
     }
 
-    /// Takes up each change of the file, and credentials that were missing.
+    /// Reloads the sources when the file changes, and retries sources whose credentials were missing. Never returns.
     pub(crate) async fn follow(self: Arc<Self>) -> Infallible {
         let Some(path) = self.args.sources.clone() else {
             return std::future::pending().await;
         };
         let (mut last_read, mut last_tried) = (None, None);
         loop {
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let (sources, path) = (Arc::clone(&self), path.clone());
             let Ok(text) = spawn_blocking(move || file::read(&path)).await else {
                 continue;
             };
-            // Only what is read twice counts: half of a file may be valid, and lack the header that confines a tenant.
-            let is_whole = last_read.replace(text.clone()).as_ref() == Some(&text);
-            if is_whole && (last_tried != last_read || self.list().awaits_credentials()) {
+            // Load the file only after two identical reads, so that it is never loaded half-written. A half-written
+            // file could be valid, but lack the HTTP header that restricts a tenant to its own data.
+            let is_stable = last_read.replace(text.clone()).as_ref() == Some(&text);
+            if is_stable && (last_tried != last_read || self.list().awaits_credentials()) {
                 last_tried.clone_from(&last_read);
                 let _ = spawn_blocking(move || sources.reload(text)).await;
             }
@@ -120,12 +123,13 @@ impl Sources {
 
     fn reload(&self, text: Result<String, String>) {
         if let Err(error) = text.and_then(|text| self.load(&text)) {
-            tracing::error!(error, "the file of sources cannot be used; the last good one stays");
+            tracing::error!(error, "the sources file is invalid; keeping its last good version");
             self.replace(self.list().sources, true);
         }
     }
 
-    /// All of a text, or nothing of it. A source that is as it was keeps its client, with what that knows of it (R4).
+    /// Replaces all sources with those in `text`. Changes nothing if `text` is invalid. An unchanged source keeps its
+    /// client, so that the client's cached knowledge of that server is not lost (R4).
     fn load(&self, text: &str) -> Result<(), String> {
         let before = self.list();
         let mut sources = BTreeMap::new();
@@ -139,7 +143,7 @@ impl Sources {
                 (Some(_), Some(Ok(client))) => Ok(Arc::clone(client)),
                 (Some(config), _) => match connect(&name, config.clone(), &self.metrics) {
                     Ok(client) => Ok(client),
-                    // The Secret of one team is missing or wrong: that stops no other.
+                    // A missing or invalid Secret of one team must not affect the other sources.
                     Err(error @ (SourceError::Read { .. } | SourceError::Content { .. } | SourceError::Client(_))) => {
                         Err(format!(
                             "source {name} lacks its credentials: {:#}",
@@ -152,9 +156,9 @@ impl Sources {
             sources.insert(name, Source { entry, client });
         }
         if before.is_outdated || sources != *before.sources {
-            tracing::info!(sources = ?sources.keys(), "the file of sources is read");
+            tracing::info!(sources = ?sources.keys(), "loaded the sources file");
             for error in sources.values().filter_map(|source| source.client.as_ref().err()) {
-                tracing::warn!(error, "a source cannot be asked");
+                tracing::warn!(error, "a source is unusable");
             }
         }
         self.replace(Arc::new(sources), false);
@@ -163,7 +167,7 @@ impl Sources {
 
     fn default_client(&self) -> Result<Arc<Prometheus>, String> {
         let missing = "no source is configured: set prometheus.url in the chart, or PROMETHEUS_URL of the operator";
-        self.of_flags.clone().ok_or_else(|| missing.to_owned())
+        self.default_source.clone().ok_or_else(|| missing.to_owned())
     }
 
     fn list(&self) -> List {
@@ -172,12 +176,12 @@ impl Sources {
 
     fn replace(&self, sources: Arc<BTreeMap<String, Source>>, is_outdated: bool) {
         *self.list.write().unwrap_or_else(PoisonError::into_inner) = List { sources, is_outdated };
-        self.metrics.sources_are_outdated(is_outdated);
+        self.metrics.set_sources_outdated(is_outdated);
     }
 }
 
 impl List {
-    /// A source, if the namespace may use it.
+    /// Returns the named source, if the namespace may use it.
     fn source(&self, name: &str, namespace: &str) -> Option<&Source> {
         self.sources
             .get(name)
@@ -188,21 +192,22 @@ impl List {
         let why = match self.source(name, namespace).map(|source| &source.client) {
             Some(Ok(client)) => return Ok(client.for_namespace(namespace)),
             Some(Err(why)) => why.clone(),
-            None => self.refusal(name, namespace),
+            None => self.denial_message(name, namespace),
         };
         Err(Failure::of(FailureClass::SourceNotConfigured).because(why))
     }
 
-    /// The same words whether the source is another's or nobody's: a tenant learns only of its own.
-    fn refusal(&self, name: &str, namespace: &str) -> String {
-        const SHOWN: usize = 5;
+    /// Returns the message for a source that the namespace cannot use. It is the same whether the source is restricted
+    /// or does not exist, so that a tenant cannot discover other tenants' sources.
+    fn denial_message(&self, name: &str, namespace: &str) -> String {
+        const MAX_SUGGESTIONS: usize = 5;
         let is_usable = |name: &&str| self.source(name, namespace).is_some_and(|source| source.client.is_ok());
         let usable: Vec<&str> = self
             .sources
             .keys()
             .map(String::as_str)
             .filter(is_usable)
-            .take(SHOWN)
+            .take(MAX_SUGGESTIONS)
             .collect();
         let instead = if usable.is_empty() {
             String::new()
@@ -227,7 +232,7 @@ impl PartialEq for Source {
 }
 
 fn connect(name: &str, config: SourceConfig, metrics: &Metrics) -> Result<Arc<Prometheus>, SourceError> {
-    Prometheus::observed(config, Arc::new(metrics.of_source(name))).map(Arc::new)
+    Prometheus::observed(config, Arc::new(metrics.source_observer(name))).map(Arc::new)
 }
 
 #[cfg(test)]

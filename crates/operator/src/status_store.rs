@@ -1,7 +1,9 @@
-//! The status on its way to the API server: applied whole, with the version that it belongs to (R21).
+//! Writes an autoscaler's status with server-side apply. Each write contains the whole status, with the
+//! `resourceVersion` that it is based on as a precondition (R21).
 //!
-//! One that arrives late, when the next term has taken up the one before it, is refused for its version or overwritten by that
-//! term. A third term that begins before that goes on from it, as after any interruption.
+//! A delayed status write from an earlier leader can arrive after the next leader has loaded the status. The API server
+//! then rejects it because of its `resourceVersion`, or the new leader overwrites it. If a third leader starts before
+//! the overwrite, that leader resumes from the delayed status, as it would after any other interruption.
 
 use std::time::Duration;
 
@@ -14,10 +16,11 @@ use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{FIELD_MANAGER, resources};
 use crate::autoscaler::outdated_crd::OutdatedCrd;
-use crate::autoscaler::status::{Setback, StatusWrite, StoredStatus};
+use crate::autoscaler::status::{StatusWrite, StoredStatus, WriteFailure};
 use crate::context::Context;
 
-/// Stores what is intended before it is done to a member, or to the last replica. Unless it is accepted, nothing may be done (M15).
+/// Stores a status that records an action that the caller is about to take: a request to a member, or a scale-down to
+/// zero. The caller must not act unless the write is accepted (M15).
 pub(crate) async fn store(
     context: &Context,
     snapshot: &Snapshot,
@@ -30,9 +33,10 @@ pub(crate) async fn store(
     send(context, snapshot, stored, next).await
 }
 
-/// The same, unless somebody has asked for something else meanwhile, which a watch may not have told yet: a person whose abort or pause
-/// was accepted is not overridden (M9, M14a).
-pub(crate) async fn store_as_asked(
+/// Stores the status like [`store`], unless the user has changed the autoscaler's spec or annotations. It reads the
+/// autoscaler from the API server first, because the watch can lag behind. This ensures that the operator does not
+/// override an abort or pause that the API server has already accepted (M9, M14a).
+pub(crate) async fn store_unless_edited(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
@@ -41,45 +45,46 @@ pub(crate) async fn store_as_asked(
     if !stored.may_store(context.clock.boot()) {
         return StatusWrite::NotAccepted;
     }
-    match take_version(context, snapshot, stored).await {
-        Ok(present) if present.asks_as(snapshot) => {
-            let answer = apply(context, snapshot, stored, next).await;
-            conclude(context, snapshot, stored, next, answer).await
+    match refresh_version(context, snapshot, stored).await {
+        Ok(present) if present.has_same_requests(snapshot) => {
+            let result = apply(context, snapshot, stored, next).await;
+            record_result(context, snapshot, stored, next, result).await
         }
         Ok(_) => StatusWrite::NotAccepted,
         Err(outcome) => outcome,
     }
 }
 
-/// Sends a status. On a conflict the object is read once more: if nobody else has written its status, only the version was old.
+/// Writes a status. After an HTTP 409, reads the autoscaler again and retries once, unless another client has changed
+/// the status.
 pub(crate) async fn send(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
     next: &Status,
 ) -> StatusWrite {
-    let mut answer = apply(context, snapshot, stored, next).await;
-    if answer.as_ref().is_err_and(|error| error.code() == Some(409)) {
-        if let Err(outcome) = take_version(context, snapshot, stored).await {
-            let _ = conclude(context, snapshot, stored, next, answer).await;
+    let mut result = apply(context, snapshot, stored, next).await;
+    if result.as_ref().is_err_and(|error| error.code() == Some(409)) {
+        if let Err(outcome) = refresh_version(context, snapshot, stored).await {
+            let _ = record_result(context, snapshot, stored, next, result).await;
             return outcome;
         }
-        answer = apply(context, snapshot, stored, next).await;
+        result = apply(context, snapshot, stored, next).await;
     }
-    conclude(context, snapshot, stored, next, answer).await
+    record_result(context, snapshot, stored, next, result).await
 }
 
-/// What follows from the answer.
-async fn conclude(
+/// Updates the metrics and `stored` with the result of a status write, and schedules a retry if the write failed.
+async fn record_result(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
     next: &Status,
-    answer: Result<String, CallError>,
+    result: Result<String, CallError>,
 ) -> StatusWrite {
-    let category = answer.as_ref().err().map(CallError::category);
+    let category = result.as_ref().err().map(CallError::category);
     context.metrics.status_written(category);
-    let error = match answer {
+    let error = match result {
         Ok(version) => {
             stored.accept(next.clone(), version);
             return StatusWrite::Accepted;
@@ -87,37 +92,39 @@ async fn conclude(
         Err(error) => error,
     };
     if error.is_not_found() && is_gone(&context.client, &context.guard, snapshot).await {
-        stored.give_up();
+        stored.mark_gone();
         return StatusWrite::NotAccepted;
     }
     tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, category, "failed to write status");
-    stored.outdated_crd = OutdatedCrd::of(next, &error).map(Box::new);
+    stored.outdated_crd = OutdatedCrd::from_error(next, &error).map(Box::new);
     let setback = match error.code() {
-        _ if stored.outdated_crd.is_some() => Setback::Refused,
-        _ if error.is_unknown() => Setback::Unanswered,
-        // An API server that is too busy takes the next one.
-        Some(409 | 429) | None => Setback::Missed,
-        Some(_) => Setback::Refused,
+        _ if stored.outdated_crd.is_some() => WriteFailure::Refused,
+        _ if error.is_unknown() => WriteFailure::OutcomeUnknown,
+        // A conflict or throttling is temporary, so the next write may succeed.
+        Some(409 | 429) | None => WriteFailure::Missed,
+        Some(_) => WriteFailure::Refused,
     };
     let interval = interval(snapshot, context.settings.min_interval);
-    stored.set_back(setback, next, interval, context.clock.boot());
+    stored.record_failure(setback, next, interval, context.clock.boot());
     StatusWrite::NotAccepted
 }
 
-/// What the pauses after refusals begin with.
-fn interval(snapshot: &Snapshot, least: Duration) -> Duration {
+/// Returns the initial back-off after a rejected status write, which is the autoscaler's interval.
+fn interval(snapshot: &Snapshot, min_interval: Duration) -> Duration {
     let seconds = snapshot.spec().map_or(60, |spec| spec.interval_seconds);
-    Duration::from_secs(seconds.unsigned_abs().into()).max(least)
+    Duration::from_secs(seconds.unsigned_abs().into()).max(min_interval)
 }
 
-/// Whether the object is gone. That its status is not found may have other causes: a definition that has lost its
-/// subresource for a while, or something before the API server. A watch would not tell that it is back. Where we may not
-/// even ask, the answer to the status is believed.
+/// Reads the autoscaler itself, and returns whether it has been deleted.
+///
+/// An HTTP 404 for a status write does not show a deletion: the CRD might have lost its status subresource for a while,
+/// or a proxy might have sent the response. The watch would not report when either problem ends. If RBAC denies the
+/// read, the autoscaler is assumed to be deleted.
 async fn is_gone(client: &Client, guard: &ApiGuard, known: &Snapshot) -> bool {
     let api = resources::autoscalers(client, Some(&known.namespace));
     match guard.read("read the autoscaler", api.get(&known.name)).await {
         Ok(object) => object.metadata.uid.as_ref() != Some(&known.uid),
-        Err(error) => error.is_not_found() || error.lacks_right("get"),
+        Err(error) => error.is_not_found() || error.lacks_permission("get"),
     }
 }
 
@@ -141,19 +148,26 @@ async fn apply(
     Ok(written.metadata.resource_version.unwrap_or_default())
 }
 
-/// Takes the present version over, and returns it if its status is still one that we wrote: if it is not, the next evaluation decides,
-/// and writes, with a memory that may not be whole.
-async fn take_version(context: &Context, known: &Snapshot, stored: &mut StoredStatus) -> Result<Snapshot, StatusWrite> {
+/// Reads the autoscaler and adopts its current `resourceVersion`. Returns the object if this leader wrote its status.
+/// Otherwise returns an error, and the next evaluation treats the history as possibly incomplete.
+async fn refresh_version(
+    context: &Context,
+    known: &Snapshot,
+    stored: &mut StoredStatus,
+) -> Result<Snapshot, StatusWrite> {
     let Snapshot { namespace, name, .. } = known;
     let api = resources::autoscalers(&context.client, Some(namespace));
     let object = context.guard.read("read the autoscaler", api.get(name)).await.ok();
-    let present = object.as_ref().and_then(Snapshot::of).filter(|it| it.uid == known.uid);
+    let present = object
+        .as_ref()
+        .and_then(Snapshot::from_object)
+        .filter(|it| it.uid == known.uid);
     let present = present.ok_or(StatusWrite::NotAccepted)?;
     stored.resource_version.clone_from(&present.resource_version);
     if stored.is_ours(present.status()) {
         return Ok(present);
     }
-    tracing::warn!(%namespace, %name, "status was written by somebody else");
+    tracing::warn!(%namespace, %name, "another client has written the status");
     Err(stored.overwritten_by(present.status()))
 }
 

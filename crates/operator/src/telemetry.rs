@@ -1,6 +1,7 @@
-//! The log: its form, its level, and that a panic reaches it.
+//! Sets up logging: the format, the level, and a panic hook that logs panics.
 //!
-//! What happened is the `message` of a line; no field may be called that, or a line of JSON would have the key twice.
+//! No log field may be named `message`, because tracing uses that key for the log text, and JSON lines would contain it
+//! twice.
 
 use std::io::IsTerminal;
 
@@ -8,16 +9,16 @@ use tracing_subscriber::EnvFilter;
 
 use crate::args::{Args, LogFormat};
 
-/// Why there is no log.
+/// The error for an invalid `--log-level`.
 #[derive(Debug, thiserror::Error)]
-#[error("failed to understand --log-level {level:?}")]
+#[error("failed to parse --log-level {level:?}")]
 pub struct TelemetryError {
     level: String,
     #[source]
     source: tracing_subscriber::filter::ParseError,
 }
 
-/// Starts the log, on standard error. Once per process.
+/// Starts logging to standard error. Must be called only once per process.
 pub fn install(args: &Args) -> Result<(), TelemetryError> {
     let filter = EnvFilter::try_new(&args.log_level).map_err(|source| TelemetryError {
         level: args.log_level.clone(),

@@ -1,5 +1,8 @@
-//! Thousands of evaluations may be due at once: after a start, and when they share an answer. One that waits here takes far less
-//! memory than one that is under way, and its deadlines have not begun (R31).
+//! Limits how many evaluations start at once for each metric source (R31).
+//!
+//! Thousands of evaluations can be due together: after a leader starts, and when they share a query. An evaluation that
+//! waits here needs far less memory than a running one, and its timeouts have not started. [`crate::queueing`] explains
+//! how this relates to the API server queue.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -9,22 +12,23 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
 
-/// Evaluations with one source that begin at once.
+/// The number of evaluations per source that may hold a permit at the same time.
 const PERMITS: usize = 512;
 
-/// After so long an evaluation goes on without its permit: those that hang do not stop the others.
+/// A slow evaluation releases its permit after this time and continues without it, so that it does not block other
+/// evaluations.
 const LONGEST_HOLD: Duration = Duration::from_secs(1);
 
-/// Each source has permits of its own.
+/// The semaphores that limit starting evaluations, one for each source.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<HashMap<String, Arc<Semaphore>>>);
 
-/// The right to begin. The default is that of somebody who need not wait.
+/// A permit to start an evaluation. The default value holds no permit, and is used for work that is not throttled.
 #[derive(Debug, Default)]
 pub(crate) struct Permit(Option<OwnedSemaphorePermit>);
 
 impl Throttle {
-    /// Waits for a permit, in the order of arrival.
+    /// Waits for a permit for `source`. Permits are granted in order of arrival.
     pub(crate) async fn permit(&self, source: &str) -> Permit {
         Permit(self.permits(source).acquire_owned().await.ok())
     }
@@ -42,9 +46,10 @@ impl Throttle {
 }
 
 impl Permit {
-    /// Runs an evaluation, and passes the permit on when that has ended or is slow.
+    /// Runs an evaluation, and releases the permit when the evaluation ends or after [`LONGEST_HOLD`].
     ///
-    /// Its time begins when the autoscalers are `listed`: until then most evaluations can only wait.
+    /// That time limit starts only when `listed` completes, which signals that the initial list of autoscalers has
+    /// arrived. Until then, most evaluations cannot make progress.
     pub(crate) async fn hold<T>(
         self,
         mut evaluation: Pin<Box<impl Future<Output = T>>>,
@@ -72,8 +77,9 @@ mod tests {
 
     use super::*;
 
-    /// In which second each of these evaluations begins, if each takes ten, and all are listed after so many.
-    async fn beginnings(sources: impl Iterator<Item = &str>, listed: u64) -> Vec<u64> {
+    /// Runs one 10-second evaluation per entry of `sources`, and returns the second in which each started. The initial
+    /// list of autoscalers arrives after `listed` seconds.
+    async fn start_seconds(sources: impl Iterator<Item = &str>, listed: u64) -> Vec<u64> {
         let (throttle, start) = (Throttle::default(), Instant::now());
         let began = async |source| {
             let evaluation = async {
@@ -88,23 +94,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r31_slow_evaluations_begin_a_second_apart_and_delay_no_other_source() {
-        let mut seconds = beginnings(repeat_n("slow", 2 * PERMITS + 1).chain(["other"]), 0).await;
+    async fn r31_slow_source_delays_only_the_evaluations_that_query_it() {
+        let mut seconds = start_seconds(repeat_n("slow", 2 * PERMITS + 1).chain(["other"]), 0).await;
         assert_eq!(seconds.pop(), Some(0));
         let count = |second| seconds.iter().filter(|began| **began == second).count();
         assert_eq!([0, 1, 2].map(count), [PERMITS, PERMITS, 1]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r31_evaluations_do_not_pile_up_while_the_autoscalers_are_listed() {
-        let seconds = beginnings(repeat_n("any", PERMITS + 1), 7).await;
+    async fn r31_evaluations_over_the_limit_wait_for_the_initial_list_of_autoscalers() {
+        let seconds = start_seconds(repeat_n("any", PERMITS + 1), 7).await;
         assert_eq!(seconds[PERMITS - 1..], [0, 8]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn sources_that_nobody_asks_are_forgotten() {
+    async fn semaphores_of_unused_sources_are_removed() {
         let throttle = Throttle::default();
-        let _held = throttle.permit("asked").await;
+        let _held = throttle.permit("in use").await;
         for source in ["mistyped", "mistyped again"] {
             throttle.permit(source).await;
         }

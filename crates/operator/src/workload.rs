@@ -1,4 +1,4 @@
-//! What is scaled: the target, its pods, and the other autoscalers that want it.
+//! The scaled workloads: scale targets, their pods, and conflicting autoscalers.
 
 pub(crate) mod conflicts;
 pub(crate) mod pods;

@@ -1,6 +1,7 @@
-//! What a source knows of a time that the caller names, for a person who asks with their own rights.
+//! Queries historical data for the kubectl plugin, which runs with the user's own credentials.
 //!
-//! Not for the operator: a [`Refusal`] has the words of the source, which may hold what a tenant must not see.
+//! The operator must not use this module: a [`Refusal`] contains the source's error text, which may reveal data that a
+//! tenant must not see.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,11 +11,11 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
-use crate::answer::{self, Labels, is_advice};
+use crate::response::{self, Labels, is_info};
 use crate::source::{Raw, Source, SourceConfig, SourceError, When};
 use crate::{PlannedQuery, ProbeContext, Prometheus};
 
-/// A client of one source. It shares no answers, and repeats no request.
+/// A client for historical queries to one source. It neither caches responses nor retries requests.
 #[derive(Debug)]
 pub struct Archive {
     source: Source,
@@ -22,30 +23,31 @@ pub struct Archive {
     deadline: Duration,
 }
 
-/// An answer of any shape, as series of points.
+/// A result of any type, as a list of series with their points.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Matrix {
-    /// A scalar is one without labels.
+    /// The series. A scalar becomes one series without labels.
     pub series: Vec<Points>,
-    /// The first warning that is not mere advice: the answer may not be whole (R3).
+    /// The first warning in the response, ignoring informational ones. A warning means that the result may be
+    /// incomplete (R3).
     pub warning: Option<String>,
 }
 
-/// One series. Where it has no number, it has no point.
+/// One series of a result. It has no point for a step without a value.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Points {
-    /// Its labels.
+    /// The labels of the series.
     pub labels: Labels,
-    /// Its times and values, the oldest first.
+    /// The times and values, oldest first.
     pub points: Vec<(Timestamp, f64)>,
 }
 
-/// Why there is no answer.
+/// The error of a failed query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
-    /// As the operator would class it.
+    /// The failure, classified as the operator would classify it.
     pub failure: Failure,
-    /// What the source said.
+    /// The source's own error text.
     pub words: Option<String>,
 }
 
@@ -56,7 +58,7 @@ impl From<Failure> for Refusal {
 }
 
 impl Archive {
-    /// Nothing is sent yet.
+    /// Creates a client. It sends no request.
     pub fn new(config: SourceConfig) -> Result<Self, SourceError> {
         let deadline = config.query_timeout + config.connect_timeout;
         Ok(Self {
@@ -66,15 +68,15 @@ impl Archive {
         })
     }
 
-    /// Runs the operator's data checks that need no target, and returns what they find now.
+    /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.
     pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext) -> Vec<Cause> {
         let probes = self.probes.for_namespace(&context.namespace);
         probes.inspect(query, context, Instant::now() + self.deadline).await
     }
 
-    /// One request. `namespace` is for a source that keeps tenants apart.
+    /// Sends one instant or range query. `namespace` selects the tenant of a multi-tenant source.
     pub async fn ask(&self, text: &str, namespace: &str, when: When) -> Result<Matrix, Refusal> {
-        let sent = timeout(self.deadline, self.source.send_about(text, namespace, when)).await;
+        let sent = timeout(self.deadline, self.source.send_at(text, namespace, when)).await;
         parse(&sent.unwrap_or(Err(Failure::of(FailureClass::Timeout)))?)
     }
 }
@@ -82,17 +84,17 @@ impl Archive {
 fn parse(Raw { status, body, .. }: &Raw) -> Result<Matrix, Refusal> {
     let envelope: Envelope = serde_json::from_slice(body).unwrap_or_default();
     let Some(series) = envelope.data.filter(|_| *status == 200).and_then(Data::series) else {
-        let failure = answer::parse(*status, body).err();
+        let failure = response::parse(*status, body).err();
         return Err(Refusal {
             failure: failure.unwrap_or(Failure::of(FailureClass::WrongResultType)),
             words: envelope.error,
         });
     };
     let is_partial = envelope.is_partial == Some(true);
-    let mut warnings = envelope.warnings.into_iter().flatten().filter(|text| !is_advice(text));
+    let mut warnings = envelope.warnings.into_iter().flatten().filter(|text| !is_info(text));
     let warning = warnings
         .next()
-        .or(is_partial.then(|| "the answer is partial".to_owned()));
+        .or(is_partial.then(|| "the result is partial".to_owned()));
     Ok(Matrix { series, warning })
 }
 
@@ -125,7 +127,7 @@ struct RawSeries {
 }
 
 impl Data {
-    /// Nothing for a series of native histograms.
+    /// Returns the series, or `None` if any series has no numeric points, as with native histograms.
     fn series(self) -> Option<Vec<Points>> {
         let series = match self {
             Self::Scalar(sample) => vec![RawSeries {
@@ -155,7 +157,7 @@ mod tests {
 
     use super::*;
 
-    fn answered(status: u16, body: &Value) -> Result<Matrix, Refusal> {
+    fn parse_json(status: u16, body: &Value) -> Result<Matrix, Refusal> {
         parse(&Raw {
             status,
             retry_after: None,
@@ -164,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn every_shape_of_numbers_is_series_of_points() {
+    fn scalar_vector_and_matrix_results_become_series_of_points() {
         for (kind, result) in [
             ("scalar", json!([60, "2"])),
             ("vector", json!([{"metric": {}, "value": [60, "2"]}])),
@@ -173,22 +175,22 @@ mod tests {
             let warnings = ["PromQL info: advice", "a store is away"];
             let body =
                 json!({"status": "success", "data": {"resultType": kind, "result": result}, "warnings": warnings});
-            let matrix = answered(200, &body).unwrap();
+            let matrix = parse_json(200, &body).unwrap();
             assert_eq!(matrix.series[0].points, [(Timestamp::from_second(60).unwrap(), 2.0)]);
             assert_eq!(matrix.warning.as_deref(), Some("a store is away"));
         }
     }
 
     #[test]
-    fn a_refusal_has_its_class_and_the_words_of_the_source() {
+    fn failed_query_has_its_class_and_the_error_text_of_the_source() {
         let body = json!({"status": "error", "errorType": "execution", "error": "too many samples"});
-        let Refusal { failure, words } = answered(422, &body).unwrap_err();
+        let Refusal { failure, words } = parse_json(422, &body).unwrap_err();
         assert_eq!(failure.class, FailureClass::Execution);
         assert_eq!(words.as_deref(), Some("too many samples"));
         let result = json!([{"metric": {}, "histograms": []}]);
         let body = json!({"status": "success", "data": {"resultType": "matrix", "result": result}});
         assert_eq!(
-            answered(200, &body).unwrap_err().failure.class,
+            parse_json(200, &body).unwrap_err().failure.class,
             FailureClass::WrongResultType
         );
     }

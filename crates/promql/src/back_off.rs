@@ -1,8 +1,8 @@
-//! A source that asks to be left alone (429 or 503 with `Retry-After`) is, for a while. Asking on would keep it down, and a
-//! gateway that counts requests may count those that it refuses.
+//! Honors `Retry-After` on a 429 or 503 response. Sending more requests would keep the source overloaded, and a
+//! rate-limiting gateway may also count the requests that it rejects.
 //!
-//! A gateway may as well refuse one query that is too expensive. So at first only the query that was answered so rests; all
-//! do while several different ones have been.
+//! A gateway may also throttle a single expensive query. So at first only the throttled query backs off. All queries
+//! back off while several different ones are throttled.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,64 +11,69 @@ use std::time::Duration;
 use autoscaler_core::{Failure, FailureClass};
 use tokio::time::Instant;
 
-/// The longest that is honoured. Who cannot read a metric cannot follow a load that grows, so no source may silence us
-/// for an hour.
-const LONGEST: Duration = Duration::from_mins(5);
+/// The longest `Retry-After` that is honored. It is limited because an autoscaler cannot react to rising load while it
+/// reads no metrics.
+const MAX_BACK_OFF: Duration = Duration::from_mins(5);
 
-/// So many different queries at rest mean the source, and not the queries. It does not matter how many autoscalers ask them.
-const SEVERAL: usize = 3;
+/// When this many different queries are throttled, all queries to the source back off. A query counts once, even if
+/// many autoscalers send it.
+const SOURCE_WIDE_THRESHOLD: usize = 3;
 
-/// What of one source is left alone.
+/// The queries that a source has throttled with `Retry-After`, and when each may be sent again.
 #[derive(Debug, Default)]
-pub(crate) struct BackOff(Mutex<BTreeMap<String, Asked>>);
+pub(crate) struct BackOff(Mutex<BTreeMap<String, Throttled>>);
 
 #[derive(Debug, Clone, Copy)]
-struct Asked {
+struct Throttled {
     status: u16,
     length: Duration,
     until: Instant,
 }
 
 impl BackOff {
-    /// The source answered this query with this status and asked for a rest. `None` if it is not one of those that may.
-    pub(crate) fn begin(&self, text: &str, status: u16, wanted: Duration, now: Instant) -> Option<Failure> {
-        if !matches!(status, 429 | 503) || wanted.is_zero() {
+    /// Starts a back-off for a query, and returns the failure to report. Returns `None` unless the status is 429 or 503
+    /// and the delay is not zero.
+    pub(crate) fn begin(&self, text: &str, status: u16, retry_after: Duration, now: Instant) -> Option<Failure> {
+        if !matches!(status, 429 | 503) || retry_after.is_zero() {
             return None;
         }
-        let length = wanted.min(LONGEST);
-        let asked = Asked {
+        let length = retry_after.min(MAX_BACK_OFF);
+        let throttled = Throttled {
             status,
             length,
             until: now + length,
         };
-        self.at(now).insert(text.to_owned(), asked);
-        Some(asked.failure())
+        self.at(now).insert(text.to_owned(), throttled);
+        Some(throttled.failure())
     }
 
-    /// What is answered to this query in place of a source that rests.
+    /// Returns the failure to report instead of sending the query, if the query must back off.
     pub(crate) fn failure(&self, text: &str, now: Instant) -> Option<Failure> {
-        let resting = self.at(now);
-        let own = resting.get(text);
-        let all = || resting.values().max_by_key(|asked| asked.until);
-        own.or_else(|| all().filter(|_| resting.len() >= SEVERAL))
-            .map(|asked| asked.failure())
+        let queries = self.at(now);
+        let own = queries.get(text);
+        let all = || queries.values().max_by_key(|throttled| throttled.until);
+        own.or_else(|| all().filter(|_| queries.len() >= SOURCE_WIDE_THRESHOLD))
+            .map(|throttled| throttled.failure())
     }
 
-    /// The queries that rest now.
-    fn at(&self, now: Instant) -> MutexGuard<'_, BTreeMap<String, Asked>> {
-        let mut resting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        resting.retain(|_, asked| now < asked.until);
-        resting
+    /// Removes the expired back-offs, and returns the queries that are still throttled.
+    fn at(&self, now: Instant) -> MutexGuard<'_, BTreeMap<String, Throttled>> {
+        let mut queries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        queries.retain(|_, throttled| now < throttled.until);
+        queries
     }
 }
 
-impl Asked {
-    /// Always the same words, so that a status which tells them does not change by itself (R24).
+impl Throttled {
+    /// Returns the failure for this back-off. It names the total delay, not the time left, so that the status does not
+    /// keep changing (R24).
     fn failure(self) -> Failure {
         let seconds = self.length.as_secs();
         Failure::of(FailureClass::Unavailable)
             .with_status(self.status)
-            .because(format!("the source asked to be left alone for {seconds} s"))
+            .because(format!(
+                "the source is throttling requests: backing off for {seconds} s"
+            ))
     }
 }
 
@@ -78,24 +83,31 @@ mod tests {
 
     const MINUTE: Duration = Duration::from_mins(1);
 
-    fn left_alone(status: u16, seconds: u64) -> Failure {
-        let words = format!("the source asked to be left alone for {seconds} s");
-        let failure = Failure::of(FailureClass::Unavailable);
-        failure.with_status(status).because(words)
+    /// Returns the failure that is reported for a back-off of this length.
+    fn throttled(status: u16, seconds: u64) -> Failure {
+        let (length, until) = (Duration::from_secs(seconds), Instant::now());
+        Throttled { status, length, until }.failure()
     }
 
     #[test]
-    fn a_query_rests_for_as_long_as_the_source_asked() {
+    fn failure_names_the_status_and_the_delay() {
+        let failure = throttled(429, 60);
+        assert_eq!((failure.class, failure.status), (FailureClass::Unavailable, Some(429)));
+        insta::assert_snapshot!(failure.detail.unwrap());
+    }
+
+    #[test]
+    fn throttled_query_backs_off_until_retry_after() {
         let (back_off, now) = (BackOff::default(), Instant::now());
         assert_eq!(back_off.failure("a", now), None);
-        assert_eq!(back_off.begin("a", 429, MINUTE, now), Some(left_alone(429, 60)));
+        assert_eq!(back_off.begin("a", 429, MINUTE, now), Some(throttled(429, 60)));
         let last = now + MINUTE - Duration::from_millis(1);
-        assert_eq!(back_off.failure("a", last), Some(left_alone(429, 60)));
+        assert_eq!(back_off.failure("a", last), Some(throttled(429, 60)));
         assert_eq!(back_off.failure("a", now + MINUTE), None);
     }
 
     #[test]
-    fn one_query_that_is_answered_so_again_and_again_silences_no_other() {
+    fn one_repeatedly_throttled_query_does_not_block_others() {
         let (back_off, now) = (BackOff::default(), Instant::now());
         for second in 0..600 {
             let now = now + Duration::from_secs(second);
@@ -105,28 +117,28 @@ mod tests {
     }
 
     #[test]
-    fn all_rest_while_several_different_queries_have_been_answered_so() {
+    fn all_queries_back_off_while_three_are_throttled() {
         let (back_off, now) = (BackOff::default(), Instant::now());
         back_off.begin("a", 503, MINUTE, now);
         back_off.begin("b", 503, 2 * MINUTE, now);
         assert_eq!(back_off.failure("d", now), None);
         back_off.begin("c", 503, 3 * MINUTE, now);
-        assert_eq!(back_off.failure("d", now), Some(left_alone(503, 180)));
-        assert_eq!(back_off.failure("a", now), Some(left_alone(503, 60)));
+        assert_eq!(back_off.failure("d", now), Some(throttled(503, 180)));
+        assert_eq!(back_off.failure("a", now), Some(throttled(503, 60)));
         assert_eq!(back_off.failure("d", now + MINUTE), None);
-        assert_eq!(back_off.failure("c", now + MINUTE), Some(left_alone(503, 180)));
+        assert_eq!(back_off.failure("c", now + MINUTE), Some(throttled(503, 180)));
     }
 
     #[test]
-    fn no_query_rests_for_more_than_five_minutes() {
+    fn back_off_is_capped_at_five_minutes() {
         let (back_off, now) = (BackOff::default(), Instant::now());
         back_off.begin("a", 503, Duration::MAX, now);
-        assert!(back_off.failure("a", now + LONGEST - MINUTE).is_some());
-        assert_eq!(back_off.failure("a", now + LONGEST), None);
+        assert!(back_off.failure("a", now + MAX_BACK_OFF - MINUTE).is_some());
+        assert_eq!(back_off.failure("a", now + MAX_BACK_OFF), None);
     }
 
     #[test]
-    fn only_who_is_overloaded_may_ask_for_a_rest() {
+    fn only_status_429_or_503_with_retry_after_starts_a_back_off() {
         let (back_off, now) = (BackOff::default(), Instant::now());
         for status in [200, 301, 400, 500, 502] {
             assert_eq!(back_off.begin("a", status, MINUTE, now), None);

@@ -1,7 +1,7 @@
-//! The data checks: whether a query's result may change the replica count (R1, R2, R2a, R4).
+//! The data checks, which decide whether a query's result may change the replica count (R1, R2, R2a, R4).
 //!
 //! A result shows neither the age of its samples nor the series that it lacks. So the checks read facts about each
-//! selector from a [`Store`], and hold the replicas only on evidence of a failure. This module sends no request itself.
+//! selector from a [`Store`], and block scaling only on evidence of a failure. This module sends no request itself.
 
 mod absence;
 mod context;
@@ -17,57 +17,60 @@ use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quan
 use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::answer::OfPods;
 use crate::plan::{Correction, Leaf, QueryPlan};
+use crate::response::QueryResult;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 pub(crate) use inspect::inspect;
 use selected::Selected;
 
-/// How long a scrape target or a pod counts as a supplier of a selector after its last sample.
+/// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
 
-/// The probes of one query.
+/// The interface through which the data checks send the probes of one query.
 #[expect(async_fn_in_trait, reason = "callers name the implementation, so `Send` is inferred")]
 pub trait Store {
-    /// Identifies the series of one selector that concern the target.
+    /// The series of one selector that concern the target.
     type Scope;
 
     /// Probes the current series of a selector, for a query that has returned `reading`.
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Self::Scope, Current), Failure>;
     /// Probes the samples in a selector's range, as it was `delay` ago.
     async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
-    /// Returns whether a scrape target that had series in the look-back was up throughout it, `delay` ago.
+    /// Returns whether any scrape target that supplied the series stayed up for the whole lookback. The lookback ends
+    /// `delay` ago.
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;
-    /// Returns the age of the newest sample in the range, for samples that an instant selector does not find.
+    /// Returns the age of the newest sample in the range. Used when the samples are too old for an instant selector to
+    /// find.
     async fn newest_in_range(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure>;
     /// Returns the target's pods that had series within [`HISTORY`].
     async fn past_pods(&self, scope: &Self::Scope) -> Result<Vec<PodSeries>, Failure>;
     /// Probes the `up` series of the target's pods.
     async fn scrapes(&self, scope: &Self::Scope) -> Result<Scrapes, Failure>;
-    /// Returns the time of a scrape target's last sample, up to a minute early.
+    /// Returns the time of a scrape target's last sample. The result can be up to a minute too early.
     async fn last_sample(&self, scope: &Self::Scope, target: &ScrapeTarget) -> Option<Timestamp>;
-    /// Evaluates a corrected form of the query.
-    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure>;
-    /// Returns whether the source has responded without a gap for a look-back.
+    /// Runs the query, rewritten with `correction`.
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure>;
+    /// Returns whether the source has responded without a gap for the last `look_back`.
     fn has_responded_for(&self, look_back: SignedDuration) -> bool;
-    /// Returns whether the source has `up` series, now and one look-back ago.
+    /// Returns whether the source has `up` series, both now and `look_back` ago.
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure>;
 }
 
-/// A query's result, with what the checks have found.
+/// A query's result, with the findings of the data checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
     /// The reading. With `perPod` its value is the sum of the pods.
     pub reading: Reading,
     /// With `perPod`, the value of each pod.
     pub amounts: BTreeMap<String, Quantity>,
-    /// Why the reading holds the replicas, limits a scale-down, or differs from the query's result.
+    /// The findings that explain why the reading blocks scaling, limits a scale-down, or differs from the query's
+    /// result.
     pub causes: Vec<Cause>,
 }
 
-impl From<OfPods> for Checked {
-    fn from(OfPods { reading, amounts }: OfPods) -> Self {
+impl From<QueryResult> for Checked {
+    fn from(QueryResult { reading, amounts }: QueryResult) -> Self {
         Self {
             reading,
             amounts,
@@ -78,20 +81,21 @@ impl From<OfPods> for Checked {
 
 impl From<Reading> for Checked {
     fn from(reading: Reading) -> Self {
-        OfPods::from(reading).into()
+        QueryResult::from(reading).into()
     }
 }
 
 impl Checked {
     /// Returns the result without its causes.
-    pub fn into_result(self) -> OfPods {
-        OfPods {
+    pub fn into_result(self) -> QueryResult {
+        QueryResult {
             reading: self.reading,
             amounts: self.amounts,
         }
     }
 
-    /// Makes the reading Partial, so that it can only scale up. A warning stays its cause.
+    /// Records `cause`, and turns a Fresh reading into a Partial one, which can only scale up. A reading that is
+    /// already Partial keeps its `PartialCause`.
     fn hold(&mut self, cause: Cause, context: &ProbeContext) {
         if let Reading::Fresh { value, .. } = self.reading {
             let cause = partial_cause(&cause, context.workload.replicas);
@@ -101,7 +105,7 @@ impl Checked {
     }
 }
 
-/// Returns the variant of the released enum that is nearest to a cause.
+/// Maps a cause to the closest variant of the older public enum `PartialCause`.
 fn partial_cause(cause: &Cause, replicas: Replicas) -> PartialCause {
     match cause {
         Cause::TargetDown { count, .. } => PartialCause::TargetsDown { down: *count as u64 },
@@ -119,13 +123,15 @@ fn partial_cause(cause: &Cause, replicas: Replicas) -> PartialCause {
     }
 }
 
-/// Runs the checks that apply at every evaluation: the proof for `Zero` (R4), or none with `dataChecks: Disabled`.
+/// Verifies that a missing or NaN result really means no load, so that it may count as 0 (R4). This check runs at every
+/// evaluation. With `dataChecks: Disabled`, the result counts as 0 without it.
 ///
-/// `plan` is `None` if the query cannot be probed. `may_be_zero` is false if the response itself casts doubt on an absence.
+/// `plan` is `None` if the query cannot be probed. `may_be_zero` is false if the response itself suggests that data is
+/// missing, for example with a warning.
 pub async fn after_query<S: Store>(
     store: &S,
     plan: Option<&QueryPlan>,
-    result: OfPods,
+    result: QueryResult,
     may_be_zero: bool,
     context: &ProbeContext,
 ) -> Checked {
@@ -152,8 +158,14 @@ pub async fn after_query<S: Store>(
     checked
 }
 
-/// Runs the checks that apply before a change of the replica count. Only an unprobed number is checked.
-pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods, context: &ProbeContext) -> Checked {
+/// Runs the checks that apply before a change of the replica count. Only a numeric reading that has not been probed yet
+/// is checked.
+pub async fn before_change<S: Store>(
+    store: &S,
+    plan: &QueryPlan,
+    result: QueryResult,
+    context: &ProbeContext,
+) -> Checked {
     let mut checked = Checked::from(result);
     if !checked.reading.is_unprobed() {
         return checked;
@@ -171,7 +183,8 @@ pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods
         }
     };
     let (stale, has_fresh) = by_age(&selectors, context.max_sample_age);
-    // A stale rate has faded. Added to a fresh selector it may hide load, but it cannot cause a scale-up.
+    // A rate over stale samples is too low. If it is only added to a fresh selector, it can hide load but cannot cause
+    // a false scale-up, so the reading need not be Stale.
     let has_only_faded = has_fresh && !plan.has_inverse && !stale.iter().any(|it| it.leaf.lingers);
     if let Some(oldest) = stale.first().filter(|_| !has_only_faded) {
         let (age, limit) = (oldest.age().unwrap_or_default(), context.max_sample_age);
@@ -183,7 +196,8 @@ pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods
     if plan.has_constant && selectors.iter().all(Selected::has_no_series) {
         return absence::check_constant(store, plan, &selectors, checked, context).await;
     }
-    // Series with a staleness marker have ended. Without one, they may be lost.
+    // A stale selector that still finds series has no staleness markers. Its series have not ended normally, so their
+    // data may be lost.
     let at_newest = if let Some(silent) = stale.iter().find(|it| it.current.series > 0) {
         checked.hold(silent.stale_samples(), context);
         None
@@ -200,7 +214,7 @@ pub async fn before_change<S: Store>(store: &S, plan: &QueryPlan, result: OfPods
     checked
 }
 
-/// Marks a number as needing no further probe.
+/// Marks a numeric reading as probed.
 fn verified(reading: Reading) -> Reading {
     let evidence = Evidence::Probed;
     match reading {
@@ -213,7 +227,7 @@ fn verified(reading: Reading) -> Reading {
     }
 }
 
-/// Returns the selectors whose newest sample is older than the limit, the oldest first; and whether any other has a sample.
+/// Returns the selectors whose newest sample is older than `limit`, oldest first, and whether any selector is fresh.
 fn by_age<'a, 'b, Scope>(
     selectors: &'a [Selected<'b, Scope>],
     limit: SignedDuration,

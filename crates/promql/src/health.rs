@@ -1,4 +1,5 @@
-//! Since when a source has been answering: half of the proof that an absence can be believed (R4).
+//! Tracks how long a source has been responding without a gap. A missing result counts as no load only if the source
+//! has responded for the query's whole lookback (R4).
 
 use std::sync::{Mutex, PoisonError};
 
@@ -6,35 +7,35 @@ use autoscaler_core::FailureClass;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
-/// The record of one source.
+/// The availability record of one source.
 #[derive(Debug, Default)]
 pub(crate) struct Health(Mutex<Record>);
 
 #[derive(Debug, Default)]
 struct Record {
-    /// The oldest request since which no gap is known.
-    answering_since: Option<Instant>,
-    /// The newest request that was answered.
-    newest_answered: Option<Instant>,
+    /// The send time of the first request that got a response after the last gap.
+    responding_since: Option<Instant>,
+    /// The send time of the newest request that got a response.
+    newest_success: Option<Instant>,
 }
 
 impl Health {
-    /// A request sent at `asked` was answered.
-    pub(crate) fn answered(&self, asked: Instant) {
+    /// Records a response to a request that was sent at `sent_at`.
+    pub(crate) fn responded(&self, sent_at: Instant) {
         let mut record = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        record.answering_since.get_or_insert(asked);
-        record.newest_answered = record.newest_answered.max(Some(asked));
+        record.responding_since.get_or_insert(sent_at);
+        record.newest_success = record.newest_success.max(Some(sent_at));
     }
 
-    /// A request sent at `asked` failed.
-    pub(crate) fn failed(&self, asked: Instant, class: FailureClass) {
+    /// Records the failure of a request that was sent at `sent_at`.
+    pub(crate) fn failed(&self, sent_at: Instant, class: FailureClass) {
         match class {
-            // The source has spoken; it is the query that is at fault.
+            // These failures are caused by the query, so the source itself is available.
             FailureClass::BadQuery
             | FailureClass::Execution
             | FailureClass::AnswerTooLarge
-            | FailureClass::WrongResultType => self.answered(asked),
-            FailureClass::Timeout => self.silent(asked),
+            | FailureClass::WrongResultType => self.responded(sent_at),
+            FailureClass::Timeout => self.timed_out(sent_at),
             FailureClass::SourceNotConfigured
             | FailureClass::Unreachable
             | FailureClass::Unauthorized
@@ -47,23 +48,23 @@ impl Health {
         }
     }
 
-    /// Nobody waits any longer for the answer to a request sent at `asked`. If the source has meanwhile answered one
-    /// sent later, that query was slow; otherwise it is the source.
-    pub(crate) fn silent(&self, asked: Instant) {
-        let newest_answered = self.0.lock().unwrap_or_else(PoisonError::into_inner).newest_answered;
-        if newest_answered.is_none_or(|newest| newest <= asked) {
+    /// Records that a request timed out or was cancelled. This counts as a gap, unless the source has responded to a
+    /// later request, which shows that only this query was slow.
+    pub(crate) fn timed_out(&self, sent_at: Instant) {
+        let newest_success = self.0.lock().unwrap_or_else(PoisonError::into_inner).newest_success;
+        if newest_success.is_none_or(|newest| newest <= sent_at) {
             self.gap();
         }
     }
 
-    /// Whether the source has answered without a gap for so long.
-    pub(crate) fn has_answered_for(&self, look_back: SignedDuration, now: Instant) -> bool {
-        let since = self.0.lock().unwrap_or_else(PoisonError::into_inner).answering_since;
+    /// Returns whether the source has responded without a gap for the last `look_back`.
+    pub(crate) fn has_responded_for(&self, look_back: SignedDuration, now: Instant) -> bool {
+        let since = self.0.lock().unwrap_or_else(PoisonError::into_inner).responding_since;
         since.is_some_and(|since| look_back.unsigned_abs() <= now.saturating_duration_since(since))
     }
 
     fn gap(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).answering_since = None;
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).responding_since = None;
     }
 }
 
@@ -80,53 +81,53 @@ mod tests {
     }
 
     #[test]
-    fn r4_a_source_has_answered_for_a_look_back_only_when_that_has_passed() {
+    fn r4_source_must_respond_for_a_whole_lookback_before_it_is_trusted() {
         let (health, start) = (Health::default(), Instant::now());
-        assert!(!health.has_answered_for(MINUTE, start));
-        health.answered(start);
-        health.answered(after(start, 30));
-        assert!(!health.has_answered_for(MINUTE, after(start, 59)));
-        assert!(health.has_answered_for(MINUTE, after(start, 60)));
+        assert!(!health.has_responded_for(MINUTE, start));
+        health.responded(start);
+        health.responded(after(start, 30));
+        assert!(!health.has_responded_for(MINUTE, after(start, 59)));
+        assert!(health.has_responded_for(MINUTE, after(start, 60)));
     }
 
     #[test]
-    fn r4_an_outage_starts_the_look_back_anew() {
+    fn r4_source_must_respond_for_another_whole_lookback_after_an_outage() {
         for class in [
             FailureClass::Unreachable,
             FailureClass::Unavailable,
             FailureClass::MalformedAnswer,
         ] {
             let (health, start) = (Health::default(), Instant::now());
-            health.answered(start);
+            health.responded(start);
             health.failed(after(start, 70), class);
-            health.answered(after(start, 80));
-            assert!(!health.has_answered_for(MINUTE, after(start, 139)), "{class:?}");
-            assert!(health.has_answered_for(MINUTE, after(start, 140)), "{class:?}");
+            health.responded(after(start, 80));
+            assert!(!health.has_responded_for(MINUTE, after(start, 139)), "{class:?}");
+            assert!(health.has_responded_for(MINUTE, after(start, 140)), "{class:?}");
         }
     }
 
     #[test]
-    fn a_query_that_fails_by_its_own_fault_is_an_answer_of_the_source() {
+    fn failure_caused_by_the_query_does_not_count_as_a_source_outage() {
         for class in [
             FailureClass::BadQuery,
             FailureClass::Execution,
             FailureClass::AnswerTooLarge,
         ] {
             let (health, start) = (Health::default(), Instant::now());
-            health.answered(start);
+            health.responded(start);
             health.failed(after(start, 50), class);
-            assert!(health.has_answered_for(MINUTE, after(start, 60)), "{class:?}");
+            assert!(health.has_responded_for(MINUTE, after(start, 60)), "{class:?}");
         }
     }
 
     #[test]
-    fn one_slow_query_is_no_gap_while_later_ones_are_answered() {
+    fn timeout_does_not_count_as_an_outage_if_a_later_request_succeeded() {
         let (health, start) = (Health::default(), Instant::now());
-        health.answered(start);
-        health.answered(after(start, 55));
-        health.silent(after(start, 50));
-        assert!(health.has_answered_for(MINUTE, after(start, 60)));
-        health.silent(after(start, 58));
-        assert!(!health.has_answered_for(MINUTE, after(start, 60)));
+        health.responded(start);
+        health.responded(after(start, 55));
+        health.timed_out(after(start, 50));
+        assert!(health.has_responded_for(MINUTE, after(start, 60)));
+        health.timed_out(after(start, 58));
+        assert!(!health.has_responded_for(MINUTE, after(start, 60)));
     }
 }

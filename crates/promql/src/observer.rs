@@ -1,32 +1,34 @@
-//! What the client tells whoever counts: one call per request, cheap, with no text of a user in it.
+//! The hook through which the operator records metrics about requests. It is called once per request, and never
+//! receives query text.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use autoscaler_core::FailureClass;
 
-/// Counts requests. Called on the request path: it must not block.
+/// A recorder of request metrics. It is called on the request path, so it must not block.
 pub trait Observer: Send + Sync + Debug {
-    /// One HTTP request has ended, whoever asked for it.
+    /// Records that an HTTP request has ended.
     fn finished(&self, kind: RequestKind, outcome: Outcome, took: Duration);
 
-    /// A question was answered by another's request (the same text at the same instant).
+    /// Records that a caller reused the request or response of an identical query.
     fn shared(&self, kind: RequestKind);
 }
 
-/// What a request is for.
+/// The purpose of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RequestKind {
     /// A user's query.
     Query,
-    /// Age, coverage or targets of one selector (R1, R2, R4).
+    /// A probe of the sample age, coverage or scrape targets of one selector (R1, R2, R4).
     Probe,
-    /// Whether an absence can be believed (R4).
+    /// A request that checks whether the source has `up` series. A missing result counts as no load only if it does
+    /// (R4).
     Proof,
 }
 
 impl RequestKind {
-    /// The stable name used in labels.
+    /// Returns the label value that the operator's own metrics use for this kind. The values must stay stable.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Query => "query",
@@ -36,19 +38,19 @@ impl RequestKind {
     }
 }
 
-/// How a request ended.
+/// The outcome of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
-    /// A well-formed answer, whatever it says.
+    /// The source returned a well-formed result.
     Answered,
-    /// No usable answer.
+    /// The request failed, or its response was unusable.
     Failed(FailureClass),
-    /// Everyone who asked gave up first: a deadline, or the end of the process.
+    /// All callers stopped waiting before the response, because of a deadline or a shutdown.
     Abandoned,
 }
 
 impl Outcome {
-    /// The stable name used in labels.
+    /// Returns the label value that the operator's own metrics use for this outcome. The values must stay stable.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Answered => "answered",
@@ -58,11 +60,11 @@ impl Outcome {
     }
 }
 
-/// Counts nothing.
+/// An observer that records nothing.
 #[derive(Debug)]
-pub(crate) struct Silent;
+pub(crate) struct NoObserver;
 
-impl Observer for Silent {
+impl Observer for NoObserver {
     fn finished(&self, _: RequestKind, _: Outcome, _: Duration) {}
 
     fn shared(&self, _: RequestKind) {}

@@ -1,8 +1,7 @@
-//! What a query reads: its selectors, and how far back it looks. Says so about any text, and never fails on one.
+//! Analyzes a query: its selectors, and how far back it looks.
 //!
-//! A plan is made once per text, not per evaluation. What cannot be planned is said so in a sentence
-//! ([`PlanError`]); only a text that could hurt whoever parses it is kept from being sent
-//! ([`PlanError::refuses_the_text`]).
+//! A query is planned once, not at each evaluation. If it cannot be planned, [`PlanError`] explains why. Such a query
+//! is still sent, unless it could overload a parser ([`PlanError::prevents_sending`]).
 
 use std::collections::BTreeSet;
 use std::panic::{self, UnwindSafe};
@@ -13,104 +12,106 @@ use std::time::Duration;
 use autoscaler_core::Seconds;
 use jiff::SignedDuration;
 
-use crate::answer::Pick;
+use crate::response::Pick;
 
 pub mod bounds;
 mod corrected;
 mod counter;
+mod durations;
+mod fixes;
+mod joins;
 mod leaf;
 mod leaves;
 mod literals;
 mod mean;
-mod mend;
-mod partners;
 mod relabelled;
-mod rewritten;
+mod remainder;
+mod rewrite;
 mod selector;
 mod shape;
-mod without;
 
 pub use corrected::{Adjustment, Correction};
+pub use fixes::Fix;
 pub use leaf::Leaf;
-use literals::Lifted;
-pub use mend::Mend;
+use literals::MaskedQuery;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
 
 /// How far an instant selector looks back: Prometheus' default `--query.lookback-delta`.
 pub const LOOKBACK_DELTA: SignedDuration = SignedDuration::from_mins(5);
-/// More distinct selectors than this are not probed one by one.
+/// The maximum number of distinct selectors in a query that is probed.
 pub const MAX_LEAVES: usize = 16;
-/// Durations beyond this are not planned with (Prometheus' own end at 292 years).
+/// The longest duration that a planned query may use. Prometheus' own limit is 292 years.
 pub const MAX_LOOK_BACK: SignedDuration = SignedDuration::from_hours(366 * 24);
 
-/// The parser, its check of types and the drop of its tree recurse. A quarter of this is enough for any text of
-/// [`bounds::MAX_BYTES`], in debug builds too, which a test shows without the other bounds. Untouched pages cost nothing.
+/// The stack size of the parser thread. Parsing, type checking and dropping the syntax tree are all recursive. A
+/// quarter of this size is enough for any query of [`bounds::MAX_BYTES`], even in debug builds and without the limits
+/// on nesting and operators. Unused stack pages cost no memory.
 const PARSER_STACK_BYTES: usize = 32 << 20;
 
-/// Why a query cannot be planned, as the sentence to show.
+/// The reason why a query cannot be planned. Its message is shown to the user.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// Longer than [`bounds::MAX_BYTES`].
-    #[error("the query is {bytes} bytes long; at most {} are sent", bounds::MAX_BYTES)]
+    /// The query is longer than [`bounds::MAX_BYTES`].
+    #[error("the query is {bytes} bytes long; the limit is {}", bounds::MAX_BYTES)]
     TooLong {
-        /// Its length.
+        /// The query's length in bytes.
         bytes: usize,
     },
-    /// Nested deeper than [`bounds::MAX_NESTING`].
-    #[error("the query nests {depth} brackets; at most {} are sent", bounds::MAX_NESTING)]
+    /// The query nests brackets deeper than [`bounds::MAX_NESTING`].
+    #[error("the query nests {depth} brackets; the limit is {}", bounds::MAX_NESTING)]
     TooNested {
-        /// Its depth.
+        /// The query's nesting depth.
         depth: usize,
     },
-    /// More than [`bounds::MAX_OPERATORS`].
-    #[error("the query has {operators} operators; at most {} are sent", bounds::MAX_OPERATORS)]
+    /// The query has more than [`bounds::MAX_OPERATORS`] operators.
+    #[error("the query has {operators} operators; the limit is {}", bounds::MAX_OPERATORS)]
     TooManyOperators {
-        /// How many.
+        /// The number of operators.
         operators: usize,
     },
-    /// Our parser does not know it. Prometheus may: it is sent as it stands.
-    #[error("the query is not understood here; it is sent as it stands")]
+    /// The local parser cannot parse the query. The query is sent unchanged, because Prometheus may accept it.
+    #[error("the built-in parser cannot parse the query; it is sent unchanged")]
     NotUnderstood,
-    /// The same, and our parser says why.
-    #[error("the query is not understood here: {why}; it is sent as it stands")]
+    /// Like [`Self::NotUnderstood`], but with the parser's error message.
+    #[error("the built-in parser cannot parse the query: {why}; it is sent unchanged")]
     NotParsed {
-        /// What it says.
+        /// The parser's error message.
         why: String,
     },
-    /// There was no thread to parse it on. That says nothing of the text: it is to be planned again.
-    #[error("the operator has no thread to read the query with; it tries again")]
+    /// The parser thread could not be started. The query may be valid, so the caller must plan it again.
+    #[error("the operator could not start a thread to parse the query; retrying")]
     NotPlanned,
-    /// Nothing but numbers: `vector(1)`, `time()`.
-    #[error("the query names no series")]
+    /// The query has no selector, like `vector(1)` or `time()`.
+    #[error("the query has no series selector")]
     NoSeries,
-    /// Only selectors with `@ <time>`, whose answer never changes.
-    #[error("the query reads a fixed time (@) only")]
+    /// All selectors have `@ <time>`, so the result never changes.
+    #[error("every selector uses a fixed time (@), so the age of its data cannot be checked")]
     FixedTime,
-    /// A selector that may stand for several metrics: `timestamp()` and `count_over_time()` drop the name, and their series
-    /// would collide.
-    #[error("the selector {selector} names no single metric")]
+    /// A selector may match several metrics. It cannot be probed, because `timestamp()` and `count_over_time()` drop
+    /// the metric name, and the series would collide.
+    #[error("the selector {selector} does not name exactly one metric")]
     NoMetricName {
         /// The selector.
         selector: String,
     },
-    /// `{a="b" or c="d"}`, which Prometheus does not know.
-    #[error("a selector has alternative matchers (\"or\")")]
+    /// A selector has the form `{a="b" or c="d"}`, which Prometheus does not support.
+    #[error("a selector combines matchers with \"or\", which probes do not support")]
     AlternativeMatchers,
-    /// More than [`MAX_LEAVES`].
+    /// The query has more than [`MAX_LEAVES`] distinct selectors.
     #[error("the query has {count} different selectors; at most {MAX_LEAVES} are probed")]
     TooManySelectors {
-        /// How many.
+        /// The number of distinct selectors.
         count: usize,
     },
-    /// Beyond [`MAX_LOOK_BACK`].
+    /// The query looks back further than [`MAX_LOOK_BACK`].
     #[error("the query looks back more than 366 days")]
     LooksBackTooFar,
 }
 
 impl PlanError {
-    /// Whether the text is not even sent: nobody's parser should have to read it (R5a).
-    pub const fn refuses_the_text(&self) -> bool {
+    /// Returns whether the query must not be sent at all, because it could overload the source's parser (R5a).
+    pub const fn prevents_sending(&self) -> bool {
         match self {
             Self::TooLong { .. } | Self::TooNested { .. } | Self::TooManyOperators { .. } => true,
             Self::NotUnderstood
@@ -125,44 +126,44 @@ impl PlanError {
         }
     }
 
-    /// Whether it is not the text that is at fault, but this process at that moment.
+    /// Returns whether the error is transient: caused by the state of this process, not by the query.
     pub const fn is_passing(&self) -> bool {
         matches!(self, Self::NotPlanned)
     }
 }
 
-/// What a query reads.
+/// The analysis of a query: its selectors, its lookback and its shape.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent properties of a query")]
 pub struct QueryPlan {
-    /// Its selectors; at least one, at most [`MAX_LEAVES`].
+    /// The query's distinct selectors: at least one, at most [`MAX_LEAVES`].
     pub leaves: Vec<Leaf>,
-    /// The largest look-back of them, or the user's word.
+    /// The longest lookback of any selector, or the user's `lookBackSeconds`.
     pub look_back: SignedDuration,
-    /// Whether it answers with an average or a ratio, which does not become more with more pods.
+    /// Whether the result is an average or a ratio, and so does not increase with the number of pods.
     pub is_mean: bool,
-    /// The counter that it answers with, which only grows.
+    /// The name of the counter, if the query returns a raw counter, whose value only increases.
     pub counter: Option<String>,
-    /// The labels that it sets itself.
+    /// The labels that the query sets itself, by relabelling or in a join.
     pub relabelled: BTreeSet<String>,
-    /// Whether it can return a number without any series, as `... or vector(0)` does.
+    /// Whether the query can return a number without any series, as `... or vector(0)` does.
     pub has_constant: bool,
-    /// Whether it divides by series or subtracts them.
+    /// Whether the query divides by series or subtracts them.
     pub has_inverse: bool,
-    /// Whether it joins its series with the readiness of their pods.
+    /// Whether the query joins its series with the readiness of their pods.
     pub joins_readiness: bool,
 }
 
 impl QueryPlan {
-    /// The plan of a text.
-    pub fn of(text: &str) -> Result<Self, PlanError> {
+    /// Checks the bounds of a query, then parses and analyzes it.
+    pub fn new(text: &str) -> Result<Self, PlanError> {
         bounds::check_length(text)?;
-        let lifted = Lifted::of(text);
-        bounds::check_shape(&lifted.text)?;
-        on_a_thread(PARSER_STACK_BYTES, || parse(&lifted))
+        let masked = MaskedQuery::new(text);
+        bounds::check_shape(&masked.text)?;
+        on_a_thread(PARSER_STACK_BYTES, || parse(&masked))
     }
 
-    /// The same plan by the user's word, which says that the data need so long to fill.
+    /// Overrides the lookback of the query and of all its selectors with the user's `lookBackSeconds`.
     fn looking_back(mut self, look_back: SignedDuration) -> Self {
         self.look_back = look_back;
         for leaf in &mut self.leaves {
@@ -174,7 +175,7 @@ impl QueryPlan {
     }
 }
 
-/// A query as a user wrote it, with its plan or why there is none. Cheap to clone.
+/// A user's query, with its plan or the reason why it has none. Cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedQuery(Arc<Planned>);
 
@@ -188,13 +189,13 @@ struct Planned {
 }
 
 impl PlannedQuery {
-    /// Plans a text. `look_back` is the user's `lookBackSeconds`, for what a text cannot tell: a recording rule hides
-    /// how far back it looks.
+    /// Plans a query. `look_back` is the user's `lookBackSeconds`, which is needed when a recording rule hides the
+    /// range.
     pub fn new(text: &str, look_back: Option<Seconds>) -> Self {
         Self::with_plan(text, planned(text, look_back), look_back)
     }
 
-    /// A text with a plan, or a reason for none, that is known already.
+    /// Creates a query from a plan, or a planning error, that the caller already has.
     pub fn with_plan(text: &str, plan: Result<QueryPlan, PlanError>, look_back: Option<Seconds>) -> Self {
         Self(Arc::new(Planned {
             text: text.into(),
@@ -205,7 +206,8 @@ impl PlannedQuery {
         }))
     }
 
-    /// Reads one series of the answer, which others may have asked for up to `shared_for` earlier (R30).
+    /// Makes the query read only the series whose labels match `pick`. The query may then reuse a response that another
+    /// autoscaler requested up to `shared_for` earlier (R30).
     #[must_use]
     pub fn with_pick(self, pick: Pick, shared_for: Duration) -> Self {
         Self(Arc::new(Planned {
@@ -215,7 +217,7 @@ impl PlannedQuery {
         }))
     }
 
-    /// Which series of the answer is read, if it is not the only one.
+    /// Returns the labels that select one series from a result with many, if the user has set them.
     pub fn pick(&self) -> Option<&Pick> {
         self.0.pick.as_ref()
     }
@@ -224,48 +226,49 @@ impl PlannedQuery {
         self.0.shared_for
     }
 
-    /// The text, as it is sent.
+    /// Returns the query text that is sent to the source.
     pub fn text(&self) -> &str {
         &self.0.text
     }
 
-    /// The plan, or the sentence that says why this query cannot be probed. A failure that
-    /// [is passing](PlanError::is_passing) calls for another [`Self::new`].
+    /// Returns the plan, or the reason why the query cannot be probed. After a [transient
+    /// error](PlanError::is_passing), the caller must call [`Self::new`] again.
     pub fn plan(&self) -> Result<&QueryPlan, &PlanError> {
         self.0.plan.as_ref()
     }
 
-    /// How far back the query looks: the user's word, else the plan's, else [`LOOKBACK_DELTA`].
+    /// Returns the query's lookback: the user's `lookBackSeconds`, else the plan's lookback, else [`LOOKBACK_DELTA`].
     pub fn look_back(&self) -> SignedDuration {
         let planned = || self.0.plan.as_ref().ok().map(|plan| plan.look_back);
         self.0.look_back.or_else(planned).unwrap_or(LOOKBACK_DELTA)
     }
 
-    /// How long a pod must have run before a number of this query tells all of it (R10): as far back as its ranges and
-    /// subqueries reach. An instant selector takes the newest sample, which is as good of a young pod as of an old one.
+    /// Returns how long a pod must have run before the query shows its full load (R10): the longest lookback of any
+    /// range or subquery. Instant selectors do not count, because they read only the newest sample.
     pub fn spans(&self) -> SignedDuration {
         let Ok(plan) = self.plan() else { return self.look_back() };
         let over_time = plan.leaves.iter().filter(|leaf| leaf.over_time);
         over_time.map(|leaf| leaf.look_back).max().unwrap_or_default()
     }
 
-    /// Returns the corrected query, if it can be written.
+    /// Returns the query with `correction` applied, or `None` if it cannot be rewritten.
     pub fn corrected(&self, correction: &Correction<'_>) -> Option<String> {
         on_a_thread(PARSER_STACK_BYTES, || Ok(correction.apply(self.text()))).ok()?
     }
 
-    /// The query without mistakes, for a person to read. Nothing if it has none of them, or cannot be written so.
-    pub fn mended(&self, mends: &[Mend]) -> Option<String> {
+    /// Returns the query with common mistakes fixed, as a suggestion for the user. Returns `None` if no fix applies, or
+    /// the query cannot be rewritten.
+    pub fn with_fixes(&self, mends: &[Fix]) -> Option<String> {
         self.plan().ok()?;
-        on_a_thread(PARSER_STACK_BYTES, || Ok(mend::text(self.text(), mends))).ok()?
+        on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), mends))).ok()?
     }
 
-    /// Whether the answer still follows any series when these selectors find nothing.
-    pub(crate) fn does_without(&self, gone: &[&Selector]) -> bool {
-        on_a_thread(PARSER_STACK_BYTES, || without::follows_series(self.text(), gone)) == Ok(true)
+    /// Returns whether the result still depends on any series when the selectors in `gone` match nothing.
+    pub(crate) fn depends_on_series_without(&self, gone: &[&Selector]) -> bool {
+        on_a_thread(PARSER_STACK_BYTES, || remainder::follows_series(self.text(), gone)) == Ok(true)
     }
 
-    /// [`Self::look_back`] in whole seconds, rounded up.
+    /// Returns [`Self::look_back`] in whole seconds, rounded up.
     pub fn look_back_seconds(&self) -> Seconds {
         let millis = self.look_back().as_millis().max(0).unsigned_abs();
         Seconds::new(u32::try_from(millis.div_ceil(1000)).unwrap_or(u32::MAX))
@@ -277,19 +280,19 @@ impl PlannedQuery {
 }
 
 fn planned(text: &str, look_back: Option<Seconds>) -> Result<QueryPlan, PlanError> {
-    let plan = QueryPlan::of(text)?;
+    let plan = QueryPlan::new(text)?;
     Ok(match look_back {
         Some(look_back) => plan.looking_back(look_back.duration()),
         None => plan,
     })
 }
 
-fn parse(query: &Lifted<'_>) -> Result<QueryPlan, PlanError> {
+fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
     if !query.is_closed {
         return Err(PlanError::NotUnderstood);
     }
     let expression = promql_parser::parser::parse(&query.text).map_err(literals::not_parsed)?;
-    let leaves = leaves::of(&expression, query)?;
+    let leaves = leaves::collect(&expression, query)?;
     let look_back = leaves
         .iter()
         .map(|leaf| leaf.look_back)
@@ -307,9 +310,10 @@ fn parse(query: &Lifted<'_>) -> Result<QueryPlan, PlanError> {
     })
 }
 
-/// Parses where the parser may recurse. It panics on a few texts (`x[1e99]` overflows its duration); that is a text not
-/// understood, not a fault of ours. A thread that cannot be started (a limit of the process, no memory) says nothing of the
-/// text.
+/// Runs `work` on a thread with a stack that is large enough for the recursive parser.
+///
+/// The parser panics on a few queries (`x[1e99]` overflows its duration), which gives `NotUnderstood`. If the thread
+/// cannot be started, because of a process limit or lack of memory, the error is the transient `NotPlanned`.
 fn on_a_thread<T: Send>(
     stack_bytes: usize,
     work: impl FnOnce() -> Result<T, PlanError> + Send + UnwindSafe,

@@ -1,7 +1,8 @@
 //! Writes the PromQL of the probes, and reads their results as [facts](crate::checks::facts). Sends nothing.
 //!
-//! A probe is a union of rows, which a label tells apart. The selector occurs in it several times, with what its series are
-//! joined with. `VictoriaMetrics` accepts 16 KiB (`-search.maxQueryLen`), so there the two may have about 600 bytes.
+//! A probe combines several expressions with `or`. A label tells their results (the rows) apart. A probe repeats the
+//! selector and its joins several times. VictoriaMetrics accepts queries of 16 KiB (`-search.maxQueryLen`), which
+//! allows about 600 bytes for a selector and its joins.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +10,10 @@ use autoscaler_core::Failure;
 use autoscaler_core::coverage::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::answer::{Answer, Pick};
 use crate::checks::HISTORY;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
+use crate::response::{Answer, Pick};
 
 mod pods;
 mod rows;
@@ -24,24 +25,25 @@ pub(crate) use rows::{Row, Rows, row};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
-/// The labels that tell suppliers of series apart. With cAdvisor, `id` is the container.
+/// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
 const SUPPLIER: [&str; 4] = ["job", "instance", "pod", "id"];
 
 /// The probes of one selector.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Probe<'a> {
     pub leaf: &'a Leaf,
-    /// The look-back of the whole query.
+    /// The lookback of the whole query.
     pub look_back: SignedDuration,
     pub own_pods: Option<&'a OwnPods<'a>>,
-    /// The labels that every row is grouped by, if autoscalers share the probe. Its text then names no pod (R30).
+    /// The labels by which all results are grouped, if several autoscalers share the probe. A shared probe contains no
+    /// pod names, so that its text is the same for all of them (R30).
     pub group: Option<&'a Pick>,
 }
 
 impl Probe<'_> {
-    /// Returns the labels of a query's pick that tell its series apart.
+    /// Returns those labels of the metric's `series` field by which a shared probe can group its results.
     ///
-    /// Those are not the labels that the query sets, nor those that a probe sets, nor the name, which functions drop.
+    /// It leaves out labels that the query or a probe sets, and `__name__`, which functions drop.
     pub(crate) fn group(query: &PlannedQuery) -> Option<Pick> {
         let (mut group, relabelled) = (query.pick()?.clone(), &query.plan().ok()?.relabelled);
         group
@@ -50,7 +52,7 @@ impl Probe<'_> {
         Some(group)
     }
 
-    /// Returns the probe of the current series. For a Missing reading, it also asks who supplied them.
+    /// Returns the probe of the current series. For a Missing reading, it also finds the jobs and pods that had series.
     pub(crate) fn current_text(&self, is_missing: bool) -> String {
         let leaf = self.leaf;
         let suppliers = |ago| self.by("count", &[], &self.by("count", &SUPPLIER, &leaf.instant(ago)));
@@ -62,7 +64,7 @@ impl Probe<'_> {
             row("suppliers", &suppliers(NOW)),
             row("suppliers_before", &suppliers(self.look_back)),
         ];
-        if let Some((own, labels)) = self.of_own_pods() {
+        if let Some((own, labels)) = self.own_pods_selector() {
             rows.push(row("pods", &self.age("max", &labels, &own.alone())));
             if leaf.is_joined() {
                 rows.push(row("joined_pods", &self.by("count", &labels, &own.instant(NOW))));
@@ -72,7 +74,7 @@ impl Probe<'_> {
             let jobs = self.by(
                 "count",
                 &["job"],
-                &leaf.alone().told_over_time("last_over_time", HISTORY, NOW),
+                &leaf.alone().function_over_range("last_over_time", HISTORY, NOW),
             );
             rows.push(row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW))));
             rows.extend(self.past_pods_text());
@@ -81,10 +83,10 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::current_text`].
-    pub(crate) fn current(&self, answer: &Answer) -> Result<Current, Failure> {
-        let rows = Rows::new(answer)?;
+    pub(crate) fn current(&self, response: &Answer) -> Result<Current, Failure> {
+        let rows = Rows::new(response)?;
         let (series, newest) = (rows.count("series")?, rows.age("newest")?);
-        // Series without an age would pass for fresh.
+        // Reject a response that has series but no sample age, because those series would be mistaken for fresh ones.
         if newest.is_none() && series > 0 {
             return Err(malformed());
         }
@@ -104,25 +106,26 @@ impl Probe<'_> {
         })
     }
 
-    /// Returns the probe of the target's pods that had series in the last hours.
+    /// Returns the probe of the target's pods that had series within [`HISTORY`].
     pub(crate) fn past_pods_text(&self) -> Option<String> {
-        let (own, labels) = self.of_own_pods()?;
-        let history = own.alone().told_over_time("last_over_time", HISTORY, NOW);
+        let (own, labels) = self.own_pods_selector()?;
+        let history = own.alone().function_over_range("last_over_time", HISTORY, NOW);
         Some(row("past_pods", &self.by("count", &labels, &history)))
     }
 
     /// Reads the result of [`Self::past_pods_text`].
-    pub(crate) fn past_pods(&self, answer: &Answer) -> Result<Vec<PodSeries>, Failure> {
-        self.pods(&Rows::new(answer)?, "past_pods", false)
+    pub(crate) fn past_pods(&self, response: &Answer) -> Result<Vec<PodSeries>, Failure> {
+        self.pods(&Rows::new(response)?, "past_pods", false)
     }
 
-    /// Returns the probe of the samples over time.
+    /// Returns the probe of the sample counts over time.
     ///
-    /// It reads the range up to three times: now, just before, and before the lookback delta. An instant selector would hide a
-    /// shorter outage, because it still finds the samples from before it.
+    /// The probe reads the range up to three times: now, one range earlier, and five minutes before that. It uses
+    /// ranges because an instant selector would miss an outage of less than five minutes: it still finds the earlier
+    /// samples.
     pub(crate) fn range_text(&self) -> String {
         let leaf = self.leaf;
-        let samples = |range, ago| leaf.told_over_time("count_over_time", range, ago);
+        let samples = |range, ago| leaf.function_over_range("count_over_time", range, ago);
         let mut rows = Vec::new();
         if leaf.lingers || leaf.range.is_none() {
             rows.push(row(
@@ -131,7 +134,8 @@ impl Probe<'_> {
             ));
         }
         if leaf.over_time {
-            // An instant selector would not find rare samples.
+            // If samples can be more than five minutes apart, an instant selector would not find them, so use the
+            // range.
             let before = match leaf
                 .range
                 .filter(|range| *range > LOOKBACK_DELTA && is_fill_looked_at(*range))
@@ -148,7 +152,8 @@ impl Probe<'_> {
             ));
         }
         if let Some(range) = leaf.range {
-            // One row for each number of samples, so that one read yields the series, the fewest and the most.
+            // Group the series by their sample count. One read then gives the number of series, and the smallest and
+            // largest count.
             let counted = format!("\"{SAMPLES}\", {}", samples(range, NOW));
             rows.push(row("in_range", &self.by("count_values", &[], &counted)));
             let earlier = [("just_before", range), ("well_before", range + LOOKBACK_DELTA)];
@@ -161,8 +166,8 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::range_text`].
-    pub(crate) fn range(answer: &Answer) -> Result<Range, Failure> {
-        let rows = Rows::new(answer)?;
+    pub(crate) fn range(response: &Answer) -> Result<Range, Failure> {
+        let rows = Rows::new(response)?;
         let counts = rows.by_samples("in_range")?;
         let in_range = counts.values().fold(0, |sum: u64, series| sum.saturating_add(*series));
         Ok(Range {
@@ -176,13 +181,13 @@ impl Probe<'_> {
         })
     }
 
-    /// Returns a probe that has a result if a scrape target that had series in the look-back was up throughout it.
+    /// Returns a probe that checks whether any scrape target that supplied the series stayed up for the whole lookback.
     pub(crate) fn steady_text(&self) -> String {
         let Leaf { look_back, offset, .. } = *self.leaf;
         let up = |ago| format!("up[{}ms]{}", look_back.as_millis(), offset_text(offset + ago));
         let (scrapes, expected) = (up(NOW), up(look_back + LOOKBACK_DELTA));
         let steady = format!("sum_over_time({scrapes}) >= 0.9 * count_over_time({expected})");
-        let had = self.leaf.told_over_time("count_over_time", look_back, NOW);
+        let had = self.leaf.function_over_range("count_over_time", look_back, NOW);
         let (targets, up) = (self.by("count", &SCRAPE_TARGET, &had), self.up(NOW));
         let steady = format!("{targets} and on (job, instance) ({steady}) and on (job, instance) ({up} == 1)");
         row("steady", &self.by("count", &[], &steady))
@@ -190,7 +195,7 @@ impl Probe<'_> {
 
     /// Returns the probe of the age of the newest sample in the range.
     pub(crate) fn newest_in_range_text(&self) -> Option<String> {
-        let (times, range) = (self.leaf.told_by("timestamp", NOW), self.leaf.range?.as_secs());
+        let (times, range) = (self.leaf.function_of("timestamp", NOW), self.leaf.range?.as_secs());
         let newest = self.by("max", &[], &format!("max_over_time(({times})[{range}s:1m])"));
         Some(row(
             "newest",
@@ -198,7 +203,7 @@ impl Probe<'_> {
         ))
     }
 
-    /// Returns the probe of the `up` series of the target's pods. It is never shared.
+    /// Returns the probe of the `up` series of the target's pods. Autoscalers never share this probe.
     pub(crate) fn scrapes_text(&self) -> Option<String> {
         let (own, offset) = (self.own_pods?, offset_text(self.leaf.offset));
         let selectors = BTreeSet::from([own.matchers(), own.with_default_labels().matchers()]);
@@ -223,8 +228,8 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::scrapes_text`].
-    pub(crate) fn scrapes(&self, answer: &Answer) -> Result<Scrapes, Failure> {
-        let rows = Rows::new(answer)?;
+    pub(crate) fn scrapes(&self, response: &Answer) -> Result<Scrapes, Failure> {
+        let rows = Rows::new(response)?;
         let pod = |row: &Row<'_>| {
             let named = self.own_pods.map(|own| row.label(&own.labels.pod));
             PodSeries {
@@ -246,18 +251,18 @@ impl Probe<'_> {
     /// Returns the probe of the time of a scrape target's last sample.
     pub(crate) fn last_sample_text(&self, ScrapeTarget { job, instance }: &ScrapeTarget) -> String {
         let target = [format!("job={}", quoted(job)), format!("instance={}", quoted(instance))];
-        let times = self.leaf.alone().within(&target).told_by("timestamp", NOW);
+        let times = self.leaf.alone().within(&target).function_of("timestamp", NOW);
         let newest = format!("max_over_time({times}[{}s:1m])", HISTORY.as_secs());
         row("last_sample", &self.by("max", &[], &newest))
     }
 
     /// Reads the result of [`Self::last_sample_text`].
-    pub(crate) fn last_sample(&self, answer: &Answer) -> Option<Timestamp> {
-        let since_epoch = Rows::new(answer).ok()?.age("last_sample").ok()??;
+    pub(crate) fn last_sample(&self, response: &Answer) -> Option<Timestamp> {
+        let since_epoch = Rows::new(response).ok()?.age("last_sample").ok()??;
         Timestamp::from_duration(since_epoch + self.leaf.offset).ok()
     }
 
-    /// Aggregates by the labels of the group, and by `labels`.
+    /// Returns PromQL that aggregates `series` by the group's labels and by `labels`.
     fn by(&self, aggregation: &str, labels: &[&str], series: &str) -> String {
         let group = self.group.into_iter().flat_map(|group| group.0.keys());
         let labels = group.map(String::as_str).chain(labels.iter().copied());
@@ -269,12 +274,12 @@ impl Probe<'_> {
         }
     }
 
-    /// Returns the age of a sample, by an aggregation over the timestamps of the series.
+    /// Returns PromQL for the age of the newest (`max`) or oldest (`min`) last sample of the series.
     fn age(&self, aggregation: &str, labels: &[&str], leaf: &Leaf) -> String {
-        // The `timestamp` of VictoriaMetrics ignores staleness markers.
+        // The `and` is needed because the `timestamp` function of VictoriaMetrics ignores staleness markers.
         let times = format!(
             "{} and {}",
-            leaf.told_by("timestamp", NOW),
+            leaf.function_of("timestamp", NOW),
             leaf.selector.instant(leaf.offset)
         );
         let times = self.by(aggregation, labels, &times);
@@ -286,7 +291,7 @@ impl Probe<'_> {
     }
 
     /// Returns the selector for the series of the target's pods, and the labels that identify a pod's series.
-    fn of_own_pods(&self) -> Option<(Leaf, [&str; 4])> {
+    fn own_pods_selector(&self) -> Option<(Leaf, [&str; 4])> {
         let own = self.own_pods?;
         let matchers = match self.group {
             Some(_) => vec![r#"pod!="""#.to_owned()],
@@ -296,7 +301,7 @@ impl Probe<'_> {
         Some((self.leaf.within(&matchers), labels))
     }
 
-    /// Reads the rows about the target's pods. A shared probe has rows about other pods too.
+    /// Reads the rows about the target's pods. It skips the rows about other pods, which a shared probe also returns.
     fn pods(&self, rows: &Rows<'_>, name: &str, has_age: bool) -> Result<Vec<PodSeries>, Failure> {
         let Some(own) = self.own_pods else {
             return Ok(Vec::new());
@@ -314,10 +319,11 @@ impl Probe<'_> {
         rows.named(name).filter(is_own).map(pod).collect()
     }
 
-    /// Returns the scrape targets that had series in the last hours, and are down.
+    /// Returns PromQL for the scrape targets that had series within [`HISTORY`], and are down.
     fn down(&self) -> String {
-        let mut had = self.leaf.told_over_time("last_over_time", HISTORY, NOW);
-        // A series may have lost its partner too. The partners of the past can only be sampled.
+        let mut had = self.leaf.function_over_range("last_over_time", HISTORY, NOW);
+        // When a scrape target goes down, the series that its series were joined with may end too. So also evaluate the
+        // join in the past, which is possible only at a few points in time.
         if self.leaf.is_joined() {
             had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
         }
@@ -325,16 +331,17 @@ impl Probe<'_> {
         format!("{targets} and on (job, instance) {}", self.unreachable(NOW))
     }
 
-    /// Returns the `up` series of the scrape targets that no Prometheus of the source could scrape.
+    /// Returns PromQL for the scrape targets that no Prometheus behind the source could scrape.
     fn unreachable(&self, ago: SignedDuration) -> String {
         let up = self.up(ago);
         format!("({up} == 0 unless on (job, instance) {up} == 1)")
     }
 
-    /// Returns the number of series that are back in the range after their supplier was down or silent when it began.
+    /// Returns PromQL that counts the series that were interrupted at the start of the range and have since resumed. A
+    /// series is interrupted if its scrape target is down or its sender pushes nothing.
     fn resumed(&self, range: SignedDuration) -> Option<String> {
         let earlier = Some(had_series_before_the_range(range)).filter(|times| !times.is_empty())?;
-        let samples = |range, ago| self.leaf.told_over_time("count_over_time", range, ago);
+        let samples = |range, ago| self.leaf.function_over_range("count_over_time", range, ago);
         let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
         let (down, up) = (down_as_it_began(range).map(|ago| self.unreachable(ago)), self.up(range));
         let silent = format!("{in_range} unless on (job, instance) {at_start} unless on (job, instance) {up} == 1");
@@ -343,7 +350,7 @@ impl Probe<'_> {
         Some(self.by("count", &[], &resumed))
     }
 
-    /// Returns the series that existed at one of these times.
+    /// Returns PromQL for the series that existed at any of these offsets.
     fn at_any_of(&self, times: &BTreeSet<SignedDuration>) -> String {
         let had: Vec<String> = times.iter().map(|ago| self.leaf.instant(*ago)).collect();
         had.join(" or ")

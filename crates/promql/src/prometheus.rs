@@ -1,4 +1,5 @@
-//! One source as the operator sees it: queries become readings, and readings are probed before a change of size.
+//! The operator's client for one source. It turns queries into readings, and probes a reading before the replica count
+//! changes.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -9,52 +10,53 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout_at};
 
-use crate::answer::{self, Answer, Indexed, OfPods, OwnSeries, Value};
 use crate::back_off::BackOff;
 use crate::checks::{self, Checked, ProbeContext};
 use crate::health::Health;
-use crate::observer::{Observer, Outcome, RequestKind, Silent};
+use crate::observer::{NoObserver, Observer, Outcome, RequestKind};
 use crate::plan::{PlanError, PlannedQuery};
-use crate::share::{Asked, Sent, Share, Sharing};
+use crate::response::{self, Answer, Indexed, OwnSeries, QueryResult, Value};
+use crate::single_flight::{Pending, Sent, Sharing, SingleFlight};
 use crate::slots::Slots;
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
-mod many;
 mod probing;
-mod waking;
+mod shared;
+mod wake_check;
 
 use probing::Probes;
 
-/// How old a shared answer may be: half the shortest interval, so that no autoscaler is ever given the answer to its
-/// own previous evaluation, and far below the interval of any scrape.
+/// The maximum age of a response that is reused by another caller. It is half the shortest evaluation interval, so that
+/// an autoscaler never gets the response of its own previous evaluation. It is also far below any scrape interval.
 const SHARED_AGE: Duration = Duration::from_millis(500);
-/// How old the proof of an absence may be: whether `up` exists does not change from one query to the next.
+/// The maximum age of a cached check for `up` series, whose existence rarely changes.
 const PROOF_AGE: Duration = Duration::from_secs(10);
-/// Longer answers are not kept for others.
-const LARGEST_KEPT_SERIES: usize = 64;
+/// The maximum number of series in a response that is cached for other callers.
+const MAX_CACHED_SERIES: usize = 64;
 
-type Answered = Result<Arc<Indexed>, Failure>;
+type Fetched = Result<Arc<Indexed>, Failure>;
 
 /// The result of one metric at one evaluation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Measured {
-    /// The result, and why an absence does not count as 0.
+    /// The result. If it is missing and must not count as 0, this includes the reason.
     pub checked: Checked,
     /// Whether the result is +Inf, which the reading does not distinguish from NaN.
     pub is_infinite: bool,
 }
 
-/// A client of one source. Sources share nothing, so that one which hangs delays no other.
+/// A client for one source. Sources share no state, so that a source that hangs does not delay the others.
 #[derive(Debug)]
 pub struct Prometheus {
     requests: Arc<Requests>,
-    answers: Arc<Share<Answered>>,
-    for_many: Arc<Share<Answered>>,
-    /// The clients of namespaces, while somebody holds them.
+    responses: Arc<SingleFlight<Fetched>>,
+    picked_responses: Arc<SingleFlight<Fetched>>,
+    /// The per-namespace clients of a multi-tenant source, for as long as they are in use.
     tenants: Mutex<HashMap<String, Weak<Self>>>,
 }
 
-/// What a request needs, whoever polls it.
+/// The state that a request needs. It is shared, because any of the callers that wait for a request may be the one that
+/// drives its future.
 #[derive(Debug)]
 struct Requests {
     source: Arc<Source>,
@@ -66,22 +68,24 @@ struct Requests {
 }
 
 impl Prometheus {
-    /// A client, with its files read once. Fails where the operator should not start: a URL, header or file that
-    /// cannot be used. Nothing is sent.
+    /// Creates a client and reads its credential files, but sends no request. Fails if the URL, a header or a file is
+    /// invalid, in which case the operator should not start.
     pub fn new(config: SourceConfig) -> Result<Self, SourceError> {
-        Self::observed(config, Arc::new(Silent))
+        Self::observed(config, Arc::new(NoObserver))
     }
 
-    /// A client whose requests are counted.
+    /// Creates a client that reports its requests to `observer`.
     pub fn observed(config: SourceConfig, observer: Arc<dyn Observer>) -> Result<Self, SourceError> {
         let source = Source::new(config)?;
         let slots = Slots::new(source.max_concurrent());
         Ok(Self::over(Arc::new(source), Arc::new(slots), observer, NAMESPACE))
     }
 
-    /// The client for the autoscalers of a namespace. Where the source is told the namespace, each has its own answers, and its own
-    /// record of failures and rests: a tenant that is refused or over its quota is none of the others' business. Connections and slots
-    /// are the source's.
+    /// Returns the client for the autoscalers of a namespace.
+    ///
+    /// If requests contain the namespace, each namespace has its own response cache, availability record and back-off.
+    /// A rejected or throttled tenant then does not affect the others. All namespaces share the connections and the
+    /// limit on concurrent requests.
     pub fn for_namespace(self: &Arc<Self>, namespace: &str) -> Arc<Self> {
         let Requests {
             source,
@@ -114,8 +118,8 @@ impl Prometheus {
                 health: Health::default(),
                 observer,
             }),
-            answers: Share::new(),
-            for_many: Share::new(),
+            responses: SingleFlight::new(),
+            picked_responses: SingleFlight::new(),
             tenants: Mutex::default(),
         }
     }
@@ -128,7 +132,8 @@ impl Prometheus {
         }
     }
 
-    /// Reads a metric, and proves an absence that is to count as 0 (R4). A number is not probed yet.
+    /// Reads a metric. If a missing result should count as 0, also verifies that it really means no load (R4). A
+    /// numeric result is not probed yet.
     ///
     /// `pods` are the names of the target's pods, for a metric with `perPod`.
     pub async fn measure(
@@ -139,7 +144,7 @@ impl Prometheus {
         deadline: Instant,
     ) -> Measured {
         let own = own_series(context, pods);
-        let (answer, result) = match self.result(query, own, deadline).await {
+        let (response, result) = match self.result(query, own, deadline).await {
             Ok(found) => found,
             Err(reading) => {
                 return Measured {
@@ -148,11 +153,12 @@ impl Prometheus {
                 };
             }
         };
-        let is_infinite = answer.is_infinite(own);
-        // If only other pods have series, the labels may be wrong, or the scrape of the target's pods.
+        let is_infinite = response.is_infinite(own);
+        // If only other pods have series, the missing result must not count as 0. The labels may be wrong, or the
+        // target's pods may not be scraped.
         let has_only_others = matches!(result.reading, Reading::Missing { .. })
-            && matches!(&answer.value, Value::Vector(series) if !series.is_empty());
-        let may_be_zero = !(answer.warned || is_infinite || has_only_others && context.is_checked);
+            && matches!(&response.value, Value::Vector(series) if !series.is_empty());
+        let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
         let probes = Probes::new(self, query, context, None, deadline);
         let checked = checks::after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
         Measured {
@@ -163,11 +169,11 @@ impl Prometheus {
 
     /// Runs the data checks on a result, before it changes the replica count (R1, R2, R2a).
     ///
-    /// A result is returned as it is if it has no number, was probed already, or cannot be probed.
+    /// A result is returned unchanged if it has no number, was probed already, or cannot be probed.
     pub async fn probe(
         &self,
         query: &PlannedQuery,
-        result: OfPods,
+        result: QueryResult,
         context: &ProbeContext,
         deadline: Instant,
     ) -> Checked {
@@ -179,10 +185,10 @@ impl Prometheus {
         probes.with_warnings(checked)
     }
 
-    /// Runs the data checks that need no target, and returns what they find.
+    /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.
     pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext, deadline: Instant) -> Vec<Cause> {
         let Ok(plan) = query.plan() else { return Vec::new() };
-        // Whatever the query returns, the probes are those that precede a change.
+        // Use a numeric reading in place of the real one, to get the probes that run before a change.
         let reading = Reading::Fresh {
             value: Quantity::ZERO,
             evidence: Evidence::Unprobed,
@@ -192,22 +198,24 @@ impl Prometheus {
         found.unwrap_or_else(|failure| vec![Cause::ProbeFailed(failure)])
     }
 
-    /// Sends the user's query. Returns the reading instead if there is no response to read.
+    /// Sends the user's query, and returns the response and its result. If the query fails, the error is the reading to
+    /// report.
     async fn result(
         &self,
         query: &PlannedQuery,
         own: Option<OwnSeries<'_>>,
         deadline: Instant,
-    ) -> Result<(Arc<Answer>, OfPods), Reading> {
+    ) -> Result<(Arc<Answer>, QueryResult), Reading> {
         let (evidence, text) = (evidence(query)?, query.shared_text());
-        let answer = self.ask_as(RequestKind::Query, query, &text, own, deadline).await;
-        let answer = answer.map_err(|failure| Reading::Failed(explained(failure, query)))?;
-        let result = answer.result(own, evidence);
-        Ok((answer, result))
+        let response = self.fetch_picked(RequestKind::Query, query, &text, own, deadline).await;
+        let response = response.map_err(|failure| Reading::Failed(explained(failure, query)))?;
+        let result = response.result(own, evidence);
+        Ok((response, result))
     }
 
-    /// The answer to a query, or to another form of it: of that, the series that the query picks.
-    async fn ask_as(
+    /// Sends `text`, which is `query` or a corrected form of it. If the metric has a `series` field, returns only the
+    /// series that it selects.
+    async fn fetch_picked(
         &self,
         kind: RequestKind,
         query: &PlannedQuery,
@@ -217,29 +225,32 @@ impl Prometheus {
     ) -> Result<Arc<Answer>, Failure> {
         match query.pick() {
             Some(pick) => Ok(Arc::new(
-                self.ask_for_many(kind, query, text, deadline).await?.of_query(pick)?,
+                self.fetch_shared(kind, query, text, deadline)
+                    .await?
+                    .picked_for_query(pick)?,
             )),
-            None if own.is_some() => self.ask_sized(kind, text, Size::Large, deadline).await,
-            None => self.ask(kind, text, deadline).await,
+            None if own.is_some() => self.fetch_sized(kind, text, Size::Large, deadline).await,
+            None => self.fetch(kind, text, deadline).await,
         }
     }
 
-    /// One question, shared with whoever asks the same, answered before the deadline or not at all.
-    async fn ask(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Result<Arc<Answer>, Failure> {
-        self.ask_sized(kind, text, Size::Small, deadline).await
+    /// Sends a query with a small result, or waits for an identical request that is in flight. Fails with a timeout at
+    /// the deadline.
+    async fn fetch(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Result<Arc<Answer>, Failure> {
+        self.fetch_sized(kind, text, Size::Small, deadline).await
     }
 
-    async fn ask_sized(
+    async fn fetch_sized(
         &self,
         kind: RequestKind,
         text: &Arc<str>,
         size: Size,
         deadline: Instant,
     ) -> Result<Arc<Answer>, Failure> {
-        let asked = self
-            .answers
-            .ask(text, sharing(kind), is_worth_keeping, self.request(kind, text, size));
-        Ok(Arc::clone(&self.wait(kind, asked, deadline).await?.whole))
+        let pending = self
+            .responses
+            .ask(text, sharing(kind), is_cacheable, self.request(kind, text, size));
+        Ok(Arc::clone(&self.wait(kind, pending, deadline).await?.whole))
     }
 
     fn request(
@@ -247,18 +258,26 @@ impl Prometheus {
         kind: RequestKind,
         text: &Arc<str>,
         size: Size,
-    ) -> impl FnOnce(Sent) -> BoxFuture<'static, Answered> {
+    ) -> impl FnOnce(Sent) -> BoxFuture<'static, Fetched> {
         move |sent| {
             let (requests, text) = (Arc::clone(&self.requests), Arc::clone(text));
             async move { requests.send(kind, &text, size, &sent).await }.boxed()
         }
     }
 
-    async fn wait(&self, kind: RequestKind, Asked { answer, joined }: Asked<Answered>, deadline: Instant) -> Answered {
+    async fn wait(
+        &self,
+        kind: RequestKind,
+        Pending {
+            answer: response,
+            joined,
+        }: Pending<Fetched>,
+        deadline: Instant,
+    ) -> Fetched {
         if joined {
             self.requests.observer.shared(kind);
         }
-        timeout_at(deadline, answer)
+        timeout_at(deadline, response)
             .await
             .unwrap_or(Err(Failure::of(FailureClass::Timeout)))
     }
@@ -272,60 +291,63 @@ fn own_series<'a>(context: &'a ProbeContext, pods: &'a BTreeSet<&'a str>) -> Opt
     })
 }
 
-/// What a number of this query is given along, or the reading of one that is not even sent.
+/// Returns whether the query's readings start as unprobed or as unprobeable. If the query must not be sent, the error
+/// is the reading to report.
 fn evidence(query: &PlannedQuery) -> Result<Evidence, Reading> {
     match query.plan() {
         Ok(_) => Ok(Evidence::Unprobed),
-        Err(error) if error.refuses_the_text() => Err(not_sent(FailureClass::BadQuery, error)),
+        Err(error) if error.prevents_sending() => Err(not_sent(FailureClass::BadQuery, error)),
         Err(error) if error.is_passing() => Err(not_sent(FailureClass::Internal, error)),
         Err(_) => Ok(Evidence::Unprobeable),
     }
 }
 
-/// A query that is not even sent, with the sentence that says why.
+/// Returns the failed reading for a query that is not sent.
 fn not_sent(class: FailureClass, error: &PlanError) -> Reading {
     Reading::Failed(Failure::of(class).because(error.to_string()))
 }
 
-/// Of a query that the source refuses, what our own parser finds wrong with it: what the source says of it is never shown.
+/// Adds the local parser's error message to the failure of a query that the source has rejected. The source's own error
+/// text is never shown to users, so this is their only hint.
 fn explained(failure: Failure, query: &PlannedQuery) -> Failure {
     if let Err(PlanError::NotParsed { why }) = query.plan()
         && failure.class == FailureClass::BadQuery
     {
-        let words = format!("{}; likely cause: {why}", failure.class.describe());
-        return failure.because(words);
+        let detail = format!("{}; likely cause: {why}", failure.class.describe());
+        return failure.because(detail);
     }
     failure
 }
 
-/// Who may share what. A probe never takes an answer that was given before it was asked for: something has just
-/// changed, or is about to.
+/// Returns the sharing rules for a kind of request. A probe never uses a cached response, because it runs when
+/// something has just changed or is about to.
 fn sharing(kind: RequestKind) -> Sharing {
-    let answered = match kind {
+    let max_age = match kind {
         RequestKind::Query => Some(SHARED_AGE),
         RequestKind::Probe => None,
         RequestKind::Proof => Some(PROOF_AGE),
     };
     Sharing {
-        answered,
+        answered: max_age,
         under_way: SHARED_AGE,
         not_before: None,
     }
 }
 
-fn is_worth_keeping(answered: &Answered) -> bool {
-    answered.as_ref().is_ok_and(|answer| match &answer.whole.value {
+fn is_cacheable(outcome: &Fetched) -> bool {
+    outcome.as_ref().is_ok_and(|response| match &response.whole.value {
         Value::Scalar(_) | Value::Other => true,
-        Value::Vector(series) => series.len() <= LARGEST_KEPT_SERIES,
+        Value::Vector(series) => series.len() <= MAX_CACHED_SERIES,
     })
 }
 
 impl Requests {
-    /// One request, in its turn. Dropping it at any point ends it and gives back its slot.
-    async fn send(self: Arc<Self>, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Answered {
-        // A query that hangs for one tenant may be quick for the others.
-        let question = format!("{} {text}", self.namespace);
-        let _slot = self.slots.acquire(&question).await;
+    /// Waits until the concurrency limit allows another request, and sends it. Dropping the future cancels the request
+    /// and releases its permit.
+    async fn send(self: Arc<Self>, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Fetched {
+        // Slow queries are tracked per tenant, because a query that hangs for one tenant may be fast for the others.
+        let slot_key = format!("{} {text}", self.namespace);
+        let _slot = self.slots.acquire(&slot_key).await;
         let now = sent.now();
         if let Some(failure) = self.back_off.failure(text, now) {
             return Err(failure);
@@ -333,51 +355,51 @@ impl Requests {
         let record = Recorded {
             requests: &self,
             kind,
-            question: &question,
+            slot_key: &slot_key,
             sent: now,
             ended: false,
         };
-        let answered = match self.source.send(text, &self.namespace, size).await {
+        let result = match self.source.send(text, &self.namespace, size).await {
             Ok(raw) => self.read(text, &raw),
             Err(failure) => Err(failure),
         };
-        record.end(&answered);
-        answered
+        record.end(&result);
+        result
     }
 
-    fn read(&self, text: &str, raw: &Raw) -> Answered {
-        let answered = answer::parse(raw.status, &raw.body).map(Indexed::new).map(Arc::new);
-        let back_off = |wanted| self.back_off.begin(text, raw.status, wanted, Instant::now());
+    fn read(&self, text: &str, raw: &Raw) -> Fetched {
+        let result = response::parse(raw.status, &raw.body).map(Indexed::new).map(Arc::new);
+        let back_off = |delay| self.back_off.begin(text, raw.status, delay, Instant::now());
         match raw.retry_after.and_then(back_off) {
-            Some(failure) => answered.map_err(|_| failure),
-            None => answered,
+            Some(failure) => result.map_err(|_| failure),
+            None => result,
         }
     }
 }
 
-/// A request that is counted however it ends.
+/// A guard that records a request's outcome, even if the request is cancelled.
 struct Recorded<'a> {
     requests: &'a Requests,
     kind: RequestKind,
-    question: &'a str,
+    slot_key: &'a str,
     sent: Instant,
     ended: bool,
 }
 
 impl Recorded<'_> {
-    fn end(mut self, answered: &Answered) {
+    fn end(mut self, result: &Fetched) {
         self.ended = true;
         let Requests { slots, health, .. } = self.requests;
-        match answered {
+        match result {
             Ok(_) => {
-                slots.answered(self.question);
-                health.answered(self.sent);
+                slots.responded(self.slot_key);
+                health.responded(self.sent);
                 self.observe(Outcome::Answered);
             }
             Err(failure) => {
                 match failure.class {
-                    FailureClass::Timeout => slots.silent(self.question, self.sent.elapsed()),
-                    _ => slots.answered(self.question),
+                    FailureClass::Timeout => slots.timed_out(self.slot_key, self.sent.elapsed()),
+                    _ => slots.responded(self.slot_key),
                 }
                 health.failed(self.sent, failure.class);
                 self.observe(Outcome::Failed(failure.class));
@@ -393,8 +415,8 @@ impl Recorded<'_> {
 impl Drop for Recorded<'_> {
     fn drop(&mut self) {
         if !self.ended {
-            self.requests.slots.silent(self.question, self.sent.elapsed());
-            self.requests.health.silent(self.sent);
+            self.requests.slots.timed_out(self.slot_key, self.sent.elapsed());
+            self.requests.health.timed_out(self.sent);
             self.observe(Outcome::Abandoned);
         }
     }

@@ -1,7 +1,8 @@
-//! Who may have how many of a source's requests under way: queries that hang must not take the others' turns.
+//! Limits the concurrent requests to a source. Each request needs a slot, which is a concurrency permit.
 //!
-//! A text whose last request got no answer shares half of the slots with its like, until one of them is answered or a
-//! while has passed. So twenty queries that hang delay the others once, for one deadline, and never again.
+//! A query whose last request timed out is called a laggard, until it gets a response or five minutes pass. All
+//! laggards together may use only half of the slots. So even twenty hanging queries can block the others only once,
+//! until their first timeout.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -11,31 +12,33 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-/// A request given up earlier says nothing of its query: somebody changed their mind.
-const LEAST_PATIENCE: Duration = Duration::from_millis(500);
-/// How long a text is remembered that got no answer.
-const REMEMBERED: Duration = Duration::from_mins(5);
-/// The memory is not swept before it holds so many.
+/// The minimum time that a request must have waited for its query to count as slow. A request that is cancelled sooner
+/// might still have been fast.
+const MIN_SLOW_TIME: Duration = Duration::from_millis(500);
+/// How long after a timeout a query is restricted to half of the concurrency permits.
+const LAGGARD_EXPIRY: Duration = Duration::from_mins(5);
+/// The smallest number of timed-out queries at which expired entries are removed.
 const SMALLEST_SWEEP: usize = 64;
 
-/// The slots of one source.
+/// The concurrency permits for the requests to one source.
 #[derive(Debug)]
 pub(crate) struct Slots {
     all: Semaphore,
-    /// Half of them, for those that got no answer lately.
+    /// An additional limit for queries that recently timed out: together they get at most half of all permits.
     for_laggards: Semaphore,
     laggards: Mutex<Laggards>,
     hasher: RandomState,
 }
 
-/// Hashes of texts, and until when each is remembered. Two texts of one hash only share a fate.
+/// The hashes of the queries that recently timed out, with their expiry times. A hash collision is harmless: it only
+/// restricts a second query as well.
 #[derive(Debug, Default)]
 struct Laggards {
     until: HashMap<u64, Instant>,
     sweep_at: usize,
 }
 
-/// The right to have one request under way.
+/// A permit to have one request in flight.
 #[derive(Debug)]
 pub(crate) struct Slot<'a> {
     _among_laggards: Option<SemaphorePermit<'a>>,
@@ -53,7 +56,7 @@ impl Slots {
         }
     }
 
-    /// Waits for a slot.
+    /// Waits for a permit to send this query.
     pub(crate) async fn acquire(&self, text: &str) -> Slot<'_> {
         let among_laggards = if self.lags(text) {
             Some(acquire(&self.for_laggards).await)
@@ -66,21 +69,21 @@ impl Slots {
         }
     }
 
-    /// The source has answered this text, whatever it said.
-    pub(crate) fn answered(&self, text: &str) {
+    /// Records that the source has responded to this query. This lifts the restriction from an earlier timeout.
+    pub(crate) fn responded(&self, text: &str) {
         let hash = self.hasher.hash_one(text);
         self.lock().until.remove(&hash);
     }
 
-    /// A request with this text got no answer in so much time.
-    pub(crate) fn silent(&self, text: &str, after: Duration) {
-        if after < LEAST_PATIENCE {
+    /// Records that this query got no response within `after`. For a while, it may then use only half of the permits.
+    pub(crate) fn timed_out(&self, text: &str, after: Duration) {
+        if after < MIN_SLOW_TIME {
             return;
         }
         let (hash, now) = (self.hasher.hash_one(text), Instant::now());
         let mut laggards = self.lock();
         laggards.sweep(now);
-        laggards.until.insert(hash, now + REMEMBERED);
+        laggards.until.insert(hash, now + LAGGARD_EXPIRY);
     }
 
     fn lags(&self, text: &str) -> bool {
@@ -106,7 +109,7 @@ impl Laggards {
 }
 
 async fn acquire(slots: &Semaphore) -> SemaphorePermit<'_> {
-    slots.acquire().await.expect("the slots are never closed")
+    slots.acquire().await.expect("the semaphore is never closed")
 }
 
 #[cfg(test)]
@@ -118,10 +121,10 @@ mod tests {
     const LONG: Duration = Duration::from_secs(10);
 
     #[test]
-    fn what_got_no_answer_has_half_of_the_slots_and_leaves_the_rest_to_the_others() {
+    fn timed_out_queries_get_only_half_of_the_concurrency_permits() {
         let slots = Slots::new(4);
         for text in ["a", "b", "c"] {
-            slots.silent(text, LONG);
+            slots.timed_out(text, LONG);
         }
         let held: Vec<_> = ["a", "b"].map(|text| slots.acquire(text).now_or_never()).into();
         assert!(held.iter().all(Option::is_some));
@@ -132,30 +135,30 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_puts_a_query_right_again() {
+    fn timed_out_query_is_unrestricted_again_after_a_response() {
         let slots = Slots::new(2);
         for text in ["a", "b"] {
-            slots.silent(text, LONG);
+            slots.timed_out(text, LONG);
         }
         let _held = slots.acquire("a").now_or_never().unwrap();
         assert!(slots.acquire("b").now_or_never().is_none());
-        slots.answered("b");
+        slots.responded("b");
         assert!(slots.acquire("b").now_or_never().is_some());
     }
 
     #[test]
-    fn who_gives_up_at_once_says_nothing_of_the_query() {
+    fn request_cancelled_within_500_ms_does_not_count_as_slow() {
         let slots = Slots::new(2);
-        slots.silent("a", Duration::from_millis(499));
+        slots.timed_out("a", Duration::from_millis(499));
         assert!(!slots.lags("a"));
-        slots.silent("a", LEAST_PATIENCE);
+        slots.timed_out("a", MIN_SLOW_TIME);
         assert!(slots.lags("a"));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_query_is_given_another_chance_after_a_while() {
+    async fn timed_out_query_is_unrestricted_again_after_five_minutes() {
         let slots = Slots::new(2);
-        slots.silent("a", LONG);
+        slots.timed_out("a", LONG);
         tokio::time::advance(Duration::from_secs(299)).await;
         assert!(slots.lags("a"));
         tokio::time::advance(Duration::from_secs(1)).await;
@@ -163,21 +166,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_remembered_does_not_grow_without_bound() {
+    async fn expired_records_of_timed_out_queries_are_removed() {
         let slots = Slots::new(2);
         for round in 0..100 {
             for text in 0..10 {
-                slots.silent(&format!("{round} {text}"), LONG);
+                slots.timed_out(&format!("{round} {text}"), LONG);
             }
-            tokio::time::advance(REMEMBERED).await;
+            tokio::time::advance(LAGGARD_EXPIRY).await;
         }
         assert!(slots.lock().until.len() <= SMALLEST_SWEEP);
     }
 
     #[test]
-    fn a_source_with_one_slot_still_asks_what_got_no_answer() {
+    fn timed_out_query_can_still_run_if_the_concurrency_limit_is_one() {
         let slots = Slots::new(1);
-        slots.silent("a", LONG);
+        slots.timed_out("a", LONG);
         assert!(slots.acquire("a").now_or_never().is_some());
     }
 }

@@ -1,7 +1,7 @@
-//! One source: where it is, how to prove who we are, and how a text gets there and a body back.
+//! The HTTP transport to one source: its URL, its credentials, and the sending of queries.
 //!
-//! Credentials go to the configured URL and nowhere else: no redirect is followed and no proxy variable honoured. They
-//! show in no `Debug` and no error. Files are read again when they change, so a rotated token, authority or client
+//! Credentials go only to the configured URL: redirects are not followed, and proxy variables are ignored. They never
+//! appear in `Debug` output or errors. Files are read again when they change, so a rotated token, CA or client
 //! certificate needs no restart.
 
 use std::error::Error;
@@ -24,37 +24,40 @@ mod files;
 use config::Settings;
 use connection::{Connection, Connections};
 
-/// A query whose URL would be longer goes as a POST: proxies refuse request lines beyond 8 KiB (nginx'
-/// `large_client_header_buffers`). Below it a GET passes more gateways, some of which look for the tenant in the URL only.
+/// The longest URL that is sent with GET. Longer queries use POST, because proxies reject request lines above 8 KiB
+/// (nginx's `large_client_header_buffers`). GET is preferred, because some gateways look for the tenant only in the
+/// URL.
 const LONGEST_URL: usize = 7 << 10;
 
-/// In the value of a header or a parameter: the namespace of whoever asks. By it a source keeps its tenants apart.
+/// The placeholder for the autoscaler's namespace in a header or parameter value. A multi-tenant source uses it to
+/// select the tenant.
 pub const NAMESPACE: &str = "{namespace}";
 
-/// Where a source is and how it is asked. Nothing of it comes from a user's object.
+/// The URL, credentials and limits of a source. None of them comes from a user's `MetricAutoscaler`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SourceConfig {
-    /// Base URL; a path is kept as the prefix of the API.
+    /// The base URL. Its path is kept as the prefix of the API.
     pub url: String,
-    /// Sent as `Authorization: Bearer …`.
+    /// The file with the token that is sent as `Authorization: Bearer …`.
     pub bearer_token_file: Option<PathBuf>,
-    /// The only authorities trusted; without it those of the system, or the public ones where it has none.
+    /// The file with the only CAs to trust. Without it, the system's CAs are trusted, or the built-in public CAs if the
+    /// system has none.
     pub certificate_authority_file: Option<PathBuf>,
-    /// Our own certificate.
+    /// The client certificate for mutual TLS.
     pub client_certificate: Option<ClientCertificate>,
-    /// Sent with every request (`X-Scope-OrgID`).
+    /// The headers to send with every request, such as `X-Scope-OrgID`.
     pub headers: Vec<(String, String)>,
-    /// Headers whose values are secret, each in a file (`Authorization`).
+    /// The headers whose secret values are read from files, such as `Authorization`.
     pub header_files: Vec<(String, PathBuf)>,
-    /// Sent with every request (`partial_response`, `namespace`).
+    /// The query parameters to send with every request, such as `partial_response` or `namespace`.
     pub query_parameters: Vec<(String, String)>,
-    /// Requests under way at once; Prometheus' own `--query.max-concurrency` is 20.
+    /// The maximum number of concurrent requests. Prometheus' own `--query.max-concurrency` is 20.
     pub max_concurrent: usize,
-    /// The longest answer read, after decompression.
+    /// The maximum size of a response body, after decompression.
     pub max_answer_bytes: usize,
-    /// For the connection alone.
+    /// The timeout for establishing a connection.
     pub connect_timeout: Duration,
-    /// What the source is told to spend on a query at most; callers' deadlines are usually shorter.
+    /// The `timeout` parameter that is sent with each query. The callers' deadlines are usually shorter.
     pub query_timeout: Duration,
 }
 
@@ -63,12 +66,12 @@ pub struct SourceConfig {
 pub struct ClientCertificate {
     /// The certificate, followed by its intermediates.
     pub certificate_file: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key_file: PathBuf,
 }
 
 impl SourceConfig {
-    /// A source without credentials and with the default limits.
+    /// Returns the configuration of a source without credentials and with the default limits.
     pub fn new(url: impl Into<String>) -> Self {
         Self {
             url: url.into(),
@@ -86,7 +89,8 @@ impl SourceConfig {
     }
 }
 
-/// Names only: header and parameter values may be secrets, and a URL may hold one that was refused.
+/// Prints the names of headers and parameters, but not their values, which may be secrets. Omits the URL too, because
+/// an invalid one may contain a password.
 impl fmt::Debug for SourceConfig {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = |pairs: &[(String, String)]| pairs.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
@@ -100,55 +104,55 @@ impl fmt::Debug for SourceConfig {
     }
 }
 
-/// Why a source cannot be set up. No value of a header, parameter or file is in any of them.
+/// An error in the configuration of a source. It never contains the value of a header, a parameter or a file.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
-    /// Not an absolute http or https URL, or one with parts that do not belong there.
+    /// The URL is not an absolute http or https URL, or has parts that are not allowed.
     #[error("failed to use the URL of the source: {reason}")]
     Url {
-        /// What is wrong with it.
+        /// The description of the problem.
         reason: &'static str,
     },
-    /// Not a name and a value. What it is instead is not shown: it may hold a secret.
+    /// A header or parameter is not a name-value pair. The input is not shown, because it may contain a secret.
     #[error("failed to use a {what} for the source: write NAME=VALUE or NAME: VALUE, each on a line of its own")]
     NotAPair {
-        /// A header or a query parameter.
+        /// The kind of setting: "header" or "query parameter".
         what: &'static str,
     },
-    /// A header whose value HTTP does not allow, or that we set ourselves.
+    /// A header has an invalid value, or conflicts with the bearer token.
     #[error("failed to use the header {name:?}: {reason}")]
     Header {
-        /// Its name.
+        /// The header's name.
         name: String,
-        /// What is wrong with it.
+        /// The description of the problem.
         reason: &'static str,
     },
-    /// A query parameter that we set, or on purpose never set, ourselves.
-    #[error("failed to use the query parameter {name:?}: it is not for a configuration to set")]
+    /// A query parameter is reserved: the client sets it itself, or deliberately omits it.
+    #[error("failed to use the query parameter {name:?}: it is reserved and cannot be configured")]
     QueryParameter {
-        /// Its name.
+        /// The parameter's name.
         name: String,
     },
-    /// A header or parameter with something that is meant as [`NAMESPACE`].
-    #[error("write the namespace in {name} as {NAMESPACE}")]
+    /// A header or parameter contains a misspelling of [`NAMESPACE`].
+    #[error("the namespace placeholder in {name} is misspelled: write it as {NAMESPACE}")]
     Placeholder {
-        /// Its name.
+        /// The name of the header or parameter.
         name: String,
     },
-    /// A file that cannot be read.
+    /// A file cannot be read.
     #[error("failed to read {}", path.display())]
     Read {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
-    /// A file that does not hold what it should.
+    /// A file has invalid content.
     #[error("failed to use {}: {reason}", path.display())]
     Content {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The description of the problem.
         reason: &'static str,
     },
     /// The HTTP client cannot be built.
@@ -156,41 +160,41 @@ pub enum SourceError {
     Client(#[source] reqwest::Error),
 }
 
-/// How large an answer is expected to be.
+/// The expected size of a response, which determines whether compression is requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Size {
-    /// A few series: to compress them would cost the source more than the query.
+    /// A few series. Compressing them would cost the source more than the query does.
     Small,
-    /// One for each pod, or for each autoscaler.
+    /// One series for each pod, or for each autoscaler.
     Large,
 }
 
-/// Which time a query is about.
+/// The time or time range at which a query is evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
-    /// One instant.
+    /// An instant query at this time.
     At(Timestamp),
-    /// Every step from the start on. Prometheus answers for at most 11,000 of them.
+    /// A range query. Prometheus allows at most 11,000 steps.
     Range {
-        /// The first instant.
+        /// The first evaluation time.
         start: Timestamp,
-        /// The last one.
+        /// The last evaluation time.
         end: Timestamp,
-        /// Seconds between two.
+        /// The seconds between two evaluations.
         step: u32,
     },
 }
 
-/// An answer as it came.
+/// An unparsed HTTP response.
 #[derive(Debug)]
 pub(crate) struct Raw {
     pub(crate) status: u16,
-    /// For how long the source asks not to be asked.
+    /// The delay from the `Retry-After` header.
     pub(crate) retry_after: Option<Duration>,
     pub(crate) body: Vec<u8>,
 }
 
-/// A source that can be asked.
+/// The validated settings and the HTTP client of one source.
 #[derive(Debug)]
 pub(crate) struct Source {
     settings: Settings,
@@ -199,40 +203,57 @@ pub(crate) struct Source {
 
 impl Source {
     pub(crate) fn new(config: SourceConfig) -> Result<Self, SourceError> {
-        let settings = Settings::of(config)?;
+        let settings = Settings::new(config)?;
         let connections = Connections::open(&settings)?;
         Ok(Self { settings, connections })
     }
 
-    /// How many requests may be under way at once.
+    /// Returns the maximum number of concurrent requests.
     pub(crate) fn max_concurrent(&self) -> usize {
         self.settings.max_concurrent
     }
 
-    /// Whether what is sent depends on the namespace of whoever asks.
+    /// Returns whether a header or parameter depends on the autoscaler's namespace.
     pub(crate) fn has_tenants(&self) -> bool {
         self.settings.has_tenants
     }
 
-    /// Sends one instant query for a namespace. It has no deadline of its own: whoever waits for it drops it.
+    /// Sends an instant query at the server's current time. There is no timeout: the caller drops the future at its
+    /// deadline.
     pub(crate) async fn send(&self, text: &str, namespace: &str, size: Size) -> Result<Raw, Failure> {
         let connection = self.connections.current(&self.settings);
         let mut request = self.request(&connection, text, namespace);
         if size == Size::Small {
             request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         }
-        let sent = if self.fits_a_url(text) {
-            request.get_raw().await
-        } else {
-            request.post_raw().await
-        };
-        let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
-        self.body(response).await
+        self.send_instant(request, text).await
     }
 
-    /// The request, without a `time`: the server's own now is the right one (R5). Nor with a `limit`: a truncated
-    /// answer comes with a warning and a wrong count of series, and the body is capped anyway. The `timeout` lets a
-    /// server behind a proxy stop working for nobody.
+    /// Sends a query for the given time or range, without a timeout.
+    pub(crate) async fn send_at(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
+        let connection = self.connections.current(&self.settings);
+        match when {
+            When::At(time) => {
+                // `InstantQueryBuilder::at` accepts only whole seconds, so set the parameter by name.
+                let request = self.request(&connection, text, namespace).query("time", seconds(time));
+                self.send_instant(request, text).await
+            }
+            When::Range { start, end, step } => {
+                let range = [
+                    ("start", seconds(start)),
+                    ("end", seconds(end)),
+                    ("step", step.to_string()),
+                ];
+                self.send_range(&connection, text, namespace, range).await
+            }
+        }
+    }
+
+    /// Builds an instant query.
+    ///
+    /// It has no `time` parameter, so that the server uses its own clock (R5). It has no `limit` parameter, because a
+    /// truncated result would have a warning and a wrong series count, and the body size is limited anyway. The
+    /// `timeout` parameter makes a server behind a proxy stop a query whose client has disconnected.
     fn request(&self, connection: &Connection, text: &str, namespace: &str) -> InstantQueryBuilder {
         let timeout = i64::try_from(self.settings.query_timeout.as_millis()).unwrap_or(i64::MAX);
         let mut request = connection.client.query(text).timeout(timeout);
@@ -245,33 +266,45 @@ impl Source {
         request
     }
 
-    /// Sends one query about a time that the caller names, without a deadline. The client crate knows only whole seconds.
-    pub(crate) async fn send_about(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
-        let seconds = |time: Timestamp| format!("{:.3}", time.as_duration().as_secs_f64());
-        let (path, mut parameters) = match when {
-            When::At(time) => ("query", vec![("time", seconds(time))]),
-            When::Range { start, end, step } => (
-                "query_range",
-                vec![
-                    ("start", seconds(start)),
-                    ("end", seconds(end)),
-                    ("step", step.to_string()),
-                ],
-            ),
+    /// Sends an instant query with GET, or with POST if `text` is too long for a URL.
+    async fn send_instant(&self, request: InstantQueryBuilder, text: &str) -> Result<Raw, Failure> {
+        let sent = if self.fits_a_url(text) {
+            request.get_raw().await
+        } else {
+            request.post_raw().await
         };
+        let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
+        self.body(response).await
+    }
+
+    /// Sends a range query with the `start`, `end` and `step` parameters in `range`.
+    ///
+    /// This is the only request that `prometheus-http-query` does not build. Its `query_range` accepts only whole
+    /// seconds for `start` and `end`, and cannot replace them later. A replay needs milliseconds, to evaluate at the
+    /// same times as the operator did.
+    async fn send_range(
+        &self,
+        connection: &Connection,
+        text: &str,
+        namespace: &str,
+        range: [(&'static str, String); 3],
+    ) -> Result<Raw, Failure> {
+        let mut parameters = Vec::from(range);
         parameters.extend([
             ("query", text.to_owned()),
             ("timeout", format!("{}ms", self.settings.query_timeout.as_millis())),
         ]);
         parameters.extend(self.parameters(namespace));
-        let url = format!("{}/api/v1/{path}", self.settings.url.as_str().trim_end_matches('/'));
-        let connection = self.connections.current(&self.settings);
+        let url = format!(
+            "{}/api/v1/query_range",
+            self.settings.url.as_str().trim_end_matches('/')
+        );
         let request = if self.fits_a_url(text) {
             connection.client.inner().get(url).query(&parameters)
         } else {
             connection.client.inner().post(url).form(&parameters)
         };
-        let headers = self.headers(&connection, namespace);
+        let headers = self.headers(connection, namespace);
         let sent = request.headers(headers.collect()).send().await;
         self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
     }
@@ -290,7 +323,7 @@ impl Source {
         self.settings.headers(namespace).chain(credentials)
     }
 
-    /// Reads a body under the cap, counted as it arrives and after decompression.
+    /// Reads the body, and fails as soon as its decompressed size exceeds the limit.
     async fn body(&self, mut response: Response) -> Result<Raw, Failure> {
         let status = response.status().as_u16();
         let retry_after = retry_after(response.headers());
@@ -315,20 +348,26 @@ impl Source {
     }
 }
 
-/// `Retry-After` in either of its forms (RFC 9110, section 10.2.3); a date is compared with the source's own clock.
+/// Formats a time as Unix seconds with milliseconds, which is Prometheus' resolution.
+fn seconds(time: Timestamp) -> String {
+    format!("{:.3}", time.as_duration().as_secs_f64())
+}
+
+/// Parses `Retry-After` as seconds or as a date (RFC 9110, section 10.2.3). A date is compared with the response's
+/// `Date` header, not with the local clock.
 fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     let text = |name: HeaderName| headers.get(name)?.to_str().ok();
-    let wanted = text(RETRY_AFTER)?.trim();
-    if let Ok(seconds) = wanted.parse() {
+    let value = text(RETRY_AFTER)?.trim();
+    if let Ok(seconds) = value.parse() {
         return Some(Duration::from_secs(seconds));
     }
     let at = |text: &str| rfc2822::parse(text).ok().map(|at| at.timestamp());
-    at(wanted)?.duration_since(at(text(DATE)?)?).try_into().ok()
+    at(value)?.duration_since(at(text(DATE)?)?).try_into().ok()
 }
 
-/// The class of a request that got no response. A connection that was made and then cut is as good as none.
+/// Classifies a request that got no response. A connection that was closed early also counts as unreachable.
 fn not_sent(cause: Option<&reqwest::Error>) -> Failure {
-    if let Some(flaw) = cause.and_then(|cause| certificate_flaw(cause)) {
+    if let Some(flaw) = cause.and_then(|cause| certificate_problem(cause)) {
         return Failure::of(FailureClass::Unreachable).because(format!("the certificate of the source {flaw}"));
     }
     let timed_out = cause.is_some_and(|error| error.is_timeout() && !error.is_connect());
@@ -339,20 +378,20 @@ fn not_sent(cause: Option<&reqwest::Error>) -> Failure {
     })
 }
 
-/// What is wrong with the certificate of the source, if that is among the causes of an error.
-fn certificate_flaw(error: &(dyn Error + 'static)) -> Option<&'static str> {
+/// Describes the problem with the source's certificate, if such a problem caused the error.
+fn certificate_problem(error: &(dyn Error + 'static)) -> Option<&'static str> {
     if let Some(rustls::Error::InvalidCertificate(flaw)) = error.downcast_ref() {
         return Some(match flaw {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has expired",
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-                "is not for the host in its URL"
+                "is not valid for the host in its URL"
             }
-            _ => "is not trusted: give the operator the CA file of its authority",
+            _ => "is not trusted: configure the CA file of its issuer",
         });
     }
-    // `source` passes over what an error of I/O wraps.
+    // `io::Error::source` skips the error that it wraps, so use `get_ref`.
     match error.downcast_ref().and_then(io::Error::get_ref) {
-        Some(wrapped) => certificate_flaw(wrapped),
-        None => certificate_flaw(error.source()?),
+        Some(wrapped) => certificate_problem(wrapped),
+        None => certificate_problem(error.source()?),
     }
 }

@@ -1,4 +1,5 @@
-//! The data checks on a real Prometheus: healthy data moves the target, and lost data holds it (R1, R2, R2a, R4, R25).
+//! Tests the data checks against a real Prometheus: healthy data allows scaling, and lost data blocks it (R1, R2, R2a,
+//! R4, R25).
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 mod common;
@@ -16,7 +17,7 @@ const STEP: Duration = Duration::from_secs(15);
 const NOW: u64 = 0;
 const LONG_AGO: u64 = 30;
 
-/// The series of a store. A time is a number of minutes ago.
+/// A builder for the series that Prometheus is backfilled with. Times are in minutes ago.
 #[derive(Default)]
 struct Store(PrometheusOptions);
 
@@ -26,7 +27,7 @@ impl Store {
         Self(self.0.with_history_until(series, lived, STEP, move |_| value))
     }
 
-    /// Adds a counter that grows by 100 a second.
+    /// Adds a counter that increases by 100 a second.
     fn counter(self, series: &str, (from, to): (u64, u64)) -> Self {
         let lived = (Duration::from_mins(from), Duration::from_mins(to));
         Self(
@@ -49,7 +50,7 @@ impl Store {
         self.gauge(&of_pod("up", name), lived, f64::from(is_up))
     }
 
-    /// Adds a pod whose scrapes have failed since a time.
+    /// Adds a pod that was scraped from `from` to `to`, and whose scrapes have failed since.
     fn failed(self, name: &str, (from, to): (u64, u64)) -> Self {
         let (lived, up) = (Duration::from_mins(from - to), of_pod("up", name));
         let options = self.pushing(name, (from, to)).0;
@@ -81,7 +82,7 @@ impl Source {
         checked(&self.client, &PlannedQuery::new(query, None), context).await
     }
 
-    /// Asserts the outcome of a gauge and of a rate.
+    /// Asserts that both a gauge query and a rate query have the expected outcome.
     async fn both_are(&self, expected: &str, context: &ProbeContext) {
         for query in ["sum(load)", "sum(rate(requests[5m]))"] {
             let checked = self.check(query, context).await;
@@ -89,7 +90,8 @@ impl Source {
         }
     }
 
-    /// Reads a query whose absence counts as 0. A look-back of no time has passed at the first response.
+    /// Reads a query with a lookback of zero. A missing result can then count as 0 after the first response, without
+    /// waiting.
     async fn absent(&self, query: &str, context: &ProbeContext) -> Checked {
         checked(&self.client, &PlannedQuery::new(query, Some(Seconds::ZERO)), context).await
     }
@@ -115,7 +117,7 @@ fn zero(context: ProbeContext) -> ProbeContext {
 }
 
 #[tokio::test]
-async fn r2_idle_pods_ended_series_and_replaced_pods_are_no_loss() {
+async fn r2_idle_or_replaced_pods_and_ended_series_do_not_count_as_data_loss() {
     let rare = |metric| of_pod(metric, "web-0").replace('}', r#",status="404"}"#);
     let store = two_pods()
         .up("web-2", (LONG_AGO, NOW), true)
@@ -134,7 +136,7 @@ async fn r2_idle_pods_ended_series_and_replaced_pods_are_no_loss() {
 }
 
 #[tokio::test]
-async fn r2_a_foreign_target_holds_while_it_is_down_however_briefly_it_had_series() {
+async fn r2_down_scrape_target_of_another_workload_blocks_scale_down() {
     let source = two_pods()
         .failed("web-2", (100, 99))
         .pod("web-3", (LONG_AGO, 7))
@@ -153,13 +155,13 @@ async fn r2_a_foreign_target_holds_while_it_is_down_however_briefly_it_had_serie
     assert_eq!((target.as_str(), *count), (r#"{job="web", instance="web-2:80"}"#, 1));
     let left = until.unwrap().duration_since(Timestamp::now()).as_mins();
     assert!((250..=261).contains(&left), "{left} minutes");
-    // The scrape target has never had series of this selector.
+    // The scrape target that is down has never had series of this selector, so it does not block scaling.
     let others = source.check(r#"sum(load{pod!="web-2"})"#, &context("worker", 2)).await;
     assert_eq!(outcome(&others), "Fresh");
 }
 
 #[tokio::test]
-async fn r2_a_target_that_another_prometheus_scrapes_or_that_lost_its_series_long_ago_is_no_loss() {
+async fn r2_scrape_target_is_not_data_loss_if_scraped_elsewhere_or_down_for_hours() {
     let replica = of_pod("up", "web-0").replace('}', r#",replica="b"}"#);
     let store = two_pods().gauge(&replica, (LONG_AGO, NOW), 0.0);
     let source = store.failed("web-2", (400, 370)).start().await;
@@ -167,7 +169,7 @@ async fn r2_a_target_that_another_prometheus_scrapes_or_that_lost_its_series_lon
 }
 
 #[tokio::test]
-async fn r2_own_pods_that_are_not_scraped_are_counted() {
+async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     let source = two_pods().failed("web-2", (LONG_AGO, 10)).start().await;
     // One pod is down, and one Ready pod has never been scraped.
     source.both_are("Fresh UnscrapedPods 2", &context("web", 4)).await;
@@ -179,7 +181,7 @@ async fn r2_own_pods_that_are_not_scraped_are_counted() {
 }
 
 #[tokio::test]
-async fn r2_own_pods_that_have_stopped_pushing_are_counted_unless_they_were_replaced() {
+async fn r2_pod_that_stops_pushing_counts_as_missing_unless_it_was_replaced() {
     let store = Store::default()
         .pushing("web-0", (LONG_AGO, NOW))
         .pushing("web-1", (LONG_AGO, NOW));
@@ -198,7 +200,7 @@ async fn r2_own_pods_that_have_stopped_pushing_are_counted_unless_they_were_repl
 }
 
 #[tokio::test]
-async fn r2_late_samples_are_read_at_their_own_time() {
+async fn r2_query_is_evaluated_at_the_newest_sample_if_samples_are_late() {
     let source = Store::default()
         .pod("web-0", (LONG_AGO, 2))
         .pod("web-1", (LONG_AGO, 2))
@@ -226,7 +228,7 @@ async fn r2_late_samples_are_read_at_their_own_time() {
         "{pods:?}"
     );
 
-    // The delay empties this range, which is not the same as no load.
+    // The range is empty only because the samples are late. That must not count as no load.
     let constant = source
         .check("sum(rate(requests[1m])) or vector(0)", &context("web", 2))
         .await;
@@ -237,7 +239,7 @@ async fn r2_late_samples_are_read_at_their_own_time() {
 }
 
 #[tokio::test]
-async fn r2a_series_that_arrive_later_than_others_count_once_they_are_in_the_total_of_five_minutes_ago() {
+async fn r2a_lagging_series_count_as_ended_only_after_a_scale_down() {
     let source = Store::default()
         .pod("a-0", (LONG_AGO, NOW))
         .pod("b-0", (LONG_AGO, 2))
@@ -246,20 +248,20 @@ async fn r2a_series_that_arrive_later_than_others_count_once_they_are_in_the_tot
     let mut context = context("web", 2);
     let checked = source.check("sum(load)", &context).await;
     assert_eq!(outcome(&checked), "Fresh");
-    // After a scale-down, they are more likely the series of the removed pods.
+    // After a scale-down, the lagging series more likely belong to the removed pods.
     context.workload.has_scaled_down = true;
     let Reading::Fresh {
         evidence: Evidence::Lingering { living },
         ..
     } = source.check("sum(load)", &context).await.reading
     else {
-        panic!("no correction");
+        panic!("the reading must exclude the lagging series");
     };
     assert_eq!(living.to_string(), "100");
 }
 
 #[tokio::test]
-async fn r2_rare_samples_and_series_that_come_and_go_fill_their_range() {
+async fn r2_sparse_or_intermittent_series_do_not_block_scale_down() {
     let hourly = (Duration::from_hours(3), Duration::from_mins(6));
     let options = PrometheusOptions::default().with_history_until("rare", hourly, Duration::from_mins(10), |_| 5.0);
     let store = Store(options).up("redis-0", (LONG_AGO, NOW), true);
@@ -279,7 +281,7 @@ async fn r2_rare_samples_and_series_that_come_and_go_fill_their_range() {
 }
 
 #[tokio::test]
-async fn r1_a_rate_that_has_ended_beside_a_fresh_one_does_not_block_a_scale_up() {
+async fn r1_sum_of_a_fresh_rate_and_a_stale_rate_still_allows_scale_up() {
     let store = two_pods()
         .counter("pushed", (LONG_AGO, 3))
         .up("app-0", (LONG_AGO, NOW), true);
@@ -301,7 +303,7 @@ async fn r1_a_rate_that_has_ended_beside_a_fresh_one_does_not_block_a_scale_up()
 }
 
 #[tokio::test]
-async fn r2_samples_that_are_later_than_the_lookback_delta_count_in_a_longer_range() {
+async fn r2_long_range_accepts_samples_older_than_five_minutes_up_to_the_max_age() {
     let source = Store::default().gauge("cloud", (120, 10), 5.0).start().await;
     for (minutes, expected) in [(15, "Fresh"), (8, "Stale StaleSamples")] {
         let context = ProbeContext {
@@ -316,7 +318,7 @@ async fn r2_samples_that_are_later_than_the_lookback_delta_count_in_a_longer_ran
 }
 
 #[tokio::test]
-async fn r2_a_pod_counts_as_unscraped_if_one_of_its_two_suppliers_is_down() {
+async fn r2_pod_counts_as_unscraped_if_one_of_its_two_scrape_targets_is_down() {
     let second = |metric| of_pod(metric, "web-1").replace(":80", ":81");
     let store = two_pods().gauge(&second("load"), (LONG_AGO, 8), 100.0);
     let source = store.gauge(&second("up"), (8, NOW), 0.0).start().await;
@@ -327,7 +329,7 @@ async fn r2_a_pod_counts_as_unscraped_if_one_of_its_two_suppliers_is_down() {
 }
 
 #[tokio::test]
-async fn r4_zero_comes_with_a_caveat_if_no_up_series_has_the_job() {
+async fn r4_missing_counts_as_zero_with_a_warning_if_the_job_has_no_up_series() {
     let store = two_pods().gauge(r#"honored{job="aws_sqs"}"#, (LONG_AGO, 8), 5.0);
     let source = store
         .gauge(&of_pod("scraped", "web-0"), (LONG_AGO, 8), 5.0)
@@ -343,7 +345,7 @@ async fn r4_zero_comes_with_a_caveat_if_no_up_series_has_the_job() {
 }
 
 #[tokio::test]
-async fn r2_pods_that_turn_unready_hold_only_a_query_that_leaves_them_out() {
+async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
     let ready = |pod| format!(r#"kube_pod_status_ready{{pod="{pod}",condition="true"}}"#);
     let store = two_pods()
         .gauge(&ready("web-0"), (LONG_AGO, NOW), 1.0)
@@ -374,7 +376,8 @@ async fn r2_pods_that_turn_unready_hold_only_a_query_that_leaves_them_out() {
 }
 
 #[tokio::test]
-async fn r2_names_with_dots_are_quoted_in_every_probe() {
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_probes_quote_metric_and_label_names_that_contain_dots() {
     let series = |pod| format!(r#"{{"http.requests","k8s.namespace.name"="shop","k8s.pod.name"="{pod}"}}"#);
     let source = Store::default().counter(&series("web-0"), (LONG_AGO, 1)).start().await;
     let labels = PodLabels {
@@ -397,7 +400,7 @@ async fn r2_names_with_dots_are_quoted_in_every_probe() {
 }
 
 #[tokio::test]
-async fn r4_zero_needs_up_and_every_pod_scraped() {
+async fn r4_missing_counts_as_zero_only_if_every_pod_is_scraped() {
     let proven = Reading::Missing { source_proven: true };
     let store = Store::default().up("web-0", (LONG_AGO, NOW), true);
     let source = store.pushing("web-0", (LONG_AGO, 10)).start().await;
@@ -430,7 +433,7 @@ async fn r4_zero_needs_up_and_every_pod_scraped() {
 }
 
 #[tokio::test]
-async fn r4_without_up_only_nan_counts_as_zero_and_infinity_never_does() {
+async fn r4_nan_can_count_as_zero_without_up_series_but_missing_or_infinite_results_cannot() {
     let source = Store::default().gauge("idle", (LONG_AGO, NOW), 0.0).start().await;
     let context = zero(context("web", 1));
     assert_eq!(
@@ -457,7 +460,7 @@ async fn r4_without_up_only_nan_counts_as_zero_and_infinity_never_does() {
 }
 
 #[tokio::test]
-async fn r25_only_evidence_keeps_a_query_from_waking_the_target() {
+async fn r25_wake_check_rejects_only_queries_that_evidently_cannot_wake_the_target() {
     let store = two_pods()
         // The exporter was replaced while its queue was empty.
         .gauge(&of_pod("queue", "redis-0"), (LONG_AGO, 20), 5.0)
@@ -474,7 +477,7 @@ async fn r25_only_evidence_keeps_a_query_from_waking_the_target() {
     let source = store.start().await;
     let (addresses, names) = (
         ["web-0".to_owned(), "web-1".to_owned()],
-        PodNames::of_stateful_set("web"),
+        PodNames::for_stateful_set("web"),
     );
     for (query, expected) in [
         ("sum(queue)", "Ok(None)"),
@@ -486,7 +489,7 @@ async fn r25_only_evidence_keeps_a_query_from_waking_the_target() {
         ("sum(of_ended_pod)", "own pods"),
         ("sum(by_address)", "own pods"),
         ("sum(queue:length:sum)", "recording rule"),
-        ("sum(orphan)", "no target up"),
+        ("sum(orphan)", "no scrape target is up"),
         ("sum(pushed) / sum(kube_deployment_status_replicas)", "divides"),
     ] {
         let planned = PlannedQuery::new(query, None);

@@ -1,4 +1,4 @@
-//! What a real Prometheus says about data that is old, young, halved or whole (R1, R2, R4).
+//! Tests the readings of stale, new, partial and complete data against a real Prometheus (R1, R2, R4).
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 mod common;
@@ -18,7 +18,7 @@ use common::{checked, deadline, outcome};
 const SECOND: Duration = Duration::from_secs(1);
 const TEN_MINUTES: Duration = Duration::from_mins(10);
 
-/// The counter of a pod that serves 100 requests a second.
+/// Returns the name and labels of a pod's request counter.
 fn requests(pod: &str) -> String {
     format!(r#"requests_total{{job="web",instance="{pod}",namespace="shop",pod="{pod}"}}"#)
 }
@@ -27,10 +27,11 @@ fn steadily(age: Duration) -> f64 {
     100.0 * age.as_secs_f64()
 }
 
-/// A server that knows the last six minutes of these pods, at one sample a second: enough for a range of five, and before
-/// it so little that on a slow machine, where a minute may pass until the first question, the range does not seem to have
-/// been better filled then.
-fn knowing(pods: &[&str]) -> PrometheusOptions {
+/// Returns six minutes of history for these pods, with one sample a second.
+///
+/// That fills a range of five minutes. More history would make the earlier range look fuller than the current one on a
+/// slow machine, where a minute may pass before the first query.
+fn with_pods(pods: &[&str]) -> PrometheusOptions {
     pods.iter().fold(PrometheusOptions::default(), |options, pod| {
         options.with_history(requests(pod), Duration::from_mins(6), SECOND, steadily)
     })
@@ -44,10 +45,10 @@ fn query(text: &str) -> PlannedQuery {
     PlannedQuery::new(text, None)
 }
 
-/// Looks back long enough for a slow machine: the history ends when the server is made.
+/// A rate whose range is long enough for a slow machine, because the history ends when the server starts.
 const PER_SECOND: &str = "sum(rate(requests_total[5m]))";
-/// For what shows within a short look-back only.
-const BRIEFLY: &str = "sum(rate(requests_total[1m]))";
+/// A rate with a short range, for effects that a long range would hide.
+const SHORT_RATE: &str = "sum(rate(requests_total[1m]))";
 
 fn context() -> ProbeContext {
     ProbeContext {
@@ -61,28 +62,28 @@ async fn read_and_probe(server: &Server, query: &PlannedQuery, context: &ProbeCo
     checked(&prometheus, query, context).await.reading
 }
 
-/// The cause of a partial reading.
+/// Returns the cause of a Partial reading.
 fn cause(reading: Reading) -> PartialCause {
     match reading {
         Reading::Partial { cause, .. } => cause,
-        other => panic!("not partial but {other:?}"),
+        other => panic!("expected a Partial reading, got {other:?}"),
     }
 }
 
 #[tokio::test]
-async fn r1_r2_whole_and_fresh_series_are_probed() {
-    let server = start(knowing(&["web-0", "web-1"])).await;
+async fn r1_r2_complete_and_fresh_series_give_a_probed_reading() {
+    let server = start(with_pods(&["web-0", "web-1"])).await;
     let Reading::Fresh { value, evidence } = read_and_probe(&server, &query(PER_SECOND), &context()).await else {
-        panic!("not fresh");
+        panic!("expected a Fresh reading");
     };
     assert_eq!(evidence, Evidence::Probed);
     assert!((100.0..=210.0).contains(&value.as_f64()), "{value}");
 }
 
-/// Scraped live on top of the history, so that the series end as series of a real target do: with a staleness marker.
+/// The series are also scraped live, so that they end with a staleness marker, like those of a real scrape target.
 #[tokio::test]
-async fn r2_a_series_that_ends_while_its_target_stays_up_is_no_loss() {
-    let server = start(knowing(&["web-0", "web-1"])).await;
+async fn r2_series_that_ends_while_its_scrape_target_is_up_is_not_data_loss() {
+    let server = start(with_pods(&["web-0", "web-1"])).await;
     let exporter = Exporter::start();
     for pod in ["web-0", "web-1"] {
         exporter.set_rate(&requests(pod), 100.0);
@@ -95,11 +96,11 @@ async fn r2_a_series_that_ends_while_its_target_stays_up_is_no_loss() {
     assert!(matches!(reading, Reading::Fresh { .. }), "{reading:?}");
 }
 
-/// A scrape target that has left `up` has ended. One that Prometheus cannot scrape is a loss.
+/// A scrape target without an `up` series has been removed, which is normal. One whose `up` is 0 means lost data.
 #[tokio::test]
-async fn r2_a_loss_that_outlasts_the_look_back_is_still_a_loss() {
+async fn r2_scrape_target_that_is_down_for_longer_than_the_lookback_is_still_data_loss() {
     let gone = (Duration::from_mins(30), Duration::from_mins(12));
-    let options = knowing(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily);
+    let options = with_pods(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily);
     let server = start(options).await;
     let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
     assert!(
@@ -110,7 +111,7 @@ async fn r2_a_loss_that_outlasts_the_look_back_is_still_a_loss() {
                 ..
             }
         ),
-        "no target is known: {reading:?}"
+        "without an up series, the reading must be Fresh: {reading:?}"
     );
 
     let exporter = Exporter::start();
@@ -125,12 +126,12 @@ async fn r2_a_loss_that_outlasts_the_look_back_is_still_a_loss() {
     assert_eq!(cause(reading), PartialCause::TargetsDown { down: 1 });
 }
 
-/// Samples that carry their own timestamps, as those of cAdvisor do, get no staleness marker: an instant selector goes
-/// on counting them for five minutes, while the range has long lost them.
+/// Samples with their own timestamps, such as cAdvisor's, get no staleness marker. An instant selector still finds them
+/// for five minutes, although they no longer count fully in a rate.
 #[tokio::test]
-async fn r2_a_pod_whose_series_end_without_a_marker_is_missing_from_a_rate() {
+async fn r2_pod_whose_samples_stop_without_a_staleness_marker_counts_as_missing_from_a_rate() {
     let gone = (TEN_MINUTES, Duration::from_secs(90));
-    let server = start(knowing(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily)).await;
+    let server = start(with_pods(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily)).await;
     assert_eq!(server.value("count(requests_total)").await, Some(2.0));
     let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
     let checked = checked(
@@ -143,7 +144,7 @@ async fn r2_a_pod_whose_series_end_without_a_marker_is_missing_from_a_rate() {
 }
 
 #[tokio::test]
-async fn r2_series_younger_than_the_look_back_are_young() {
+async fn r2_series_younger_than_the_lookback_give_a_partial_reading() {
     let young = Duration::from_secs(15);
     let server = start(PrometheusOptions::default().with_history(requests("web-0"), young, SECOND, steadily)).await;
     let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
@@ -151,27 +152,28 @@ async fn r2_series_younger_than_the_look_back_are_young() {
     assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
 }
 
-/// After an outage of less than five minutes an instant selector with an offset still finds the samples from before
-/// it, so nothing seems to be missing; but the range holds a few seconds of samples, and its rate is far too low.
+/// After an outage of less than five minutes, an instant selector with an offset still finds the earlier samples, so
+/// nothing seems to be missing. But the range holds only a few seconds of samples, and the rate is far too low.
 #[tokio::test]
-async fn r2_a_prometheus_that_has_just_returned_is_not_believed() {
+async fn r2_reading_is_partial_right_after_a_prometheus_outage() {
     let outage = (TEN_MINUTES, Duration::from_secs(150));
     let options = PrometheusOptions::default().with_history_until(requests("web-0"), outage, SECOND, steadily);
     let server = start(options).await;
     let exporter = Exporter::start();
     exporter.set_rate(&requests("web-0"), 100.0);
     server.add_target("web", exporter.address(), &[]).unwrap();
-    let low = server.wait_for(BRIEFLY, |rate| rate > 0.0).await;
+    let low = server.wait_for(SHORT_RATE, |rate| rate > 0.0).await;
     assert!(low < 50.0, "{low}");
     assert_eq!(server.value("count(requests_total offset 1m)").await, Some(1.0));
-    let reading = read_and_probe(&server, &query(BRIEFLY), &context()).await;
+    let reading = read_and_probe(&server, &query(SHORT_RATE), &context()).await;
     let look_back = SignedDuration::from_mins(1);
     assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
 }
 
-/// A pod was replaced by another, with two minutes between them: as many series as ever, and a rate a fifth too low.
+/// One pod replaced another after a gap of two minutes. The number of series is unchanged, but the rate is a fifth too
+/// low.
 #[tokio::test]
-async fn r2_a_range_that_lacks_more_than_a_tenth_of_its_samples_is_not_believed() {
+async fn r2_reading_is_partial_if_the_range_lacks_over_a_tenth_of_its_samples() {
     let minutes = Duration::from_mins;
     let options = PrometheusOptions::default()
         .with_history_until(requests("web-0"), (minutes(15), minutes(6)), SECOND, steadily)
@@ -185,10 +187,10 @@ async fn r2_a_range_that_lacks_more_than_a_tenth_of_its_samples_is_not_believed(
     assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
 }
 
-/// A metric of six minutes is old enough for a range of five, whatever the query reads beside it.
+/// Six minutes of history are enough for a five-minute range, even if another selector in the query has a longer range.
 #[tokio::test]
-async fn r2_a_selector_is_young_by_its_own_look_back() {
-    let options = knowing(&["web-0"]).with_history("jobs", Duration::from_hours(2), Duration::from_secs(15), |_| 1.0);
+async fn r2_each_selector_is_checked_against_its_own_lookback() {
+    let options = with_pods(&["web-0"]).with_history("jobs", Duration::from_hours(2), Duration::from_secs(15), |_| 1.0);
     let server = start(options).await;
     let mixed = query(&format!("{PER_SECOND} + sum(max_over_time(jobs[1h]))"));
     let reading = read_and_probe(&server, &mixed, &context()).await;
@@ -204,14 +206,14 @@ async fn r1_samples_older_than_allowed_are_stale() {
     let old = (TEN_MINUTES, Duration::from_mins(2));
     let server = start(PrometheusOptions::default().with_history_until("queue_depth", old, SECOND, |_| 7.0)).await;
     let Reading::Stale { age, limit } = read_and_probe(&server, &query("sum(queue_depth)"), &context()).await else {
-        panic!("not stale");
+        panic!("expected a Stale reading");
     };
     assert_eq!(limit, SignedDuration::from_mins(1));
     assert!((120..290).contains(&age.as_secs()), "{age:?}");
 }
 
 #[tokio::test]
-async fn r1_the_age_of_a_shifted_selector_is_its_age_back_then() {
+async fn r1_sample_age_is_measured_at_the_offset_of_the_selector() {
     let server = start(PrometheusOptions::default().with_history("queue_depth", TEN_MINUTES, SECOND, |_| 7.0)).await;
     let reading = read_and_probe(&server, &query("sum(queue_depth offset 3m)"), &context()).await;
     assert!(
@@ -226,17 +228,17 @@ async fn r1_the_age_of_a_shifted_selector_is_its_age_back_then() {
     );
 }
 
-/// The scrape of the workload fails, while that of everything else goes on.
+/// Only the workload's scrape fails. Another scrape target is still up, so Prometheus itself looks healthy.
 #[tokio::test]
-async fn r4_an_absence_is_not_believed_while_the_targets_that_had_the_series_are_down() {
-    let server = start(knowing(&["web-0"])).await;
+async fn r4_missing_result_counts_as_zero_only_after_the_scrape_target_recovers() {
+    let server = start(with_pods(&["web-0"])).await;
     let (web, other) = (Exporter::start(), Exporter::start());
     web.set_rate(&requests("web-0"), 100.0);
     let instance = [("instance", "web-0")];
     server.add_target("web", web.address(), &instance).unwrap();
     server.add_target("other", other.address(), &[]).unwrap();
     server.wait_for("count(up offset 1s == 1)", |up| up > 1.5).await;
-    // A look-back of a second, so that all that happens here lies behind it soon.
+    // Use a lookback of one second, so that the test need not wait long after each change.
     let query = PlannedQuery::new("sum(requests_total)", Some(Seconds::new(1)));
     let context = ProbeContext {
         when_missing: Some(WhenMissing::Zero),
@@ -258,7 +260,7 @@ async fn r4_an_absence_is_not_believed_while_the_targets_that_had_the_series_are
     let absent = |source_proven| Reading::Missing { source_proven };
     assert_eq!(read().await, absent(false));
 
-    // The workload is there again, and has nothing to say.
+    // The workload is scraped again, but exports no series.
     web.clear();
     web.fail(false);
     server.wait_for("count(up == 1)", |up| up > 1.5).await;
@@ -266,12 +268,14 @@ async fn r4_an_absence_is_not_believed_while_the_targets_that_had_the_series_are
 }
 
 #[tokio::test]
-async fn r3_r4_a_real_server_answers_as_the_rules_expect() {
-    let options = knowing(&["web-0", "web-1"]).with_history("load", TEN_MINUTES, SECOND, steadily);
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r3_r4_real_prometheus_responses_give_the_expected_readings() {
+    let options = with_pods(&["web-0", "web-1"]).with_history("load", TEN_MINUTES, SECOND, steadily);
     let server = start(options).await;
     let prometheus = Prometheus::new(SourceConfig::new(server.url())).unwrap();
     let read = async |text: &str| prometheus.read(&query(text), deadline()).await;
-    // `rate()` of what is not named as a counter comes with an info, which is advice.
+    // For `rate()` of a metric that is not named like a counter, Prometheus adds an info annotation, which must be
+    // ignored.
     assert!(!server.query("sum(rate(load[1m]))").await["infos"].is_null());
     assert!(matches!(read("sum(rate(load[1m]))").await, Reading::Fresh { .. }));
     // A quantile without buckets comes with a warning.
@@ -298,20 +302,22 @@ async fn r3_r4_a_real_server_answers_as_the_rules_expect() {
         Reading::Failed(Failure::of(FailureClass::WrongResultType))
     );
     let failed = |class, status| Reading::Failed(Failure::of(class).with_status(status));
-    let Reading::Failed(refused) = read("sum(").await else {
-        panic!("it is refused");
+    let Reading::Failed(rejected) = read("sum(").await else {
+        panic!("the query must be rejected");
     };
-    assert_eq!((refused.class, refused.status), (FailureClass::BadQuery, Some(400)));
-    let why = "the source refuses the query; likely cause: unclosed left parenthesis";
-    assert_eq!(refused.detail.as_deref(), Some(why));
+    assert_eq!((rejected.class, rejected.status), (FailureClass::BadQuery, Some(400)));
+    let detail = rejected.detail.unwrap();
+    assert!(detail.starts_with(FailureClass::BadQuery.describe()), "{detail}");
+    assert!(detail.ends_with("unclosed left parenthesis"), "{detail}");
     let twice = "requests_total * on (job) requests_total";
     assert_eq!(read(twice).await, failed(FailureClass::Execution, 422));
 }
 
-/// Whatever is planned must be probed with a text that Prometheus accepts, and that gives no warning.
+/// Prometheus must accept the probes of every query that can be planned, without any warning.
 #[tokio::test]
-async fn every_probe_of_the_corpus_is_accepted() {
-    let server = start(knowing(&["web-0", "web-1"])).await;
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn prometheus_accepts_the_probes_of_every_query_in_the_test_corpus() {
+    let server = start(with_pods(&["web-0", "web-1"])).await;
     let proxy = FaultProxy::start(server.address());
     let client = Prometheus::new(SourceConfig::new(proxy.url())).unwrap();
     let corpus = include_str!("corpus.promql").lines();
@@ -341,10 +347,12 @@ async fn every_probe_of_the_corpus_is_accepted() {
     }
 }
 
-/// A query that cannot be corrected would hold on late samples, and count ended series twice.
+/// If a query could not be rewritten, late samples would block scaling down, and the load of ended series would count
+/// twice.
 #[tokio::test]
-async fn r2_r2a_every_query_of_the_corpus_can_be_corrected() {
-    let server = start(knowing(&["web-0"])).await;
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_r2a_every_query_in_the_test_corpus_can_be_rewritten_with_corrections() {
+    let server = start(with_pods(&["web-0"])).await;
     let corpus = include_str!("corpus.promql").lines();
     let mut failed = Vec::new();
     for query in corpus

@@ -1,4 +1,4 @@
-//! Whom the client trusts, which certificate it shows, and that both may be rotated under it.
+//! Tests of TLS: the trusted CAs, the client certificate, and the rotation of both without a restart.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
+use autoscaler_core::{Evidence, FailureClass, Quantity, Reading};
 use autoscaler_promql::{ClientCertificate, PlannedQuery, Prometheus, SourceConfig, SourceError};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use rustls::RootCertStore;
@@ -19,7 +19,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 
-/// An authority that makes certificates for loopback.
+/// A CA that issues certificates for 127.0.0.1.
 struct Authority {
     issuer: Issuer<'static, KeyPair>,
     certificate: rcgen::Certificate,
@@ -56,7 +56,7 @@ impl Leaf {
     }
 }
 
-/// A server that shows a certificate, wants one that its authority of clients has issued, and answers 42.
+/// A TLS server that requires a client certificate, and responds to every query with 42.
 struct Server {
     port: u16,
     config: Arc<Mutex<Arc<ServerConfig>>>,
@@ -128,7 +128,7 @@ async fn serve(stream: TcpStream, config: Arc<ServerConfig>, shown: Arc<Mutex<Ve
     let _ = stream.shutdown().await;
 }
 
-/// The files of a client.
+/// The CA, certificate and key files of a client.
 struct Files {
     directory: TempDir,
 }
@@ -144,8 +144,8 @@ impl Files {
         self.directory.path().join(name)
     }
 
-    fn trust(&self, authority: &Authority) {
-        fs::write(self.path("ca.crt"), authority.certificate.pem()).unwrap();
+    fn trust(&self, ca: &Authority) {
+        fs::write(self.path("ca.crt"), ca.certificate.pem()).unwrap();
     }
 
     fn show(&self, leaf: &Leaf) {
@@ -165,7 +165,7 @@ impl Files {
     }
 }
 
-/// Each question is another one, so that none is answered by an earlier answer.
+/// Reads a query that is unique for each `number`, so that no cached response is used.
 async fn read(prometheus: &Prometheus, number: u32) -> Reading {
     let deadline = Instant::now() + Duration::from_mins(1);
     prometheus
@@ -173,76 +173,80 @@ async fn read(prometheus: &Prometheus, number: u32) -> Reading {
         .await
 }
 
-fn answered() -> Reading {
+fn fresh_42() -> Reading {
     Reading::Fresh {
         value: Quantity::from_units(42),
         evidence: Evidence::Unprobed,
     }
 }
 
-fn unreachable() -> Reading {
-    let why = "the certificate of the source is not trusted: give the operator the CA file of its authority";
-    Reading::Failed(Failure::of(FailureClass::Unreachable).because(why))
+#[track_caller]
+fn assert_untrusted(reading: Reading) {
+    let Reading::Failed(failure) = reading else {
+        panic!("the query must fail: {reading:?}");
+    };
+    assert_eq!((failure.class, failure.status), (FailureClass::Unreachable, None));
+    assert!(failure.detail.is_some_and(|detail| detail.contains("not trusted")));
 }
 
 #[tokio::test]
-async fn a_source_of_the_authority_given_is_trusted_and_shown_our_certificate() {
-    let (authority, files) = (Authority::new(), Files::new());
-    let (serving, own) = (authority.issue(), authority.issue());
-    let server = Server::start(&serving, &authority).await;
-    files.trust(&authority);
+async fn source_signed_by_the_configured_ca_receives_the_client_certificate() {
+    let (ca, files) = (Authority::new(), Files::new());
+    let (serving, own) = (ca.issue(), ca.issue());
+    let server = Server::start(&serving, &ca).await;
+    files.trust(&ca);
     files.show(&own);
     let prometheus = Prometheus::new(files.config(&server)).unwrap();
-    assert_eq!(read(&prometheus, 1).await, answered());
+    assert_eq!(read(&prometheus, 1).await, fresh_42());
     assert_eq!(server.shown(), [own.der()]);
 }
 
 #[tokio::test]
-async fn a_source_of_another_authority_is_unreachable_and_sees_nothing() {
-    let (authority, stranger, files) = (Authority::new(), Authority::new(), Files::new());
-    let server = Server::start(&stranger.issue(), &authority).await;
-    files.trust(&authority);
-    files.show(&authority.issue());
+async fn source_signed_by_another_ca_is_unreachable_and_gets_no_certificate() {
+    let (ca, other_ca, files) = (Authority::new(), Authority::new(), Files::new());
+    let server = Server::start(&other_ca.issue(), &ca).await;
+    files.trust(&ca);
+    files.show(&ca.issue());
     let prometheus = Prometheus::new(files.config(&server)).unwrap();
-    assert_eq!(read(&prometheus, 1).await, unreachable());
+    assert_untrusted(read(&prometheus, 1).await);
     assert_eq!(server.shown(), []);
 }
 
 #[tokio::test]
-async fn a_rotated_authority_is_trusted_without_a_restart() {
+async fn rotated_ca_is_trusted_without_a_restart() {
     let (first, second, files) = (Authority::new(), Authority::new(), Files::new());
     let server = Server::start(&first.issue(), &first).await;
     files.trust(&first);
     files.show(&first.issue());
     let prometheus = Prometheus::new(files.config(&server)).unwrap();
-    assert_eq!(read(&prometheus, 1).await, answered());
+    assert_eq!(read(&prometheus, 1).await, fresh_42());
     server.shows(&second.issue(), &first);
-    assert_eq!(read(&prometheus, 2).await, unreachable());
+    assert_untrusted(read(&prometheus, 2).await);
     files.trust(&second);
-    assert_eq!(read(&prometheus, 3).await, answered());
+    assert_eq!(read(&prometheus, 3).await, fresh_42());
 }
 
 #[tokio::test]
-async fn a_rotated_client_certificate_is_shown_once_its_key_has_come_too() {
-    let (authority, files) = (Authority::new(), Files::new());
-    let (old, new) = (authority.issue(), authority.issue());
-    let server = Server::start(&authority.issue(), &authority).await;
-    files.trust(&authority);
+async fn rotated_client_certificate_is_used_once_its_key_is_rotated_too() {
+    let (ca, files) = (Authority::new(), Files::new());
+    let (old, new) = (ca.issue(), ca.issue());
+    let server = Server::start(&ca.issue(), &ca).await;
+    files.trust(&ca);
     files.show(&old);
     let prometheus = Prometheus::new(files.config(&server)).unwrap();
-    assert_eq!(read(&prometheus, 1).await, answered());
+    assert_eq!(read(&prometheus, 1).await, fresh_42());
     fs::write(files.path("tls.crt"), new.certificate.pem()).unwrap();
-    assert_eq!(read(&prometheus, 2).await, answered());
+    assert_eq!(read(&prometheus, 2).await, fresh_42());
     fs::write(files.path("tls.key"), new.key.serialize_pem()).unwrap();
-    assert_eq!(read(&prometheus, 3).await, answered());
+    assert_eq!(read(&prometheus, 3).await, fresh_42());
     assert_eq!(server.shown(), [old.der(), old.der(), new.der()]);
 }
 
 #[tokio::test]
-async fn files_that_hold_no_certificates_are_refused_at_once() {
-    let (authority, files) = (Authority::new(), Files::new());
-    let server = Server::start(&authority.issue(), &authority).await;
-    files.show(&authority.issue());
+async fn creating_a_client_fails_if_the_ca_or_key_file_is_invalid() {
+    let (ca, files) = (Authority::new(), Files::new());
+    let server = Server::start(&ca.issue(), &ca).await;
+    files.show(&ca.issue());
     for content in [
         "",
         "not PEM",
@@ -255,7 +259,7 @@ async fn files_that_hold_no_certificates_are_refused_at_once() {
             "{content}: {error}"
         );
     }
-    files.trust(&authority);
+    files.trust(&ca);
     fs::write(files.path("tls.key"), "").unwrap();
     let error = Prometheus::new(files.config(&server)).unwrap_err();
     assert!(matches!(error, SourceError::Content { .. }), "{error}");

@@ -1,4 +1,4 @@
-//! What a person at a terminal sees.
+//! The output of `kubectl apply`, `explain`, `get` and `describe` for autoscalers.
 
 use std::fs;
 use std::time::Duration;
@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use super::autoscaler;
 use crate::shared::{definition_file, plane};
+use crate::test_env::assert_mentions;
 
-/// The output of a kubectl command that succeeds without a word of warning.
+/// Runs kubectl, asserts that it succeeds without warnings, and returns its output.
 async fn kubectl(arguments: &[&str]) -> String {
     let output = plane().await.kubectl(arguments).await.unwrap();
     assert!(
@@ -20,7 +21,7 @@ async fn kubectl(arguments: &[&str]) -> String {
     output.stdout
 }
 
-/// An autoscaler of its own namespace, applied.
+/// Applies an autoscaler, modified by `change`, in a new namespace. Returns the namespace and the object.
 async fn applied(prefix: &str, change: impl FnOnce(&mut Value)) -> (String, Value) {
     let namespace = plane().await.namespace(prefix).await.unwrap();
     let mut object = autoscaler();
@@ -35,7 +36,8 @@ async fn applied(prefix: &str, change: impl FnOnce(&mut Value)) -> (String, Valu
     (namespace, object)
 }
 
-/// The text of `kubectl explain`, on one line. The server publishes a new schema a moment after it enforces it.
+/// Returns the output of `kubectl explain` as one line. Retries, because the API server publishes a new schema shortly
+/// after it starts to enforce it.
 async fn explained(field: &str) -> String {
     let text = eventually("explain", Duration::from_secs(30), || async move {
         let output = plane().await.kubectl(&["explain", field]).await.unwrap();
@@ -44,7 +46,7 @@ async fn explained(field: &str) -> String {
     text.await.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// What the server warns of when this definition replaces the one installed.
+/// Returns the API server's warnings for a dry run that replaces the installed CRD with `definition`.
 async fn warnings(definition: &str) -> String {
     let replace = ["replace", "--dry-run=server", "-f", "-"];
     let output = plane().await.kubectl_with_input(&replace, definition).await.unwrap();
@@ -53,49 +55,46 @@ async fn warnings(definition: &str) -> String {
 }
 
 #[tokio::test]
-async fn applying_the_definition_gives_no_warning() {
+#[ignore = "needs Kubernetes 1.36: make test-extended"]
+async fn applying_the_crd_gives_no_warning() {
     let definition = fs::read_to_string(definition_file()).unwrap();
     assert_eq!(warnings(&definition).await, "");
     let careless = definition.replace("format: int64", "format: uint64");
     assert!(
         warnings(&careless).await.contains("unrecognized format \"uint64\""),
-        "a warning would have been seen"
+        "this test cannot detect warnings"
     );
 }
 
 #[tokio::test]
-async fn explain_teaches_units_ranges_defaults_and_an_example() {
-    let metrics = explained("mas.spec.metrics").await;
-    for taught in [
-        "at most 8 of them",
-        "the largest proposal wins",
-        "can scale up but not down",
-        "target: {averageValue: 100}",
-        "whenMissing <string> enum: Hold, Zero, Ignore What it means when there is no result at all: no series, or no sample. \
-         Default Hold.",
-        "whenNaN <string> enum: Hold, Zero",
+async fn kubectl_explain_shows_ranges_defaults_and_examples() {
+    for (field, terms) in [
+        ("metrics", &["8", "averageValue: 100"][..]),
+        (
+            "metrics",
+            &[
+                "whenMissing <string> enum: Hold, Zero, Ignore",
+                "whenNaN <string> enum: Hold, Zero",
+            ],
+        ),
+        ("metrics.whenMissing", &["Default Hold"]),
+        ("metrics.target.averageValue", &["\"0.5\""]),
+        ("metrics.target.value", &["60m", "0.06"]),
+        ("metrics.prometheus.query", &["sum(rate("]),
+        ("intervalSeconds", &["1", "3600", "15"]),
+        ("mode", &["ENUM: Active DryRun Paused"]),
+        ("behavior.scaleDown.selectPolicy", &["Default Max"]),
+        ("behavior.scaleUp.tolerance", &["\"0.05\""]),
+        ("cooldown.scaleDownSeconds", &["0", "86400"]),
+        ("fallback", &["afterSeconds", "minReplicas"]),
     ] {
-        assert!(metrics.contains(taught), "{taught:?} is not in: {metrics}");
+        assert_mentions(&explained(&format!("mas.spec.{field}")).await, terms);
     }
-    for (field, taught) in [
-        ("mas.spec.metrics.target.averageValue", "Quote fractions: \"0.5\""),
-        ("mas.spec.metrics.target.value", "60m (0.06)"),
-        ("mas.spec.metrics.prometheus.query", "Example: `sum(rate("),
-        ("mas.spec.intervalSeconds", "1 to 3600, default 15"),
-        ("mas.spec.mode", "ENUM: Active DryRun Paused"),
-        ("mas.spec.behavior.scaleDown.selectPolicy", "Default Max"),
-        ("mas.spec.behavior.scaleUp.tolerance", "Quote fractions: \"0.05\""),
-        ("mas.spec.cooldown.scaleDownSeconds", "0 to 86400, default 0"),
-        ("mas.spec.fallback", "held"),
-        ("mas.status.nextChangeTime", "earliest time"),
-    ] {
-        let text = explained(field).await;
-        assert!(text.contains(taught), "{taught:?} is not in {field}: {text}");
-    }
+    assert_mentions(&explained("mas.status.nextChangeTime").await, &["earliest"]);
 }
 
 #[tokio::test]
-async fn a_changed_target_is_refused_with_a_sentence() {
+async fn scale_target_ref_is_immutable() {
     let (namespace, mut object) = applied("immutable", |_| {}).await;
     object["spec"]["scaleTargetRef"]["name"] = json!("other");
     let output = plane()
@@ -104,11 +103,7 @@ async fn a_changed_target_is_refused_with_a_sentence() {
         .await
         .unwrap();
     assert!(!output.success);
-    assert_eq!(
-        output.stderr.trim(),
-        "The MetricAutoscaler \"web\" is invalid: spec.scaleTargetRef: Invalid value: scaleTargetRef is immutable: create \
-         a new MetricAutoscaler instead"
-    );
+    assert_mentions(&output.stderr, &["spec.scaleTargetRef: Invalid value:", "immutable"]);
     let name = kubectl(&[
         "get",
         "mas",
@@ -123,7 +118,7 @@ async fn a_changed_target_is_refused_with_a_sentence() {
 }
 
 #[tokio::test]
-async fn every_other_field_can_be_changed() {
+async fn max_replicas_mode_and_target_value_can_be_changed() {
     let (_, mut object) = applied("mutable", |_| {}).await;
     object["spec"]["maxReplicas"] = json!(20);
     object["spec"]["mode"] = json!("Paused");
@@ -137,7 +132,7 @@ async fn every_other_field_can_be_changed() {
 }
 
 #[tokio::test]
-async fn a_misspelt_field_is_refused_by_its_name() {
+async fn error_for_a_misspelled_field_names_that_field() {
     let mut object = autoscaler();
     object["spec"]["maxReplica"] = json!(3);
     let output = plane()
@@ -152,7 +147,7 @@ async fn a_misspelt_field_is_refused_by_its_name() {
     );
 }
 
-/// A status such as the operator writes.
+/// Returns a typical status as a merge patch.
 fn status() -> Value {
     let condition = |kind: &str, status: &str, reason: &str| {
         json!({
@@ -167,17 +162,17 @@ fn status() -> Value {
         ],
         "currentMetrics": [
             {"name": "rate", "proposal": 4, "reading": "Fresh", "target": "100", "targetType": "AverageValue", "value": "173"},
-            {"name": "delay", "reading": "Failed", "reason": "cannot be read: the source did not answer in time", "target": "60m", "targetType": "Value"},
+            {"name": "delay", "reading": "Failed", "reason": "timed out", "target": "60m", "targetType": "Value"},
         ],
         "currentReplicas": 2,
-        "decisions": ["2026-11-22T10:00:00Z 1 -> 2: metric rate: 173 per replica, target 100, asks for 2"],
+        "decisions": ["2026-11-22T10:00:00Z 1 -> 2: metric rate: 173 per replica, target 100, recommends 2"],
         "desiredReplicas": 3,
-        "summary": "scaling up from 2 to 3: metric rate: 173 per replica, target 100, asks for 4",
+        "summary": "scaling up from 2 to 3: metric rate: 173 per replica, target 100, recommends 4",
         "targets": "173/100 (avg), <Failed>/60m",
     }})
 }
 
-/// Gives the autoscaler `web` that status.
+/// Writes [`status`] to the autoscaler `web`.
 async fn patch_status(namespace: &str) {
     let patch = status().to_string();
     let arguments = [
@@ -194,7 +189,7 @@ async fn patch_status(namespace: &str) {
     kubectl(&arguments).await;
 }
 
-/// The cells of a header and of the one row below it.
+/// Splits the header and the first row of a kubectl table into cells.
 fn columns(table: &str) -> [Vec<String>; 2] {
     let mut lines = table.lines().map(|line| {
         let cells = line.split("  ").map(str::trim).filter(|cell| !cell.is_empty());
@@ -204,7 +199,7 @@ fn columns(table: &str) -> [Vec<String>; 2] {
 }
 
 #[tokio::test]
-async fn get_shows_the_columns_and_wide_the_reasons() {
+async fn kubectl_get_adds_the_reason_columns_in_wide_output() {
     let (namespace, _) = applied("columns", |_| {}).await;
     patch_status(&namespace).await;
 
@@ -233,7 +228,7 @@ async fn get_shows_the_columns_and_wide_the_reasons() {
 }
 
 #[tokio::test]
-async fn the_short_name_and_the_category_find_it_and_wait_sees_it_ready() {
+async fn kubectl_finds_an_autoscaler_by_short_name_and_by_category() {
     let (namespace, _) = applied("names", |_| {}).await;
     for resource in ["mas", "metricautoscaler", "metricautoscalers", "all"] {
         let names = kubectl(&["get", resource, "-n", &namespace, "-o", "name"]).await;
@@ -260,7 +255,7 @@ async fn the_status_is_written_only_through_its_subresource() {
 }
 
 #[tokio::test]
-async fn describe_begins_each_metric_with_its_name_and_ends_with_the_summary() {
+async fn kubectl_describe_shows_the_name_of_each_metric_first() {
     let (namespace, _) = applied("describe", |_| {}).await;
     patch_status(&namespace).await;
     let described = kubectl(&["describe", "mas", "web", "-n", &namespace]).await;

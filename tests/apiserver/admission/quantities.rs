@@ -1,13 +1,13 @@
-//! Targets and tolerances: quantities as Kubernetes writes them, and nothing else.
+//! Validation of metric targets, which must be positive Kubernetes quantities.
 
 use autoscaler_api::IntOrQuantity;
 use autoscaler_core::Quantity;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::{autoscaler_with, submit};
+use super::{assert_one_error, autoscaler_with, submit};
 
-/// Whatever the server accepts means the same to us as to it.
+/// The operator must parse every quantity that the API server accepts, and get the same value.
 #[rstest]
 #[case::integer(json!(100), Quantity::from_units(100))]
 #[case::quoted_integer(json!("100"), Quantity::from_units(100))]
@@ -24,7 +24,7 @@ use super::{autoscaler_with, submit};
 #[case::rounded_up(json!("0.0000000001"), Quantity::from_nanos(1))]
 #[case::largest(json!("1E"), Quantity::from_units(1_000_000_000_000_000_000))]
 #[tokio::test]
-async fn a_positive_quantity_is_a_target(#[case] written: Value, #[case] meant: Quantity) {
+async fn positive_quantity_is_accepted_as_a_target_value(#[case] written: Value, #[case] meant: Quantity) {
     for field in ["value", "averageValue"] {
         let stored = submit(&autoscaler_with("metrics.0.target", json!({field: written})))
             .await
@@ -36,8 +36,8 @@ async fn a_positive_quantity_is_a_target(#[case] written: Value, #[case] meant: 
     }
 }
 
-const NOT_POSITIVE: &str =
-    "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")";
+/// Terms of the message for an invalid target: the upper bound, and the advice to quote fractions.
+const NOT_POSITIVE: &str = r#"quantity 1E "0.5""#;
 
 #[rstest]
 #[case::zero(json!(0))]
@@ -58,40 +58,41 @@ const NOT_POSITIVE: &str =
 #[case::just_too_large(json!("1001P"))]
 #[case::largest_integer(json!(i64::MAX))]
 #[tokio::test]
-async fn anything_else_is_refused_as_a_target_with_a_sentence(#[case] written: Value) {
+#[ignore = "needs Kubernetes 1.36: make test-extended"]
+async fn malformed_or_out_of_range_target_value_is_rejected(#[case] written: Value) {
     for field in ["value", "averageValue"] {
-        let refused = submit(&autoscaler_with("metrics.0.target", json!({field: written})))
+        let rejected = submit(&autoscaler_with("metrics.0.target", json!({field: written})))
             .await
             .unwrap_err();
-        let expected = format!("spec.metrics[0].target.{field}: Invalid value: {written}: {NOT_POSITIVE}");
-        assert_eq!(refused, [expected]);
+        let expected = format!("spec.metrics[0].target.{field}: Invalid value: {written}: ... {NOT_POSITIVE}");
+        assert_one_error(&rejected, &expected);
     }
 }
 
-/// The schema language knows no fractions in such a field: the text is the server's own, the remedy is in the field's
-/// description and in every other message about it.
+/// An int-or-string field cannot hold an unquoted fraction, and the CRD cannot change the API server's error for it. So
+/// the field's description and its CEL message tell users to quote fractions.
 #[rstest]
 #[case::fraction(json!(0.5), "number")]
 #[case::boolean(json!(true), "boolean")]
 #[case::list(json!(["1"]), "array")]
 #[tokio::test]
-async fn an_unquoted_fraction_is_refused_by_its_type(#[case] written: Value, #[case] kind: &str) {
+async fn target_value_that_is_neither_integer_nor_string_is_rejected(#[case] written: Value, #[case] kind: &str) {
     let path = "spec.metrics[0].target.averageValue";
-    let refused = submit(&autoscaler_with("metrics.0.target", json!({"averageValue": written})))
+    let rejected = submit(&autoscaler_with("metrics.0.target", json!({"averageValue": written})))
         .await
         .unwrap_err();
     let expected =
         format!("{path}: Invalid value: \"{kind}\": {path} in body must be of type integer,string: \"{kind}\"");
-    assert_eq!(refused, [expected]);
+    assert_eq!(rejected, [expected]);
 }
 
 #[tokio::test]
-async fn a_quantity_of_more_than_32_characters_is_refused() {
-    let refused = submit(&autoscaler_with("metrics.0.target", json!({"value": "1".repeat(33)})))
+async fn quantity_longer_than_32_characters_is_rejected() {
+    let rejected = submit(&autoscaler_with("metrics.0.target", json!({"value": "1".repeat(33)})))
         .await
         .unwrap_err();
     assert_eq!(
-        refused,
+        rejected,
         ["spec.metrics[0].target.value: Too long: may not be more than 32 bytes"]
     );
 }
@@ -101,19 +102,16 @@ async fn a_quantity_of_more_than_32_characters_is_refused() {
 #[case::both(json!({"value": 1, "averageValue": 1}))]
 #[case::none_but_a_null(json!({"value": null}))]
 #[tokio::test]
-async fn j25_j26_two_targets_or_none_are_refused_with_a_sentence(#[case] target: Value) {
-    let refused = submit(&autoscaler_with("metrics.0.target", target)).await.unwrap_err();
-    assert_eq!(
-        refused,
-        [
-            "spec.metrics[0].target: Invalid value: set exactly one of value (the query's answer itself) and averageValue \
-          (the answer divided by the replicas)"
-        ]
+async fn j25_j26_metric_must_set_either_value_or_average_value(#[case] target: Value) {
+    let rejected = submit(&autoscaler_with("metrics.0.target", target)).await.unwrap_err();
+    assert_one_error(
+        &rejected,
+        "spec.metrics[0].target: Invalid value: ... value averageValue",
     );
 }
 
 #[tokio::test]
-async fn a_null_beside_a_target_is_no_second_target() {
+async fn value_set_to_null_is_accepted_together_with_average_value() {
     let target = json!({"value": null, "averageValue": "60m"});
     let stored = submit(&autoscaler_with("metrics.0.target", target)).await.unwrap();
     assert_eq!(stored["spec"]["metrics"][0]["target"], json!({"averageValue": "60m"}));

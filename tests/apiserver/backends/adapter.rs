@@ -1,4 +1,4 @@
-//! The metrics of a pasted HPA, which the real prometheus-adapter serves (R25, R26).
+//! HPA-style `Pods` and `External` metrics, served by the real prometheus-adapter (R25, R26).
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ externalRules:
   metricsQuery: sum(<<.Series>>{<<.LabelMatchers>>})
 "#;
 
-/// A cluster has one adapter, so this situation has its own control plane.
+/// Starts its own control plane, because a cluster can have only one adapter.
 pub(super) async fn pasted_hpa(backend: Backend) {
     let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
     let plane = Box::leak(Box::new(plane.unwrap()));

@@ -1,4 +1,4 @@
-//! Series that have ended, or only look so: the first cause no scale-up, and the second do not block one (R2a).
+//! Series that have ended must not cause a scale-up, and series that are merely late must not block one (R2a).
 
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use super::pods::Share;
 use super::store::Backend;
 use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, Setup, Workload, metric};
 
-/// The operator scales up if a corrected query times out, so these situations give the queries more time.
+/// The evaluation interval in seconds. It is longer than usual, because the operator scales up on the uncorrected
+/// result if the corrected query times out.
 const INTERVAL: u32 = 4;
 
 /// On VictoriaMetrics, the rate of an ended series counts in full while the range has its samples. Neither a rollout
@@ -60,7 +61,7 @@ pub(super) async fn ended_series_linger(backend: Backend) {
     web.scales_to(10).await;
 }
 
-/// Most of the load is in a series that arrives later than the other one, and has had that load for minutes.
+/// Two series make up the load. The larger one has been high for minutes, but its samples arrive later.
 pub(super) async fn some_series_are_later(backend: Backend) {
     let web = Workload::start(backend, Setup::workers(2)).await;
     let late_feed = Feed::start(&web.store, Duration::from_secs(12)).await;

@@ -1,4 +1,4 @@
-//! The way from an exporter into the store: scrape, remote write or OTLP.
+//! Delivers samples from exporters to the store, by scrape, remote write or OTLP.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -18,7 +18,7 @@ use serde_json::json;
 use super::store::{Backend, Store};
 use crate::test_env::DEADLINE;
 
-/// The seconds of history that established series have. The operator's checks look back 5 minutes and a range.
+/// The seconds of history that are backfilled for a series. The operator's checks look back 5 minutes plus one range.
 const HISTORY: u64 = 480;
 
 /// A monitored process: an exporter, and the labels that the monitoring system adds to its series.
@@ -41,7 +41,7 @@ impl Instance {
         }
     }
 
-    /// Returns the labels, with the job and the instance under these names.
+    /// Returns the target labels. `job` and `instance` are the label names to use for the job and the address.
     fn labels_with(&self, job: &str, instance: &str) -> BTreeMap<String, String> {
         let mut labels = self.labels.clone();
         labels.insert(job.to_owned(), self.job.to_owned());
@@ -125,7 +125,7 @@ impl Feed {
         self.add_at(instance, instance.address());
     }
 
-    /// Adds a scrape target with the labels of an instance, at any address.
+    /// Adds a scrape target that has the labels of `instance` but is scraped at `address`.
     pub(super) fn add_at(&self, instance: &Instance, address: SocketAddr) {
         match &self.collector {
             Collector::Scraper { targets, .. } => {

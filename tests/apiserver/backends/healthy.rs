@@ -10,12 +10,13 @@ use super::pods::Share;
 use super::store::{Backend, RECORDED};
 use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
 
-/// Needs 2 replicas.
+/// A load that needs 2 replicas.
 const LOW: f64 = 90.0;
-/// Needs 3 replicas, even if a late rate reads a fifth too low.
+/// A load that needs 3 replicas, even if late samples make the rate 20% too low.
 const HIGHER: f64 = 148.0;
 
-/// Asserts that 6 replicas with the load [`LOW`] become 2 and stay so, and become 3 when `set_load` raises the load.
+/// Asserts that the Deployment scales from 6 to 2 replicas at the load [`LOW`], stays there, and scales to 3 when
+/// `set_load` raises the load.
 async fn follows(web: &Workload, set_load: impl Fn(f64)) {
     web.scales_to(2).await;
     web.holds().await;
@@ -86,7 +87,7 @@ pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
     with_repeated(4, 4, fill, follows(&web, |load| redis.set(default, load - 3.0))).await;
 }
 
-/// Gives a pod the series of so many more rare status codes, which carry no load.
+/// Adds `count` more series for rare status codes to a pod. Their rate is 0.
 fn add_rare_series(pod: &Exporter, count: usize) {
     let all = ["404", "400", "401", "409", "500", "503"].map(|status| REQUESTS.replace("200", status));
     for series in all.iter().filter(|series| pod.value(series).is_none()).take(count) {
@@ -176,7 +177,7 @@ pub(crate) async fn gauge_is_late(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// All samples are late by at least a quarter of the range, so the query reads at most 5 replicas' worth of 6.
+/// All samples are at least a quarter of the range late, so a load for 6 replicas reads like a load for 5 or fewer.
 pub(super) async fn rate_is_late(backend: Backend) {
     let delay = Duration::from_secs(5);
     let web = Workload::start(
@@ -196,7 +197,8 @@ pub(super) async fn rate_is_late(backend: Backend) {
     web.scales_to(6).await;
 }
 
-/// The mean duration of no requests is NaN. With pushed data, fresh series are the only proof that it means no load.
+/// The mean request duration is NaN when there are no requests. With pushed data, only fresh series prove that this NaN
+/// means no load.
 pub(super) async fn nan_counts_as_zero(backend: Backend) {
     let export = |pod: &Exporter, share: Share| {
         serve(pod, share);

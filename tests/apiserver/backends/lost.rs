@@ -1,4 +1,4 @@
-//! Data that is lost: the loss alone causes no scale-down, and the hold ends with its cause (R1, R2, R3).
+//! Lost data must not cause a scale-down, and scaling must resume when the data is back (R1, R2, R3).
 
 use std::time::{Duration, Instant};
 
@@ -9,18 +9,18 @@ use super::pods::Share;
 use super::store::Backend;
 use super::workload::{QUEUE, QUEUE_LENGTH, RANGE, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
 
-/// Needs 6 replicas, even if a rate reads 15 % too low.
+/// A load that needs 6 replicas, even if the rate reads 15% too low.
 const HIGH: f64 = 310.0;
-/// Most of the load. A late rate reaches this, and half of the series do not.
+/// A threshold below [`HIGH`]. A late rate of all series exceeds it, but the rate of half of the series does not.
 const MOST: f64 = 220.0;
-/// Needs 2 replicas.
+/// A load that needs 2 replicas.
 const LOW: f64 = 90.0;
 const BLOCKED: &str = "ScaleDownBlockedByMetric";
 /// A delay that makes every backend use a sender, whose connection can be cut.
 const PUSHED: Duration = Duration::from_secs(1);
 
-/// Starts with a stabilization window that is much shorter than the range, so that the window cannot hide a wrong
-/// scale-down.
+/// Starts a workload whose stabilization window is much shorter than the query range, so that the window cannot hide a
+/// wrong scale-down.
 async fn start(backend: Backend, setup: Setup) -> Workload {
     Workload::start(backend, Setup { window: 6, ..setup }).await
 }
@@ -48,7 +48,7 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     web.wait_result(REQUEST_RATE, is_below(200.0)).await;
     web.holds().await;
 
-    // The result needs 1 replica, and the two pods add 2.
+    // The measured load needs 1 replica, and the two unscraped pods add 2.
     web.set_load(60.0);
     web.scales_to(3).await;
     web.wait_reason("ScaleDownLimitedByMetric", "").await;
@@ -60,8 +60,8 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// One pod exports the series. Another never had them, because only its sidecar can be scraped. A third is idle, and has
-/// a closed port that supplies nothing.
+/// The first pod exports the series. The second never had it, because only its sidecar can be scraped. The third is
+/// idle, and has an additional scrape target on a closed port.
 pub(super) async fn only_the_sidecar_of_a_pod_is_scraped(backend: Backend) {
     let mut setup = Setup::serving(290.0);
     setup.export = |pod, share| {
@@ -123,7 +123,8 @@ pub(super) async fn own_pod_is_in_a_crash_loop(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// An exporter fails seconds after its start. The hold names it, and ends when it is no longer a scrape target.
+/// An exporter fails seconds after it starts. The condition that blocks the scale-down names the exporter, and clears
+/// when the exporter is no longer a scrape target.
 pub(super) async fn foreign_target_is_down(backend: Backend) {
     let web = start(backend, Setup::workers(6)).await;
     let _old = web.exporter("broker-a", &[(QUEUE, 150.0)]).await;
@@ -134,7 +135,7 @@ pub(super) async fn foreign_target_is_down(backend: Backend) {
     new.fail(true);
     web.wait_reason(BLOCKED, &new.address().to_string()).await;
     web.wait_reading("Partial").await;
-    // Longer than the look-back.
+    // Two holds together last longer than the lookback.
     web.holds().await;
     web.holds().await;
     web.feed.remove(&new);
@@ -163,7 +164,7 @@ pub(super) async fn scrapes_resume(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// Half of the pods turn unready under load, and the query leaves them out. The hold lasts one look-back.
+/// Half of the pods turn unready under load, and the query leaves them out. The scale-down waits for one lookback.
 pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
     let export = |pod: &Exporter, share: Share| {
         serve(pod, share);
@@ -191,7 +192,7 @@ pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
     assert!(held >= Duration::from_secs(RANGE.into()), "held for only {held:?}");
 }
 
-/// Queries fail while the store is down, and it comes back with a gap.
+/// Queries fail while the store is down. After the restart, its data has a gap.
 pub(super) async fn store_restarts(backend: Backend) {
     let web = start(backend, Setup::serving(HIGH)).await;
     autoscale(&web, REQUEST_RATE).await;
@@ -205,7 +206,7 @@ pub(super) async fn store_restarts(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// The store has lost its past, so the rate starts near 0.
+/// The store has no earlier samples, so the rate starts near 0.
 pub(super) async fn range_is_not_full(backend: Backend) {
     let web = start(
         backend,
@@ -241,7 +242,7 @@ pub(super) async fn all_samples_stop(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// The query still finds a low value, which is older than the look-back.
+/// The query still returns a low value, but the sample is older than the lookback.
 pub(super) async fn samples_are_stale(backend: Backend) {
     let web = start(
         backend,
@@ -273,7 +274,7 @@ pub(super) async fn query_returns_nothing(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// A quantile of a series without the label `le` adds no result, but makes Prometheus warn.
+/// `histogram_quantile` over a series without an `le` label adds no result, but makes Prometheus return a warning.
 pub(super) async fn response_has_a_warning(backend: Backend) {
     let web = start(backend, Setup::workers(6)).await;
     let _queue = web.exporter("broker", &[(QUEUE, LOW)]).await;

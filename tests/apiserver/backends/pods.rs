@@ -8,14 +8,14 @@ use kube::ResourceExt;
 
 use super::feed::{Feed, Instance};
 
-/// The position of one running pod among all of them.
+/// The inputs from which one pod computes its share of the load.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Share {
     /// The load of all pods together.
     pub(super) load: f64,
     /// The number of running pods.
     pub(super) pods: u32,
-    /// 0 for the oldest pod.
+    /// The pod's position by age, 0 for the oldest.
     pub(super) rank: u32,
 }
 
@@ -26,7 +26,7 @@ impl Share {
     }
 }
 
-/// Sets the series of one pod. It is called again whenever the pods or the load change.
+/// A function that sets the series of one pod. It is called again whenever the pods or the load change.
 pub(super) type Export = fn(&Exporter, Share);
 
 #[derive(Clone)]
@@ -37,9 +37,9 @@ pub(super) struct MonitoredPod {
 }
 
 pub(super) struct Pods {
-    /// The oldest comes first.
+    /// The monitored pods, oldest first.
     pub(super) all: Vec<MonitoredPod>,
-    /// Collects the samples of the pods, once their history is written.
+    /// The feed that collects the pods' samples. It is set once their history is written.
     pub(super) feed: Option<Arc<Feed>>,
     pub(super) load: f64,
     pub(super) export: Export,
@@ -48,7 +48,8 @@ pub(super) struct Pods {
 }
 
 impl Pods {
-    /// Follows a change of a pod as service discovery does: a failed pod remains a target until it is deleted.
+    /// Updates the scrape targets after a pod event, like service discovery: a failed pod stays a target until it is
+    /// deleted.
     pub(super) fn observe(&mut self, pod: &Pod, exists: bool) {
         let (name, namespace) = (pod.name_any(), pod.namespace().unwrap());
         let phase = pod.status.as_ref().and_then(|status| status.phase.as_deref());

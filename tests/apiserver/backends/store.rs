@@ -1,10 +1,10 @@
-//! The servers that store the samples of one run, and answer its queries.
+//! The servers that store the samples of one run and serve its queries.
 
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use autoscaler_testkit::http::{answer, client_of_a_process};
+use autoscaler_testkit::http::{answer, pooled_client};
 use autoscaler_testkit::plane::Component;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::scrape_targets::ScrapeTargets;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 /// The name of the series that a recording rule writes.
 pub(super) const RECORDED: &str = "job:load:sum";
 
-/// A monitoring system, with the way in which samples reach it.
+/// A monitoring backend, and the way in which samples reach it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Backend {
     /// Prometheus scrapes.
@@ -39,7 +39,7 @@ impl Backend {
         Self::Thanos,
     ];
 
-    /// Returns the least time by which samples are late, unless a situation sets a longer one.
+    /// Returns the minimum delay of samples on this backend. A situation can set a longer one.
     pub(super) const fn delay(self) -> Duration {
         match self {
             Self::RemoteWrite => Duration::from_secs(3),
@@ -86,7 +86,7 @@ impl Store {
         Self {
             backend,
             servers,
-            client: client_of_a_process(),
+            client: pooled_client(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Follows objects by a watch, so that many concurrent runs do not poll the API server.
+//! Watches objects, so that the many concurrent runs do not have to poll the API server.
 
 use std::fmt::Debug;
 
@@ -7,15 +7,15 @@ use kube::api::{Api, WatchEvent, WatchParams};
 use kube::{Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
-/// Calls `handle` with each selected object, then with each change, until the runtime ends. Its second argument is false for a
-/// deleted object.
+/// Spawns a task that calls `handle` for each selected object and for each later change. The second argument of
+/// `handle` is false if the object was deleted.
 pub(super) fn watch<K>(api: Api<K>, selector: &str, mut handle: impl FnMut(K, bool) + Send + 'static)
 where
     K: Resource + Clone + Debug + DeserializeOwned + Send + 'static,
 {
     let parameters = WatchParams::default().labels(selector);
     tokio::spawn(async move {
-        // "0" starts from the API server's cache as it is. Without a version, a busy server can time out.
+        // Version "0" is served from the API server's cache. Without a version, a busy server can time out.
         let mut version = "0".to_owned();
         loop {
             let mut events = Box::pin(api.watch(&parameters, &version).await.unwrap());

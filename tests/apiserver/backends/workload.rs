@@ -10,7 +10,7 @@ use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::number;
-use autoscaler_testkit::wait::{patiently, within};
+use autoscaler_testkit::wait::{eventually_slowly, within};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, Patch, PatchParams};
@@ -24,13 +24,14 @@ use super::watch::watch;
 use crate::shared::plane;
 use crate::test_env::{Operator, TestEnv};
 
-/// The seconds that stand for 5 minutes: ranges, look-backs, the idle time and the default stabilization window.
+/// The scaled-down equivalent of 5 minutes, in seconds. It is used for ranges, lookbacks, the idle time and the default
+/// stabilization window.
 pub(super) const RANGE: u32 = 20;
 /// The longest wait for one step, which can include several ranges and windows.
 const DEADLINE: Duration = Duration::from_mins(3);
 
 pub(super) const REQUESTS: &str = r#"http_server_requests_seconds_count{uri="/orders",status="200"}"#;
-/// In all queries, the namespace of the run replaces `shop`.
+/// A query for the request rate. In all queries, `shop` is replaced with the namespace of the run.
 pub(super) const REQUEST_RATE: &str =
     r#"sum(rate(http_server_requests_seconds_count{namespace="shop",uri!~"/actuator.*"}[20s]))"#;
 pub(super) const QUEUE: &str = "queue_messages_ready";
@@ -44,22 +45,22 @@ pub(super) struct Setup {
     pub(super) export: Export,
     /// The names of the labels for the namespace and the pod.
     pub(super) labels: [&'static str; 2],
-    /// Whether the store already has the past of the pods' series.
+    /// Whether the store is backfilled with earlier samples of the pods' series.
     pub(super) has_history: bool,
-    /// The least time by which all samples are late.
+    /// The minimum delay of all samples.
     pub(super) delay: Duration,
     /// The expression of a recording rule.
     pub(super) rule: Option<&'static str>,
     /// The stabilization window for scaling down, in seconds.
     pub(super) window: u32,
-    /// The seconds between evaluations. The default of 2 leaves queries more time than a fifteenth of 15 s would.
+    /// The seconds between evaluations. The default is 2 rather than the scaled-down 1, to give queries more time.
     pub(super) interval: u32,
-    /// A control plane instead of the shared one.
+    /// A dedicated control plane. `None` selects the shared one.
     pub(super) plane: Option<&'static ControlPlane>,
 }
 
 impl Setup {
-    /// Pods that are monitored, and export nothing.
+    /// Returns a setup whose pods are monitored but export no series.
     pub(super) fn workers(replicas: u32) -> Self {
         Self {
             replicas,
@@ -75,7 +76,7 @@ impl Setup {
         }
     }
 
-    /// Six pods that share so many requests per second.
+    /// Returns a setup of six pods that share `load` requests per second.
     pub(super) fn serving(load: f64) -> Self {
         Self {
             load,
@@ -96,7 +97,7 @@ pub(super) fn metric(query: &str) -> Value {
     json!({"name": "load", "prometheus": prometheus, "target": {"averageValue": 50}})
 }
 
-/// The results of the watches.
+/// The state that the watches have observed.
 #[derive(Default)]
 struct Observed {
     /// Every replica count that the Deployment has had.
@@ -252,14 +253,14 @@ impl Workload {
         Instance::new(job, &[("namespace", &self.env.namespace), ("pod", pod)])
     }
 
-    /// Starts to monitor an exporter that has long had its current series.
+    /// Backfills the history of an exporter's current series, and starts to monitor it.
     pub(super) async fn monitor(&self, instance: &Instance) {
         instance.write_history(&self.store).await;
         self.feed.add(instance);
         self.feed.wait_scraped(instance).await;
     }
 
-    /// Returns a monitored exporter outside the Deployment, which has long had these gauges.
+    /// Starts and monitors an exporter outside the Deployment, with these gauges and their backfilled history.
     pub(super) async fn exporter(&self, pod: &str, gauges: &[(&str, f64)]) -> Instance {
         let instance = self.instance("exporter", pod);
         for (series, value) in gauges {
@@ -295,7 +296,7 @@ impl Workload {
     /// Waits until the backend's result for a query satisfies `fits`. `None` is a result without a number.
     pub(super) async fn wait_result(&self, query: &str, fits: impl Fn(Option<f64>) -> bool) {
         let query = self.in_namespace(query);
-        patiently(&query, DEADLINE, || async {
+        eventually_slowly(&query, DEADLINE, || async {
             let response = self.store.query(&query).await?;
             fits(number(&response)).then_some(()).ok_or(response.to_string())
         })
@@ -308,7 +309,7 @@ impl Workload {
         self.wait_status(&format!("the reading {reading}"), fits).await;
     }
 
-    /// Waits until a condition has this reason, and its message contains `part`.
+    /// Waits until a condition has this reason, and its message contains the identifier `part`, which may be empty.
     pub(super) async fn wait_reason(&self, reason: &str, part: &str) {
         let fits = |status: &MetricAutoscalerStatus| {
             let mut conditions = status.conditions.iter();
@@ -325,7 +326,7 @@ impl Workload {
         self.assert_unchanged(what).await;
     }
 
-    /// Asserts that the replicas reach `goal`, and that each step on the way leads towards it.
+    /// Asserts that the replica count reaches `goal`, without overshooting or moving away from it.
     pub(super) async fn scales_to(&self, goal: u32) {
         let leads_there = |step: &[u32]| (step[0].min(goal)..=step[0].max(goal)).contains(&step[1]);
         let what = format!("{goal} replicas");
@@ -342,12 +343,12 @@ impl Workload {
         }
     }
 
-    /// Asserts that the replicas have not changed since the last assertion, and do not change for the evaluations of one
-    /// stabilization window and four more.
+    /// Asserts that the replica count has not changed since the last assertion, and does not change for one
+    /// stabilization window plus four evaluations.
     pub(super) async fn holds(&self) {
         let evaluations = || self.operator.metric("metric_autoscaler_evaluations_total", "");
         let enough = evaluations().await + f64::from(self.window / self.interval + 4);
-        patiently("further evaluations", DEADLINE, || async {
+        eventually_slowly("further evaluations", DEADLINE, || async {
             self.assert_unchanged("a hold").await;
             evaluations().await >= enough
         })
@@ -369,7 +370,7 @@ impl Workload {
         }
     }
 
-    /// Panics with the autoscaler's state, and saves the operator's latest queries with the backend's current responses.
+    /// Panics with the autoscaler's state, after saving the latest queries and the backend's current responses.
     async fn fail(&self, expected: &str) {
         let (replicas, status) = {
             let observed = self.observed.lock().unwrap();

@@ -1,4 +1,4 @@
-//! Scaling to zero: when the last replica goes, when it stays, and what wakes the target (R4, R25).
+//! Scaling to zero: when the last replica is removed, when it is kept, and what scales the target up again (R4, R25).
 
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -34,9 +34,10 @@ async fn sleeps_and_wakes(web: &Workload, redis: &Instance) {
     web.scales_to(2).await;
 }
 
-/// Asserts that the last replica stays because nothing could wake the target, which the message says how to overrule.
+/// Asserts that the last replica is kept because no metric could wake the target, and that the message names the
+/// override.
 async fn keeps_the_last_replica(web: &Workload) {
-    web.wait_reason("LastReplicaStays", "dataChecks: Disabled").await;
+    web.wait_reason("LastReplicaStays", "dataChecks").await;
     web.holds().await;
 }
 
@@ -55,7 +56,7 @@ pub(crate) async fn or_vector_zero(backend: Backend) {
     sleeps_and_wakes(&web, &redis).await;
 }
 
-/// The lag for each consumer is +Inf until the first pod has joined its group, which takes longer than the idle time.
+/// The lag per consumer is +Inf until the first pod joins the consumer group, which takes longer than the idle time.
 pub(crate) async fn infinity_is_work(backend: Backend) {
     const MEMBERS: &str = "kafka_consumergroup_members";
     let partitions = (0..6)
@@ -93,12 +94,12 @@ pub(super) async fn query_never_had_series(backend: Backend) {
     eventually("one warning", DEADLINE, is_warned).await;
 }
 
-/// The proof for `Zero` fails while the exporter is down.
+/// `whenMissing: Zero` does not apply while the exporter is down, because the absence cannot be verified.
 pub(super) async fn exporter_is_down(backend: Backend) {
     let (web, redis) = start_with_jobs(backend, zero_when_missing(JOB_COUNT)).await;
     redis.fail(true);
     web.wait_reading("Missing").await;
-    // One look-back for the proof, and the idle time.
+    // Wait for one lookback to verify the absence, and then for the idle time.
     web.holds().await;
     web.holds().await;
     redis.remove(JOBS);

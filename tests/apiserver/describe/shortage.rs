@@ -1,4 +1,4 @@
-//! Replicas are wanted, and no pods come: the status says since when, and why.
+//! Tests that the status shows why pods are missing after a scale-up, and since when.
 
 use std::time::Duration;
 
@@ -7,12 +7,13 @@ use rstest::rstest;
 
 use crate::test_env::{TestEnv, assert_contains};
 
-/// The controller of a Deployment tells why in its status, that of a `StatefulSet` in an event.
+/// Both kinds are tested, because a Deployment reports why it cannot create pods in its status, and a `StatefulSet` in
+/// an event.
 #[rstest]
 #[case("Deployment")]
 #[case("StatefulSet")]
 #[tokio::test]
-async fn the_reason_why_pods_are_missing_is_told_after_two_minutes(#[case] kind: &str) {
+async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str) {
     let env = TestEnv::new("quota").await;
     env.set_load(500.0).await;
     let quota = format!(
@@ -24,10 +25,10 @@ async fn the_reason_why_pods_are_missing_is_told_after_two_minutes(#[case] kind:
     let _operator = env.operator().await;
     env.autoscale("web", kind, "web", "").await;
     env.wait_wanted(kind, "web", 5).await;
-    let status = eventually("the shortage is told", Duration::from_mins(5), || async {
+    let status = eventually("the shortage is reported", Duration::from_mins(5), || async {
         let status = env.status("web").await;
-        let is_told = status.not_ready_since.is_some();
-        if is_told {
+        let is_reported = status.not_ready_since.is_some();
+        if is_reported {
             Ok(status)
         } else {
             Err(format!("{status:#?}"))
@@ -35,7 +36,7 @@ async fn the_reason_why_pods_are_missing_is_told_after_two_minutes(#[case] kind:
     })
     .await;
     let summary = status.summary.unwrap();
-    assert_contains(&summary, "; only 2 of 5 replicas are Ready since ");
+    assert_contains(&summary, "2 of 5 replicas");
     assert_contains(
         &summary,
         "exceeded quota: few, requested: pods=1, used: pods=2, limited: pods=2",

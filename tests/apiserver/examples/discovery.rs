@@ -1,5 +1,5 @@
-//! What Prometheus' service discovery finds in the plane. The Prometheus of the tests is built without it, so its rules
-//! are retold here: each target with the `__meta_kubernetes_…` labels that relabelling reads.
+//! Reimplements Kubernetes service discovery, because the Prometheus of the tests is built without it. Each target gets
+//! the `__meta_kubernetes_…` labels that relabeling reads.
 //!
 //! Source: `discovery/kubernetes/{pod,endpointslice}.go` of Prometheus 3.
 
@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use crate::test_env::DEADLINE;
 
-/// The objects that discovery looks at.
+/// The Kubernetes objects from which scrape targets are discovered.
 #[derive(Debug)]
 pub(super) struct Discovery {
     pods: Vec<Value>,
@@ -17,12 +17,12 @@ pub(super) struct Discovery {
     slices: Vec<Value>,
 }
 
-/// The labels of one target, `__address__` among them.
+/// The labels of one scrape target, including `__address__`.
 type Target = Map<String, Value>;
 
 impl Discovery {
-    /// Of these namespaces, once the pods of their Services are among the endpoints.
-    pub(super) async fn of(plane: &ControlPlane, namespaces: &[&str]) -> Self {
+    /// Lists the objects in these namespaces, after waiting until each Service has endpoints for all of its pods.
+    pub(super) async fn new(plane: &ControlPlane, namespaces: &[&str]) -> Self {
         eventually("the endpoints of every Service", DEADLINE, || async {
             let discovery = Self::read(plane, namespaces).await;
             discovery.is_complete().then_some(discovery)
@@ -57,11 +57,11 @@ impl Discovery {
         })
     }
 
-    /// The targets of one role, as `static_configs`.
+    /// Returns the targets of one discovery role as `static_configs`.
     pub(super) fn static_configs(&self, role: &str) -> Value {
         let targets: Vec<Target> = match role {
-            "pod" => self.pods.iter().flat_map(of_pod).collect(),
-            "endpointslice" => self.slices.iter().flat_map(|slice| self.of_slice(slice)).collect(),
+            "pod" => self.pods.iter().flat_map(pod_targets).collect(),
+            "endpointslice" => self.slices.iter().flat_map(|slice| self.slice_targets(slice)).collect(),
             other => panic!("no role {other} in the examples"),
         };
         let configs = targets.into_iter().map(|mut labels| {
@@ -71,7 +71,7 @@ impl Discovery {
         configs.collect()
     }
 
-    fn of_slice(&self, slice: &Value) -> Vec<Target> {
+    fn slice_targets(&self, slice: &Value) -> Vec<Target> {
         let mut common = Target::new();
         set(&mut common, "namespace", &slice["metadata"]["namespace"]);
         if let Some(service) = self.services.iter().find(|service| belongs(slice, service)) {
@@ -81,7 +81,7 @@ impl Discovery {
         let mut targets = Vec::new();
         for endpoint in items(&slice["endpoints"]) {
             for port in items(&slice["ports"]) {
-                targets.push(self.of_endpoint(common.clone(), endpoint, port));
+                targets.push(self.endpoint_target(common.clone(), endpoint, port));
             }
             let seen: Vec<&Value> = items(&slice["ports"]).iter().map(|port| &port["port"]).collect();
             targets.extend(self.other_ports(&common, endpoint, &seen));
@@ -89,7 +89,7 @@ impl Discovery {
         targets
     }
 
-    fn of_endpoint(&self, mut target: Target, endpoint: &Value, port: &Value) -> Target {
+    fn endpoint_target(&self, mut target: Target, endpoint: &Value, port: &Value) -> Target {
         let address = endpoint["addresses"][0].as_str().unwrap();
         target.insert("__address__".to_owned(), json!(format!("{address}:{}", port["port"])));
         set(&mut target, "endpointslice_port_name", &port["name"]);
@@ -118,7 +118,7 @@ impl Discovery {
         target
     }
 
-    /// The ports of a pod that its Service does not name are targets of that Service too.
+    /// Returns targets for the pod's ports that the Service does not list. Prometheus discovers those too.
     fn other_ports(&self, common: &Target, endpoint: &Value, seen: &[&Value]) -> Vec<Target> {
         let Some(pod) = self.pod_of(endpoint) else {
             return Vec::new();
@@ -147,7 +147,7 @@ fn belongs(slice: &Value, service: &Value) -> bool {
         && slice["metadata"]["namespace"] == service["metadata"]["namespace"]
 }
 
-fn of_pod(pod: &Value) -> Vec<Target> {
+fn pod_targets(pod: &Value) -> Vec<Target> {
     let mut common = Target::new();
     set(&mut common, "namespace", &pod["metadata"]["namespace"]);
     set_pod(&mut common, pod);
@@ -178,7 +178,7 @@ fn set_pod(target: &mut Target, pod: &Value) {
     set(target, "pod_phase", &pod["status"]["phase"]);
     set(target, "pod_node_name", &pod["spec"]["nodeName"]);
     set_metadata(target, "pod", pod);
-    // A target of its own begins with the pod's address; one of a Service has it already.
+    // A pod target defaults to the pod's IP. An endpoint target already has an address.
     let ip = pod["status"]["podIP"].clone();
     target.entry("__address__").or_insert(ip);
 }
@@ -194,7 +194,7 @@ fn set_container(target: &mut Target, container: &Value, port: &Value) {
     set(target, "pod_container_port_number", &port["containerPort"]);
 }
 
-/// Labels and annotations of an object.
+/// Adds the object's labels and annotations to the target.
 fn set_metadata(target: &mut Target, kind: &str, object: &Value) {
     for (field, label) in [("labels", "label"), ("annotations", "annotation")] {
         for (name, value) in object["metadata"][field].as_object().into_iter().flatten() {
@@ -205,7 +205,7 @@ fn set_metadata(target: &mut Target, kind: &str, object: &Value) {
     }
 }
 
-/// Label values are texts; what is not there gives no label.
+/// Sets a `__meta_kubernetes_…` label to the value as a string. A null value sets no label.
 fn set(target: &mut Target, label: &str, value: &Value) {
     let text = match value {
         Value::Null => return,

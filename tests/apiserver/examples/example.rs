@@ -1,4 +1,4 @@
-//! One directory of `examples/`, applied to the plane in a namespace of its own.
+//! Applies one directory of `examples/` to the control plane, in a new namespace.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -12,37 +12,38 @@ use tokio::sync::OnceCell;
 use crate::shared::{plane, repository};
 use crate::test_env::{DEADLINE, TestEnv};
 
-/// What `kubectl apply` takes, in the order of the README.
+/// The files to apply, in the order that the README gives.
 const APPLIED: [&str; 4] = ["workload.yaml", "scrape.yaml", "autoscaler.yaml", "load.yaml"];
 
 /// The namespace that the queries are written for.
 const WRITTEN_FOR: &str = r#"namespace="default""#;
 
-/// See the module.
+/// An example that has been applied in its own test environment.
 pub(super) struct Example {
     pub(super) env: TestEnv,
     name: &'static str,
 }
 
-/// A pod as far as Prometheus knows it.
+/// The name and address of a pod.
 #[derive(Debug)]
 pub(super) struct Pod {
     pub(super) name: String,
     pub(super) ip: String,
 }
 
-/// Where the examples are.
+/// Returns the path of `examples/`.
 pub(super) fn directory() -> PathBuf {
     repository().join("examples")
 }
 
-/// The documents of a file of a case.
+/// Parses the YAML documents in one file of an example.
 pub(super) fn documents(case: &str, file: &str) -> Vec<Value> {
     serde_saphyr::from_multiple(&read(case, file)).unwrap()
 }
 
 impl Example {
-    /// Applies all files of a case as they are, then the autoscalers for this namespace, as the README says.
+    /// Applies the example's files unchanged, and then adapts its queries to the new namespace, as the README
+    /// describes.
     pub(super) async fn apply(name: &'static str) -> Self {
         service_monitors_are_served().await;
         let example = Self {
@@ -70,12 +71,12 @@ impl Example {
         self.env.wait_replicas(kind, name, replicas).await;
     }
 
-    /// The objects of a file, or the one document of a scrape configuration.
+    /// Parses the YAML documents in one file of this example.
     pub(super) fn documents(&self, file: &str) -> Vec<Value> {
         documents(self.name, file)
     }
 
-    /// The query of a metric, for this namespace.
+    /// Returns the query of a metric, adapted to this namespace.
     pub(super) fn query(&self, autoscaler: &str, metric: &str) -> String {
         let named = |list: &[Value], name: &str, field: &str| {
             let found = list
@@ -88,18 +89,18 @@ impl Example {
         self.in_this_namespace(metric["prometheus"]["query"].as_str().unwrap())
     }
 
-    /// The operator, with this Prometheus as its source, brings workloads to one of these counts each.
-    pub(super) async fn reaches(&mut self, prometheus: &Prometheus, sizes: &[(&str, &str, RangeInclusive<u32>)]) {
-        if sizes.is_empty() {
+    /// Starts an operator that queries `prometheus`, and waits until each workload's replica count is in its range.
+    pub(super) async fn reaches(&mut self, prometheus: &Prometheus, replicas: &[(&str, &str, RangeInclusive<u32>)]) {
+        if replicas.is_empty() {
             return;
         }
         self.env.source = Some(prometheus.url());
         let _operator = self.env.operator().await;
-        for (kind, name, size) in sizes {
-            let what = format!("{kind} {name} has {size:?} replicas");
+        for (kind, name, range) in replicas {
+            let what = format!("{kind} {name} has {range:?} replicas");
             eventually(&what, DEADLINE, || async {
                 let now = self.env.replicas(kind, name).await;
-                if size.contains(&now) {
+                if range.contains(&now) {
                     Ok(())
                 } else {
                     Err(now.to_string())
@@ -109,7 +110,7 @@ impl Example {
         }
     }
 
-    /// As `examples/README.md` says for another namespace.
+    /// Replaces the namespace `default` in queries, as `examples/README.md` describes.
     fn in_this_namespace(&self, text: &str) -> String {
         assert!(text.contains(WRITTEN_FOR), "a query without a namespace: {text}");
         text.replace(WRITTEN_FOR, &format!(r#"namespace="{}""#, self.env.namespace))
@@ -119,11 +120,11 @@ impl Example {
         let arguments = ["apply", "--namespace", &self.env.namespace, "--filename", "-"];
         let output = self.env.plane.kubectl_with_input(&arguments, yaml).await.unwrap();
         assert!(output.success, "{}", output.stderr);
-        assert_eq!(output.stderr, "", "a warning");
+        assert_eq!(output.stderr, "", "kubectl printed a warning");
     }
 }
 
-/// The pods with these labels, once so many of them have an address; in the order of their names.
+/// Waits until `count` selected pods have an IP address, and returns them sorted by name.
 pub(super) async fn pods(namespace: &str, selector: &str, count: usize) -> Vec<Pod> {
     let arguments = ["get", "pods", "--namespace", namespace, "--selector", selector];
     let output = "--output=jsonpath={range .items[?(@.status.podIP)]}{.metadata.name} {.status.podIP}{\"\\n\"}{end}";
@@ -146,13 +147,14 @@ pub(super) async fn pods(namespace: &str, selector: &str, count: usize) -> Vec<P
     .await
 }
 
-/// Other people's objects that a case needs to be there, from a file of the tests.
+/// Applies a file of `tests/apiserver/examples/manifests`, which stands in for third-party software that an example
+/// needs.
 pub(super) async fn stand_in(manifest: &str) {
     let file = repository().join("tests/apiserver/examples/manifests").join(manifest);
     plane().await.apply_file(&file).await.unwrap();
 }
 
-/// The kind that the Prometheus Operator brings, as far as we use it.
+/// Installs a minimal `ServiceMonitor` CRD once, and waits until it is served.
 pub(crate) async fn service_monitors_are_served() {
     static SERVED: OnceCell<()> = OnceCell::const_new();
     SERVED

@@ -1,6 +1,5 @@
-//! What the targets of an example export, and what Prometheus should have made of it: every series under the labels that
-//! the case's own relabelling gives it. Its past is written under exactly these labels, so a label that comes out
-//! otherwise shows as a second series.
+//! The series that an example's targets export, and the labels that each series should have after relabeling. The
+//! history is backfilled under those expected labels, so a wrong label shows up as a second series.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,22 +9,23 @@ use autoscaler_testkit::prometheus::PrometheusOptions;
 
 use super::pod_network::PodNetwork;
 
-/// Longer than any look-back of the examples twice, so that what is asked about the past has an answer.
+/// The length of the backfilled history. It exceeds twice the longest lookback of the examples, so that every query
+/// about the past has a result.
 const PAST: Duration = Duration::from_mins(15);
 
-/// One sample a second, as the servers of these tests scrape.
+/// The step of the backfilled samples, which equals the scrape interval of these tests.
 const STEP: Duration = Duration::from_secs(1);
 
 type Labels = Vec<(String, String)>;
 
-/// All targets of an example.
+/// All scrape targets of an example.
 #[derive(Debug)]
 pub(super) struct Exported {
     pub(super) network: PodNetwork,
     targets: Vec<Target>,
 }
 
-/// One target.
+/// A scrape target and its series.
 #[derive(Debug)]
 pub(super) struct Target {
     exporter: Exporter,
@@ -54,7 +54,7 @@ impl Exported {
         }
     }
 
-    /// A target that is scraped at `url`, and whose series get these labels by the plain configuration.
+    /// Adds a target that is scraped at `url`. `labels` are the target labels that `scrape-config.yaml` should produce.
     pub(super) fn target(&mut self, url: &str, labels: &[(&str, &str)]) -> &mut Target {
         let exporter = Exporter::start();
         self.network.route(url, exporter.address());
@@ -66,12 +66,12 @@ impl Exported {
         self.targets.last_mut().unwrap()
     }
 
-    /// How many targets there are.
+    /// Returns the number of targets.
     pub(super) fn len(&self) -> usize {
         self.targets.len()
     }
 
-    /// How many series of each name there are.
+    /// Returns the number of series for each metric name.
     pub(super) fn counts(&self) -> BTreeMap<&str, u32> {
         let mut counts = BTreeMap::new();
         for series in self.targets.iter().flat_map(|target| &target.series) {
@@ -80,9 +80,9 @@ impl Exported {
         counts
     }
 
-    /// The counters start again from zero, and the server knows how they came to be there: the fall of the number is a
-    /// restart to Prometheus, so that a rate over past and present is the rate.
-    pub(super) fn with_past(&self, options: PrometheusOptions) -> PrometheusOptions {
+    /// Adds the history of every series to `options`, and resets the exporters' counters to zero. Prometheus treats the
+    /// drop as a counter reset, so a rate across history and live samples is correct.
+    pub(super) fn with_backfill(&self, options: PrometheusOptions) -> PrometheusOptions {
         let mut options = options;
         for target in &self.targets {
             for series in &target.series {
@@ -99,7 +99,7 @@ impl Exported {
         options
     }
 
-    /// All series of this name show ten times as much from now on.
+    /// Multiplies the value or rate of all series of this name by 10.
     pub(super) fn raise(&mut self, name: &str) {
         for target in &mut self.targets {
             for series in target.series.iter_mut().filter(|series| series.name == name) {
@@ -132,8 +132,8 @@ impl Target {
         });
     }
 
-    /// The series as Prometheus stores it: with the target's labels, and where one of its own has such a name, that one is
-    /// kept as `exported_…` (`honor_labels` in Prometheus' configuration).
+    /// Returns the series as Prometheus stores it, with the target labels added. A label of the series that clashes
+    /// with a target label becomes `exported_…`, as it does without `honor_labels`.
     fn stored(&self, series: &Series) -> String {
         let targets_own = |name: &str| self.labels.iter().any(|(own, _)| own == name);
         let own = series.labels.iter().map(|(name, value)| {

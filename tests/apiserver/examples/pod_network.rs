@@ -1,6 +1,6 @@
-//! Lets Prometheus reach addresses that no machine has: the pods of the plane run nowhere, so their exporters are found
-//! behind an HTTP proxy that knows them by the whole URL of a scrape. An address, port, path or parameter that relabelling
-//! gets wrong is therefore a target that is down.
+//! An HTTP proxy through which Prometheus scrapes pod IPs, because the pods of the test control plane do not really
+//! run. The proxy routes by the full scrape URL, so a target is down if relabeling gets its address, port, path or
+//! parameters wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -14,10 +14,10 @@ use tokio::task::JoinHandle;
 #[derive(Debug, Default)]
 struct Routes {
     exporters: BTreeMap<String, SocketAddr>,
-    strangers: BTreeSet<String>,
+    unrouted: BTreeSet<String>,
 }
 
-/// The proxy. It ends when it is dropped.
+/// The proxy, which stops when it is dropped.
 #[derive(Debug)]
 pub(super) struct PodNetwork {
     address: SocketAddr,
@@ -43,19 +43,19 @@ impl PodNetwork {
         }
     }
 
-    /// For `proxy_url`.
+    /// Returns the URL to use as `proxy_url` in a scrape configuration.
     pub(super) fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// A scrape of `url` is answered by this exporter.
+    /// Routes scrapes of `url` to this exporter.
     pub(super) fn route(&self, url: &str, exporter: SocketAddr) {
         self.routes.lock().unwrap().exporters.insert(url.to_owned(), exporter);
     }
 
-    /// What was asked for in vain.
-    pub(super) fn strangers(&self) -> BTreeSet<String> {
-        self.routes.lock().unwrap().strangers.clone()
+    /// Returns the URLs that were requested but have no route.
+    pub(super) fn unrouted(&self) -> BTreeSet<String> {
+        self.routes.lock().unwrap().unrouted.clone()
     }
 }
 
@@ -65,7 +65,7 @@ impl Drop for PodNetwork {
     }
 }
 
-/// One request, one connection. A scrape that breaks off is one that Prometheus reports.
+/// Forwards the one request of a connection. Errors can be ignored, because Prometheus reports the failed scrape.
 async fn serve(mut client: TcpStream, routes: Arc<Mutex<Routes>>) -> io::Result<()> {
     let head = head(&mut client).await?;
     let url = head.split_whitespace().nth(1).unwrap_or_default().to_owned();
@@ -73,7 +73,7 @@ async fn serve(mut client: TcpStream, routes: Arc<Mutex<Routes>>) -> io::Result<
         let mut routes = routes.lock().unwrap();
         let exporter = routes.exporters.get(&url).copied();
         if exporter.is_none() {
-            routes.strangers.insert(url);
+            routes.unrouted.insert(url);
         }
         exporter
     };
@@ -88,7 +88,7 @@ async fn serve(mut client: TcpStream, routes: Arc<Mutex<Routes>>) -> io::Result<
     copy_bidirectional(&mut client, &mut upstream).await.map(|_| ())
 }
 
-/// Up to the empty line. A scrape has no body.
+/// Reads an HTTP request up to the empty line after the headers. A scrape request has no body.
 async fn head(client: &mut TcpStream) -> io::Result<String> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {

@@ -1,8 +1,7 @@
-//! A real Prometheus under the scrape configuration of an example.
+//! Runs a real Prometheus with the scrape configuration of an example.
 //!
-//! Replaced are the service discovery, by what it would have found; the way to the targets (`proxy_url` for `scheme` and
-//! credentials); and the interval, by one that a test can wait for. All else is the file's: relabelling, paths,
-//! parameters, honoring of labels.
+//! Three things are replaced: service discovery by static targets, the scheme and credentials by `proxy_url`, and the
+//! scrape interval by one second. Relabeling, paths, parameters and `honor_labels` stay as they are in the file.
 
 use std::collections::BTreeSet;
 
@@ -19,23 +18,23 @@ use super::exported::Exported;
 use super::service_monitor;
 use crate::test_env::DEADLINE;
 
-/// How far an answer may be from the rate that was set. Scrapes are not exactly a second apart.
+/// The relative error that a query result may have, because scrapes are not exactly one second apart.
 const TOLERANCE: f64 = 0.03;
 
-/// The usual rule for the window of a rate: it still has two samples when a scrape fails, and the next is late.
+/// The usual minimum of scrapes in a `rate` range. With 4, two samples remain if one scrape fails and the next is late.
 const SCRAPES_IN_A_WINDOW: i64 = 4;
 
-/// A Prometheus under `scrape-config.yaml` that knows the past of every series, and goes on with it.
+/// Starts a Prometheus with `scrape-config.yaml` and backfilled history, and checks that scrapes continue those series.
 pub(super) async fn by_configuration(example: &Example, exported: &Exported, discovery: &Discovery) -> Prometheus {
-    let options = exported.with_past(PrometheusOptions::default());
+    let options = exported.with_backfill(PrometheusOptions::default());
     let prometheus = started(options, plain_jobs(example), exported, discovery).await;
     for (name, count) in exported.counts() {
-        continue_their_past(&prometheus, name, count).await;
+        assert_series_count(&prometheus, name, count).await;
     }
     prometheus
 }
 
-/// A Prometheus as the Prometheus Operator would configure it from `scrape.yaml`. It knows no past.
+/// Starts a Prometheus without history, configured as the Prometheus Operator would do it from `scrape.yaml`.
 pub(super) async fn by_service_monitors(example: &Example, exported: &Exported, discovery: &Discovery) -> Prometheus {
     started(
         PrometheusOptions::default(),
@@ -46,9 +45,9 @@ pub(super) async fn by_service_monitors(example: &Example, exported: &Exported, 
     .await
 }
 
-/// The query answers with one number, this one; it rests on whole and fresh series by our own client's probes; and its
-/// windows suit the scrape intervals of both files.
-pub(super) async fn answers(
+/// Asserts that the query returns `expected`, that its ranges are long enough for the scrape intervals of both
+/// configurations, and that the operator's probes find its data fresh and complete.
+pub(super) async fn assert_result(
     example: &Example,
     prometheus: &Prometheus,
     query: &str,
@@ -82,7 +81,7 @@ pub(super) async fn answers(
         },
         ..ProbeContext::new(planned.look_back())
     };
-    eventually("the reading is fresh, by the probes", DEADLINE, || async {
+    eventually("the probes find the reading fresh", DEADLINE, || async {
         let deadline = Instant::now() + DEADLINE;
         let reading = source.read(&planned, deadline).await;
         match source.probe(&planned, reading.into(), &context, deadline).await.reading {
@@ -96,26 +95,26 @@ pub(super) async fn answers(
     .await;
 }
 
-/// The same query over as short a window as a young server has.
-pub(super) async fn answers_soon(prometheus: &Prometheus, query: &str, expected: f64) {
+/// Waits until the query returns `expected`, with its ranges shortened for a Prometheus that has just started.
+pub(super) async fn wait_short_range_result(prometheus: &Prometheus, query: &str, expected: f64) {
     let query = query.replace("[1m]", "[5s]").replace("[2m]", "[5s]");
     prometheus.wait_for(&query, |value| is_close(value, expected)).await;
 }
 
-/// Every series of this name is there once: what is scraped goes on under the labels that its past was written with.
-async fn continue_their_past(prometheus: &Prometheus, name: &str, count: u32) {
+/// Asserts that the metric has exactly `count` series, which proves that scraped and backfilled labels are the same.
+async fn assert_series_count(prometheus: &Prometheus, name: &str, count: u32) {
     let found = prometheus.value(&format!("count({name})")).await;
     let series = prometheus.query(name).await;
     assert!(
         found.is_some_and(|found| is_close(found, f64::from(count))),
-        "{count} series are due: {series:#}"
+        "expected {count} series: {series:#}"
     );
 }
 
 fn plain_jobs(example: &Example) -> Vec<Value> {
     let documents = example.documents("scrape-config.yaml");
     let [document] = documents.as_slice() else {
-        panic!("one document is due");
+        panic!("expected one document");
     };
     document["scrape_configs"].as_array().unwrap().clone()
 }
@@ -127,7 +126,7 @@ fn monitored_jobs(example: &Example) -> Vec<Value> {
         .collect()
 }
 
-/// A server under these jobs that has scraped exactly the targets that export something.
+/// Starts a Prometheus with these jobs, and waits until all exporters are up. Fails if it scrapes any other URL.
 async fn started(
     options: PrometheusOptions,
     jobs: Vec<Value>,
@@ -143,14 +142,14 @@ async fn started(
         .await
         .unwrap();
     eventually("every target is up", DEADLINE, || async {
-        let strangers = exported.network.strangers();
-        assert_eq!(strangers, BTreeSet::new(), "scraped without being a target");
+        let unrouted = exported.network.unrouted();
+        assert_eq!(unrouted, BTreeSet::new(), "Prometheus scraped unexpected URLs");
         let up = prometheus.value("sum(up)").await.unwrap_or_default();
-        let due = u32::try_from(exported.len()).map(f64::from).unwrap();
-        if is_close(up, due) {
+        let expected = u32::try_from(exported.len()).map(f64::from).unwrap();
+        if is_close(up, expected) {
             Ok(())
         } else {
-            Err(format!("{up} of {due}"))
+            Err(format!("{up} of {expected}"))
         }
     })
     .await;
@@ -161,7 +160,7 @@ fn localized(mut job: Value, exported: &Exported, discovery: &Discovery) -> Valu
     let fields = job.as_object_mut().unwrap();
     let role = match fields.remove("kubernetes_sd_configs") {
         Some(Value::Array(configs)) if configs.len() == 1 => configs[0]["role"].as_str().unwrap().to_owned(),
-        other => panic!("one kubernetes_sd_configs is due, not {other:?}"),
+        other => panic!("expected one kubernetes_sd_configs, found {other:?}"),
     };
     for field in [
         "scheme",

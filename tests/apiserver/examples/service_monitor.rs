@@ -1,10 +1,11 @@
-//! The scrape configuration that the Prometheus Operator makes of a `ServiceMonitor`, as far as the examples need it.
+//! Converts a `ServiceMonitor` to scrape configurations like the Prometheus Operator, for the fields that the examples
+//! use.
 //!
 //! Source: `pkg/prometheus/promcfg.go` of the Prometheus Operator, `generateServiceMonitorConfig`.
 
 use serde_json::{Map, Value, json};
 
-/// One job for each endpoint.
+/// Returns one scrape job for each endpoint of the monitor.
 pub(super) fn scrape_configs(monitor: &Value, namespace: &str) -> Vec<Value> {
     let endpoints = monitor["spec"]["endpoints"].as_array().unwrap();
     let jobs = endpoints.iter().enumerate();
@@ -79,7 +80,7 @@ fn relabel_configs(spec: &Value, endpoint: &Value, namespace: &str) -> Vec<Value
     rules
 }
 
-/// As a regular expression. Without a selector it is the monitor's own.
+/// Returns a regular expression for the selected namespaces. The default is the monitor's own namespace.
 fn namespaces(spec: &Value, own: &str) -> String {
     let selector = &spec["namespaceSelector"];
     if selector["any"] == true {

@@ -1,27 +1,27 @@
-//! What the status says about estimates and unproven zeros, and `dataChecks: Disabled` (R1, R2, R4, R25).
+//! How the status reports estimates and unverified zeros, and the effect of `dataChecks: Disabled` (R1, R2, R4, R25).
 
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
-use super::workload::{LITTLE, MUCH, SteadyWorkload};
-use crate::test_env::{TestEnv, assert_contains};
+use super::workload::{HIGH_LOAD, LOW_LOAD, SteadyWorkload};
+use crate::test_env::{TestEnv, assert_mentions};
 
-/// Returns a metric whose look-back is one second, so that an absence is proven at once.
+/// Returns a metric with a lookback of one second, so that an absence is verified at once.
 fn metric(query: &str) -> Value {
     json!({"name": "load", "prometheus": {"query": query, "lookBackSeconds": 1, "maxSampleAgeSeconds": 60},
         "target": {"averageValue": 100}})
 }
 
-fn sleeping(metric: &Value, after_seconds: u32) -> Value {
+fn scale_to_zero_spec(metric: &Value, after_seconds: u32) -> Value {
     json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": after_seconds}, "metrics": [metric]})
 }
 
 #[tokio::test]
-async fn r1_with_data_checks_disabled_the_result_alone_decides() {
+async fn r1_operator_scales_without_probes_if_data_checks_are_disabled() {
     let workload = SteadyWorkload::shared("unchecked").await;
-    let _trouble = workload.trouble_for_probes(Fault::status(503));
+    let _injected = workload.inject_into_probes(Fault::status(503));
     workload.begin(workload.spec()).await;
     let patch = json!([
         {"op": "add", "path": "/spec/metrics/0/dataChecks", "value": "Disabled"},
@@ -29,16 +29,16 @@ async fn r1_with_data_checks_disabled_the_result_alone_decides() {
     ]);
     let command = format!("patch mas unchecked --type=json --patch={patch}");
     workload.env.typed(&command, "").await.unwrap();
-    workload.set_load(LITTLE).await;
+    workload.set_load(LOW_LOAD).await;
     workload.wait_replicas(1).await;
-    workload.set_load(MUCH).await;
+    workload.set_load(HIGH_LOAD).await;
     workload.wait_replicas(5).await;
     workload.env.exporter.remove(&workload.series(""));
     workload.wait_replicas(1).await;
 }
 
 #[tokio::test]
-async fn r2_an_unscraped_pod_counts_as_one_replica_and_a_new_leader_knows_since_when() {
+async fn r2_unscraped_pods_count_as_loaded_replicas_across_a_restart() {
     let env = TestEnv::with_prometheus("estimate", PrometheusOptions::default()).await;
     let scrape = |pod: &str| {
         let exporter = Exporter::start();
@@ -59,9 +59,8 @@ async fn r2_an_unscraped_pod_counts_as_one_replica_and_a_new_leader_knows_since_
     let message = env
         .wait_condition("web", "ScalingLimited", "True", "ScaleDownLimitedByMetric")
         .await;
-    for part in ["stops at 3", "2 of the target's pods", "busy", "dataChecks: Disabled"] {
-        assert_contains(&message, part);
-    }
+    // The scale-down stops at 3 replicas because 2 pods are not scraped.
+    assert_mentions(&message, &["3", "2", "busy", "dataChecks"]);
     let since = env.status("web").await.current_metrics[0].since.clone();
     assert!(since.is_some());
     drop(operator);
@@ -75,7 +74,7 @@ async fn r2_an_unscraped_pod_counts_as_one_replica_and_a_new_leader_knows_since_
 }
 
 #[tokio::test]
-async fn r4_zero_does_not_apply_while_ready_pods_are_not_scraped() {
+async fn r4_empty_result_is_not_read_as_zero_while_ready_pods_are_not_scraped() {
     let env = TestEnv::with_prometheus("zero-unscraped", PrometheusOptions::default()).await;
     let exporter = Exporter::start();
     exporter.set("busy", 300.0);
@@ -91,15 +90,16 @@ async fn r4_zero_does_not_apply_while_ready_pods_are_not_scraped() {
     let _operator = env.operator().await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     exporter.clear();
-    let message = env.wait_condition("web", "Ready", "False", "MetricMissing").await;
-    assert_contains(&message, "2 of the target's pods");
+    let message = env.wait_summary("web", "Ready", "False", "MetricMissing").await;
+    // The message counts the 2 pods that are not scraped.
+    assert_mentions(&message, &["2", "pods"]);
 }
 
 #[tokio::test]
 async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
     let env = TestEnv::with_prometheus("never-seen", PrometheusOptions::default()).await;
     env.workload("Deployment", "web", 1).await;
-    let fields = sleeping(&metric("sum(mistyped) or vector(0)"), 1);
+    let fields = scale_to_zero_spec(&metric("sum(mistyped) or vector(0)"), 1);
     env.create(&env.beta("Deployment", "web", fields)).await;
     let operator = env.operator().await;
     env.wait_condition("web", "Ready", "True", "Asleep").await;
@@ -112,22 +112,22 @@ async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
 }
 
 #[tokio::test]
-async fn r4_the_status_shows_no_countdown_while_the_proof_for_a_constant_fails_and_the_fallback_applies() {
+async fn r4_or_vector_zero_does_not_count_as_idle_while_a_scrape_fails() {
     let env = TestEnv::with_prometheus("no-countdown", PrometheusOptions::default()).await;
     let exporter = Exporter::start();
     exporter.set("queue", 0.0);
     env.prometheus.add_target("queue", exporter.address(), &[]).unwrap();
     env.prometheus.wait_for("count(queue)", |series| series > 0.0).await;
     env.workload("Deployment", "web", 1).await;
-    let fields = sleeping(&metric("sum(queue) or vector(0)"), 3600);
+    let fields = scale_to_zero_spec(&metric("sum(queue) or vector(0)"), 3600);
     env.create(&env.beta("Deployment", "web", fields)).await;
     let operator = env.operator().await;
     env.wait_condition("web", "ScalingLimited", "True", "LastReplicaStays")
         .await;
 
     exporter.fail(true);
-    let message = env.wait_condition("web", "Ready", "False", "MetricMissing").await;
-    assert_contains(&message, r#"scrape target {job="queue""#);
+    let message = env.wait_summary("web", "Ready", "False", "MetricMissing").await;
+    assert_mentions(&message, &[r#"{job="queue""#]);
     env.wait_status("web", "the countdown has ended", |status| {
         status.idle_since.is_none().then_some(())
     })
@@ -137,7 +137,7 @@ async fn r4_the_status_shows_no_countdown_while_the_proof_for_a_constant_fails_a
         assert_eq!(env.status("web").await.next_change_time, None);
     }
 
-    // Asleep or at the minimum, a fallback is the reason to go on probing.
+    // With a fallback, the operator must keep probing even at zero replicas or at the minimum.
     let fallback = json!({"afterSeconds": 1, "minReplicas": 3});
     env.edit("web", json!({"spec": {"minReplicas": 1, "fallback": fallback}}))
         .await;

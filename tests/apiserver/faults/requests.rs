@@ -1,22 +1,22 @@
-//! What the source is sent with every question, and what it is never sent.
+//! The headers and parameters that the operator sends with each query.
 
 use std::fs;
 
 use autoscaler_testkit::fault_proxy::Recorded;
 use autoscaler_testkit::wait::eventually;
 
-use super::workload::{ENOUGH, LITTLE, MUCH, SteadyWorkload, shared};
+use super::workload::{HIGH_LOAD, LOW_LOAD, STEADY_LOAD, SteadyWorkload, shared};
 use crate::test_env::{DEADLINE, TestEnv};
 
 #[tokio::test]
-async fn r5_no_time_is_ever_sent() {
+async fn r5_queries_never_have_a_time_parameter() {
     let workload = SteadyWorkload::shared("timeless").await;
     workload.begin(workload.spec()).await;
-    workload.set_load(MUCH).await;
+    workload.set_load(HIGH_LOAD).await;
     workload.wait_replicas(5).await;
-    workload.set_load(LITTLE).await;
+    workload.set_load(LOW_LOAD).await;
     workload.wait_replicas(1).await;
-    // Of all tests so far: queries, probes and proofs.
+    // The shared proxy has recorded the queries, probes and proofs of all tests so far.
     let requests = shared().await.0.proxy.requests();
     let probes = |request: &&Recorded| request.query().is_some_and(|query| query.contains("timestamp("));
     assert!(requests.iter().filter(probes).count() >= 2);
@@ -27,7 +27,7 @@ async fn r5_no_time_is_ever_sent() {
 }
 
 #[tokio::test]
-async fn credentials_headers_and_parameters_go_with_every_question_and_a_token_is_read_again() {
+async fn every_request_carries_the_current_token_headers_and_parameters() {
     let env = TestEnv::new("tenant").await;
     let token = env.directory.join("token");
     fs::write(&token, "first-token\n").unwrap();
@@ -42,10 +42,10 @@ async fn credentials_headers_and_parameters_go_with_every_question_and_a_token_i
     let operator = env.operator_with("operator", &flags).await;
     let workload = SteadyWorkload::in_env(env, "tenant");
     workload.begin(workload.spec()).await;
-    workload.set_load(MUCH).await;
+    workload.set_load(HIGH_LOAD).await;
     workload.wait_replicas(5).await;
 
-    // As the kubelet does it: the new content takes the place of the old one at once.
+    // Replace the file atomically, as the kubelet does.
     let next = workload.env.directory.join("next-token");
     fs::write(&next, "second-token\n").unwrap();
     fs::rename(&next, &token).unwrap();
@@ -58,7 +58,7 @@ async fn credentials_headers_and_parameters_go_with_every_question_and_a_token_i
         latest().is_some_and(|request| carried("second-token")(&request))
     })
     .await;
-    workload.set_load(ENOUGH).await;
+    workload.set_load(STEADY_LOAD).await;
     workload.wait_replicas(3).await;
 
     let requests = workload.env.proxy.requests();

@@ -1,5 +1,5 @@
-//! What most of these tests begin with: a Deployment of three replicas whose load asks for exactly three, and a source
-//! that begins to lie when the load sinks.
+//! The fixture of the fault tests: a Deployment whose load needs exactly its three replicas, and a source into which
+//! faults can be injected.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,40 +12,39 @@ use kube::api::PostParams;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use crate::test_env::{DEADLINE, LOAD, Operator, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, LOAD, Operator, TestEnv, assert_mentions};
 
-/// The size at the beginning.
+/// The initial replica count.
 pub(super) const REPLICAS: u32 = 3;
 
-/// The load that asks for it.
-pub(super) const ENOUGH: f64 = 300.0;
+/// A load that needs [`REPLICAS`] replicas.
+pub(super) const STEADY_LOAD: f64 = 300.0;
 
-/// A load that asks for one replica: whoever believes it shrinks at once.
-pub(super) const LITTLE: f64 = 100.0;
+/// A load that needs one replica. An operator that trusts this reading scales down at once.
+pub(super) const LOW_LOAD: f64 = 100.0;
 
-/// A load that asks for five.
-pub(super) const MUCH: f64 = 500.0;
+/// A load that needs five replicas.
+pub(super) const HIGH_LOAD: f64 = 500.0;
 
-/// The longest time for a query of the shared operator, in seconds: longer than any test, so that a query may hang for as
-/// long as it takes.
+/// The shared operator's `--query-timeout` in seconds. It is longer than any test, so that a query can hang throughout.
 const QUERY_TIMEOUT: &str = "600";
 
-/// How many further questions show that nothing happens.
-const QUESTIONS: usize = 4;
+/// The number of further queries during which a held replica count must not change.
+const HELD_QUERIES: usize = 4;
 
-/// One workload with an autoscaler and a series of its own.
+/// A Deployment with its own autoscaler and its own load series.
 pub(super) struct SteadyWorkload {
     pub(super) env: TestEnv,
-    /// Of the Deployment, of the autoscaler, and the label `case` of the series.
+    /// The name of the Deployment and of the autoscaler, and the value of the series' `case` label.
     pub(super) name: &'static str,
-    /// What the autoscaler asks.
+    /// The autoscaler's query.
     pub(super) query: String,
 }
 
-/// A fault that can be lifted.
-pub(super) struct Trouble(Arc<AtomicBool>);
+/// An injected fault, which can be lifted.
+pub(super) struct InjectedFault(Arc<AtomicBool>);
 
-/// The operator whose source troubles single queries, for all tests that need no more.
+/// Returns the environment and operator that are shared by all tests whose faults affect only their own queries.
 pub(super) async fn shared() -> &'static (TestEnv, Operator) {
     static SHARED: OnceCell<(TestEnv, Operator)> = OnceCell::const_new();
     let start = || async {
@@ -57,29 +56,29 @@ pub(super) async fn shared() -> &'static (TestEnv, Operator) {
 }
 
 impl SteadyWorkload {
-    /// In the shared test environment.
+    /// Returns a workload in the shared test environment.
     pub(super) async fn shared(name: &'static str) -> Self {
         Self::in_env(shared().await.0.for_another_test(), name)
     }
 
-    /// In a test environment where the whole source can be troubled.
+    /// Returns a workload in `env`, for tests whose faults affect the whole source.
     pub(super) fn in_env(env: TestEnv, name: &'static str) -> Self {
         let query = format!("sum({})", selector(&env, name));
         Self { env, name, query }
     }
 
-    /// With another query, made of the selector of the series.
-    pub(super) fn asking(mut self, query: impl Fn(&str) -> String) -> Self {
+    /// Replaces the query. `query` builds the new one from the selector of the load series.
+    pub(super) fn with_query(mut self, query: impl Fn(&str) -> String) -> Self {
         self.query = query(&selector(&self.env, self.name));
         self
     }
 
-    /// The series of the load, as the exporter names it, with further labels.
+    /// Returns the exporter's name for the load series, with `labels` appended.
     pub(super) fn series(&self, labels: &str) -> String {
         format!("{LOAD}{{case=\"{}\"{labels}}}", self.name)
     }
 
-    /// Sets the load and waits until Prometheus knows.
+    /// Sets the load, and waits until Prometheus returns it.
     pub(super) async fn set_load(&self, value: f64) {
         self.env.exporter.set(&self.series(""), value);
         let sum = format!("sum({})", selector(&self.env, self.name));
@@ -87,7 +86,7 @@ impl SteadyWorkload {
         self.env.prometheus.wait_for(&sum, seen).await;
     }
 
-    /// One metric that asks this workload's query, 1 to 10 replicas, every second, free of windows.
+    /// Returns a spec with this workload's query, 1 to 10 replicas, a one-second interval and no stabilization windows.
     pub(super) fn spec(&self) -> Value {
         let at_once = json!([{"type": "Pods", "value": 100, "periodSeconds": 1}]);
         json!({
@@ -103,13 +102,13 @@ impl SteadyWorkload {
         })
     }
 
-    /// Creates the workload and the autoscaler.
+    /// Creates the Deployment and its autoscaler.
     pub(super) async fn create(&self, spec: Value) {
         self.env.workload("Deployment", self.name, REPLICAS).await;
         self.autoscale(self.name, &spec).await;
     }
 
-    /// Creates an autoscaler.
+    /// Creates an autoscaler with this name and spec.
     pub(super) async fn autoscale(&self, name: &str, spec: &Value) {
         let metadata = json!({"name": name, "namespace": self.env.namespace});
         let group = format!("{}/{}", autoscaler_api::GROUP, autoscaler_api::VERSION);
@@ -122,15 +121,15 @@ impl SteadyWorkload {
             .unwrap();
     }
 
-    /// The beginning of most plays: everything is well, and the size is what the load asks for.
+    /// Creates the Deployment and its autoscaler under a matching load, and waits until the autoscaler is Ready.
     pub(super) async fn begin(&self, spec: Value) {
-        self.set_load(ENOUGH).await;
+        self.set_load(STEADY_LOAD).await;
         self.create(spec).await;
-        self.is_well().await;
+        self.wait_ready().await;
     }
 
-    /// The size follows the metrics.
-    pub(super) async fn is_well(&self) {
+    /// Waits until `ScalingActive` and `Ready` are both true.
+    pub(super) async fn wait_ready(&self) {
         let reason = "ValidMetricFound";
         self.env
             .wait_condition(self.name, "ScalingActive", "True", reason)
@@ -138,39 +137,43 @@ impl SteadyWorkload {
         self.env.wait_condition(self.name, "Ready", "True", reason).await;
     }
 
-    /// The source meets questions about this workload with a fault.
-    pub(super) fn trouble(&self, fault: Fault) -> Trouble {
+    /// Injects a fault into all queries about this workload.
+    pub(super) fn inject(&self, fault: Fault) -> InjectedFault {
         let case = self.case();
-        self.trouble_where(move |query| query.contains(&case), fault)
+        self.inject_where(move |query| query.contains(&case), fault)
     }
 
-    /// The source meets what is asked of it before a change of size with a fault.
-    pub(super) fn trouble_for_probes(&self, fault: Fault) -> Trouble {
+    /// Injects a fault into only the probes that the operator sends before it scales this workload.
+    pub(super) fn inject_into_probes(&self, fault: Fault) -> InjectedFault {
         let case = self.case();
-        self.trouble_where(
+        self.inject_where(
             move |query| query.contains(&case) && query.contains("timestamp("),
             fault,
         )
     }
 
-    /// The source meets certain questions with a fault.
-    pub(super) fn trouble_where(&self, meets: impl Fn(&str) -> bool + Send + Sync + 'static, fault: Fault) -> Trouble {
+    /// Injects a fault into the queries that `affects` selects.
+    pub(super) fn inject_where(
+        &self,
+        affects: impl Fn(&str) -> bool + Send + Sync + 'static,
+        fault: Fault,
+    ) -> InjectedFault {
         let on = Arc::new(AtomicBool::new(true));
-        let trouble = Trouble(on.clone());
-        let meets = move |query: &str| on.load(Ordering::Relaxed) && meets(query);
+        let injected = InjectedFault(on.clone());
+        let affects = move |query: &str| on.load(Ordering::Relaxed) && affects(query);
         self.env
             .proxy
-            .inject_where(move |request| request.query().is_some_and(&meets), fault);
-        trouble
+            .inject_where(move |request| request.query().is_some_and(&affects), fault);
+        injected
     }
 
-    /// What is in every question about this workload.
+    /// Returns the label matcher that every query about this workload contains.
     fn case(&self) -> String {
         format!("case=\"{}\"", self.name)
     }
 
-    /// How often the query of this workload has been asked.
-    pub(super) fn asked(&self) -> usize {
+    /// Returns how often this workload's query has been sent.
+    pub(super) fn queries_sent(&self) -> usize {
         self.env
             .proxy
             .queries()
@@ -179,71 +182,72 @@ impl SteadyWorkload {
             .count()
     }
 
-    /// Waits until it has been asked so many times more.
-    pub(super) async fn wait_asked(&self, count: usize) {
-        let before = self.asked();
-        eventually(
-            &format!("{}: {count} further questions", self.name),
-            DEADLINE,
-            || async {
-                let since = self.asked() - before;
-                if since >= count {
-                    Ok(())
-                } else {
-                    Err(format!("{since} so far"))
-                }
-            },
-        )
+    /// Waits until this workload's query has been sent `count` more times.
+    pub(super) async fn wait_queries(&self, count: usize) {
+        let before = self.queries_sent();
+        eventually(&format!("{}: {count} further queries", self.name), DEADLINE, || async {
+            let since = self.queries_sent() - before;
+            if since >= count {
+                Ok(())
+            } else {
+                Err(format!("{since} so far"))
+            }
+        })
         .await;
     }
 
-    /// Waits until the workload has this size.
+    /// Waits until the Deployment has this many Ready replicas.
     pub(super) async fn wait_replicas(&self, replicas: u32) {
         self.env.wait_replicas("Deployment", self.name, replicas).await;
     }
 
-    /// Over several further evaluations the size is this one, and not even touched.
-    pub(super) async fn is_held(&self, replicas: u32) {
-        self.is_held_during(self.wait_asked(QUESTIONS), replicas).await;
+    /// Asserts that the Deployment has this replica count, and is not written during several further queries.
+    pub(super) async fn assert_held(&self, replicas: u32) {
+        self.assert_held_during(self.wait_queries(HELD_QUERIES), replicas).await;
     }
 
-    /// The same, for where evaluations are counted otherwise. Every write of the size would make a new generation.
-    pub(super) async fn is_held_during(&self, several_evaluations: impl Future<Output = ()>, replicas: u32) {
-        let size = async || {
+    /// Asserts that the Deployment has this replica count, and is not written while `several_evaluations` runs. Any
+    /// write of the replica count would raise the generation.
+    pub(super) async fn assert_held_during(&self, several_evaluations: impl Future<Output = ()>, replicas: u32) {
+        let scale = async || {
             let deployment = self.env.api("Deployment").get(self.name).await.unwrap();
             (
                 deployment.data["spec"]["replicas"].as_u64(),
                 deployment.metadata.generation,
             )
         };
-        let before = size().await;
-        assert_eq!(before.0, Some(u64::from(replicas)), "the size of {}", self.name);
+        let before = scale().await;
+        assert_eq!(before.0, Some(u64::from(replicas)), "the replicas of {}", self.name);
         several_evaluations.await;
-        assert_eq!(size().await, before, "the size of {} and its generation", self.name);
+        assert_eq!(
+            scale().await,
+            before,
+            "the replicas of {} and its generation",
+            self.name
+        );
     }
 
-    /// No metric can be read: the conditions say so with this reason and text, and one event does.
-    pub(super) async fn wait_unread(&self, reason: &str, class: &str, text: &str) {
-        self.env.wait_condition(self.name, "Ready", "False", reason).await;
-        let message = self
-            .env
-            .wait_condition(self.name, "ScalingActive", "False", reason)
-            .await;
-        assert_contains(&message, text);
-        let message = self
-            .env
-            .wait_condition(self.name, "ScalingLimited", "True", "NoUsableMetric")
-            .await;
-        assert_contains(&message, "nothing scales up or down: no metric has been usable since ");
+    /// Waits until the conditions and one event report that no metric is usable, with this reason. Asserts that the
+    /// metric has the reading `class`, and that its message and the event mention `terms`.
+    pub(super) async fn wait_unusable(&self, reason: &str, class: &str, terms: &[&str]) {
+        for (condition, status, reason) in [
+            ("Ready", "False", reason),
+            ("ScalingActive", "False", reason),
+            ("ScalingLimited", "True", "NoUsableMetric"),
+        ] {
+            self.env.wait_condition(self.name, condition, status, reason).await;
+        }
         let status = self.status().await;
-        assert_eq!(status.current_metrics[0].reading, class);
-        assert_eq!(status.current_metrics[0].value, None);
-        assert!(status.current_metrics[0].since.is_some(), "{status:#?}");
-        self.wait_warning(reason, text).await;
+        let metric = &status.current_metrics[0];
+        assert_eq!(metric.reading, class);
+        assert_eq!(metric.value, None);
+        assert!(metric.since.is_some(), "{status:#?}");
+        assert_mentions(metric.reason.as_deref().unwrap(), terms);
+        self.wait_warning(reason, terms).await;
     }
 
-    /// Waits for exactly one event of type Warning with this reason, which has this text in its note.
-    pub(super) async fn wait_warning(&self, reason: &str, text: &str) {
+    /// Waits for exactly one event with this reason, and asserts that it is a warning that mentions `terms`.
+    pub(super) async fn wait_warning(&self, reason: &str, terms: &[&str]) {
         let what = format!("{}: one event {reason}", self.name);
         let one = || async {
             let events = self.env.events(self.name, reason).await;
@@ -251,23 +255,23 @@ impl SteadyWorkload {
         };
         let [event] = eventually(&what, DEADLINE, one).await;
         assert_eq!(event.type_.as_deref(), Some("Warning"));
-        assert_contains(&event.message.unwrap_or_default(), text);
+        assert_mentions(&event.message.unwrap_or_default(), terms);
     }
 
-    /// The status as it is.
+    /// Returns the autoscaler's current status.
     pub(super) async fn status(&self) -> MetricAutoscalerStatus {
         self.env.status(self.name).await
     }
 }
 
-impl Trouble {
-    /// Ends it.
+impl InjectedFault {
+    /// Stops injecting the fault.
     pub(super) fn lift(&self) {
         self.0.store(false, Ordering::Relaxed);
     }
 }
 
-/// One metric of a spec, with a target of 100 per replica.
+/// Returns a metric with a target of 100 per replica.
 pub(super) fn metric(name: &str, query: &str) -> Value {
     json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": 100}})
 }

@@ -1,5 +1,5 @@
-//! The webhook: says yes to a patch, as soon as the door of its namespace is open. Everything else is left to the API
-//! server's own rules.
+//! The authorization webhook. It allows a patch once the gate of its namespace is open, and has no opinion on other
+//! requests.
 
 use std::collections::HashMap;
 use std::net::TcpListener;
@@ -12,22 +12,22 @@ use axum::routing::post;
 use axum::{Json, Router};
 use serde_json::{Value, json};
 
-/// The door of each namespace, and whether anybody has called there.
-type Doors = Arc<Mutex<HashMap<String, (Gate, bool)>>>;
+/// The gate of each namespace, and whether a request has reached it since it was closed.
+type Gates = Arc<Mutex<HashMap<String, (Gate, bool)>>>;
 
 pub(super) struct Authorizer {
-    doors: Doors,
+    gates: Gates,
     url: String,
 }
 
 impl Authorizer {
-    /// On a thread of its own: it outlives the runtime of any single test.
+    /// Starts the webhook on its own thread, because it must outlive the runtime of any single test.
     pub(super) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         listener.set_nonblocking(true).unwrap();
-        let doors = Doors::default();
-        let router = Router::new().route("/", post(answer)).with_state(doors.clone());
+        let gates = Gates::default();
+        let router = Router::new().route("/", post(answer)).with_state(gates.clone());
         std::thread::spawn(move || {
             let runtime = tokio::runtime::Runtime::new().unwrap();
             runtime.block_on(async {
@@ -35,10 +35,10 @@ impl Authorizer {
                 axum::serve(listener, router).await.unwrap();
             });
         });
-        Self { doors, url }
+        Self { gates, url }
     }
 
-    /// What makes an API server ask here about whoever has no right of his own.
+    /// Returns the API server flags that send each request that RBAC does not allow to this webhook.
     pub(super) fn arguments(&self) -> [String; 4] {
         let kubeconfig = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("authorizer-{}.yaml", std::process::id()));
         let (user, cluster) = (json!({"name": "api-server", "user": {}}), json!({"server": self.url}));
@@ -51,7 +51,7 @@ impl Authorizer {
         [
             "--authorization-mode=Webhook".to_owned(),
             "--authorization-webhook-version=v1".to_owned(),
-            // Every write is to be asked about.
+            // Disable caching, so that the API server calls the webhook for every write.
             "--authorization-webhook-cache-authorized-ttl=1ms".to_owned(),
             format!("--authorization-webhook-config-file={}", kubeconfig.display()),
         ]
@@ -59,35 +59,35 @@ impl Authorizer {
 
     pub(super) fn close(&self, namespace: &str) {
         let closed = (Gate::closed(), false);
-        self.doors.lock().unwrap().insert(namespace.to_owned(), closed);
+        self.gates.lock().unwrap().insert(namespace.to_owned(), closed);
     }
 
     pub(super) fn open(&self, namespace: &str) {
-        self.doors.lock().unwrap()[namespace].0.open();
+        self.gates.lock().unwrap()[namespace].0.open();
     }
 
-    pub(super) fn has_callers(&self, namespace: &str) -> bool {
-        self.doors.lock().unwrap()[namespace].1
+    pub(super) fn has_held_request(&self, namespace: &str) -> bool {
+        self.gates.lock().unwrap()[namespace].1
     }
 }
 
-/// Answers a `SubjectAccessReview`.
-async fn answer(State(doors): State<Doors>, Json(review): Json<Value>) -> Json<Value> {
+/// Responds to a `SubjectAccessReview`, after waiting at the gate if it is for a patch.
+async fn answer(State(gates): State<Gates>, Json(review): Json<Value>) -> Json<Value> {
     let attributes = &review["spec"]["resourceAttributes"];
     let is_write = attributes["verb"] == "patch";
-    let door = attributes["namespace"].as_str().filter(|_| is_write);
-    let door = door.and_then(|namespace| {
-        let mut doors = doors.lock().unwrap();
-        let (gate, called) = doors.get_mut(namespace)?;
+    let held = attributes["namespace"].as_str().filter(|_| is_write);
+    let held = held.and_then(|namespace| {
+        let mut gates = gates.lock().unwrap();
+        let (gate, called) = gates.get_mut(namespace)?;
         *called = true;
         Some(gate.clone())
     });
-    if let Some(gate) = &door {
+    if let Some(gate) = &held {
         gate.pass().await;
     }
     Json(json!({
         "apiVersion": "authorization.k8s.io/v1",
         "kind": "SubjectAccessReview",
-        "status": {"allowed": door.is_some()},
+        "status": {"allowed": held.is_some()},
     }))
 }

@@ -7,12 +7,12 @@ use reqwest::StatusCode;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::{cpu, using};
+use super::{cpu, pod_usage};
 use crate::test_env::TestEnv;
 
 /// Starts an operator and an autoscaler for two pods, and waits until it scales them to four.
 async fn scales_to_four(env: &TestEnv, mut fields: Value) {
-    env.requesting("web", 2, &["app"]).await;
+    env.create_set_with_requests("web", 2, &["app"]).await;
     let _operator = env.operator().await;
     fields["maxReplicas"] = json!(4);
     env.create(&env.beta("StatefulSet", "web", fields)).await;
@@ -25,7 +25,7 @@ fn external(name: &str) -> Value {
 
 #[tokio::test]
 async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
-    let env = TestEnv::measured("selector").await;
+    let env = TestEnv::with_metrics_apis("selector").await;
     let measured = |name: &str| Measured {
         name: name.to_owned(),
         quantity: "20".to_owned(),
@@ -45,31 +45,33 @@ async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
 #[rstest]
 #[case::fails(Answer::Failure(StatusCode::INTERNAL_SERVER_ERROR))]
 #[case::is_empty(Answer::Usage(Vec::new()))]
-#[case::has_only_other_pods(Answer::Usage(using("db", 1, &["app"], ["1", "1Mi"])))]
+#[case::has_only_other_pods(Answer::Usage(pod_usage("db", 1, &["app"], ["1", "1Mi"])))]
 #[tokio::test]
-async fn r26_cpu_is_requested_with_the_selector_if_the_list_of_the_namespace(#[case] all: Answer) {
-    let env = TestEnv::measured("large").await;
+async fn r26_cpu_is_requested_by_selector_if_the_namespace_wide_response_is_unusable(#[case] all: Answer) {
+    let env = TestEnv::with_metrics_apis("large").await;
     env.serve(move |asked| match &asked.subject {
-        Subject::Usage { selector } if selector == "app=web" => Answer::Usage(using("web", 2, &["app"], ["1", "1Mi"])),
+        Subject::Usage { selector } if selector == "app=web" => {
+            Answer::Usage(pod_usage("web", 2, &["app"], ["1", "1Mi"]))
+        }
         _ => all.clone(),
     });
     scales_to_four(&env, cpu()).await;
 }
 
 #[tokio::test]
-async fn r26_an_adapter_may_take_longer_than_the_api_timeout() {
-    let env = TestEnv::measured("slow").await;
+async fn r26_api_timeout_does_not_apply_to_a_slow_metrics_adapter() {
+    let env = TestEnv::with_metrics_apis("slow").await;
     // The operators of the tests have an API timeout of 2.5 s.
     env.serve(|_| Answer::Delayed(Duration::from_secs(3), Box::new(Answer::value("40"))));
     scales_to_four(&env, json!({"intervalSeconds": 15, "metrics": external("queue")})).await;
 }
 
 #[rstest]
-#[case::in_lower_case_as_by_the_hpa("queue_depth")]
-#[case::as_written_if_the_adapter_knows_only_that("Queue_Depth")]
+#[case::lower_case_like_the_hpa("queue_depth")]
+#[case::as_written("Queue_Depth")]
 #[tokio::test]
-async fn r26_the_name_of_an_external_metric_is_sent(#[case] served: &'static str) {
-    let env = TestEnv::measured("case").await;
+async fn r26_external_metric_is_found_under_its_exact_or_lowercase_name(#[case] served: &'static str) {
+    let env = TestEnv::with_metrics_apis("case").await;
     env.serve(move |asked| {
         if asked.metric == served {
             Answer::value("40")

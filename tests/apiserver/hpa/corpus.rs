@@ -1,22 +1,23 @@
-//! Other people's HPAs as they saved them, from `../shared/corpus/hpa`, with `apiVersion` and `kind` changed.
+//! Real-world HPA manifests from `../shared/corpus/hpa`, with only `apiVersion` and `kind` changed.
 //!
-//! Each that is taken then decides once under a high load and once under a low one, and so does the HPA controller for the same pods
-//! and readings. For that both get a target of ours and windows of 0; windows are `tests/apiserver/side_by_side`'s.
-#![expect(clippy::print_stdout, reason = "the table is what one wants to know")]
+//! For each accepted manifest, the operator and the HPA controller decide once under a high load and once under a low
+//! load, with the same pods and readings. Both get a test StatefulSet as the target, and stabilization windows of 0.
+//! `tests/apiserver/side_by_side` compares the windows.
+#![expect(clippy::print_stdout, reason = "the test prints a table of its results")]
 
 use std::collections::BTreeMap;
 use std::fs;
 
 use autoscaler_api::KIND;
 use autoscaler_core::Quantity;
-use autoscaler_testkit::metrics_api::{Answer, Asked, Measured, Subject};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::metrics_api::{Answer, Measured, MetricRequest, Subject};
+use autoscaler_testkit::wait::eventually_slowly;
 use kube::api::DeleteParams;
 use serde_json::{Value, json};
 
-use super::using;
+use super::pod_usage;
 use crate::shared::repository;
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv};
 
 const HPA: &str = "HorizontalPodAutoscaler";
 const OLD_NAMES: [&str; 4] = [
@@ -27,47 +28,48 @@ const OLD_NAMES: [&str; 4] = [
 ];
 
 #[tokio::test]
-async fn every_hpa_of_the_corpus_is_taken_and_decides_as_the_controller_or_has_old_names() {
+#[ignore = "needs ../shared"]
+async fn shared_inputs_operator_decides_like_the_hpa_controller_on_real_hpa_manifests() {
     let directory = repository().join("../shared/corpus/hpa");
-    let Ok(files) = fs::read_dir(&directory) else {
-        return println!("NOT TRIED: there is no {}", directory.display());
-    };
-    let env = TestEnv::measured("corpus").await;
-    let (mut taken, mut refused) = (BTreeMap::new(), BTreeMap::new());
+    let files = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
+    let env = TestEnv::with_metrics_apis("corpus").await;
+    let (mut accepted, mut rejected) = (BTreeMap::new(), BTreeMap::new());
     for path in files.map(|file| file.unwrap().path()) {
         for (number, pasted) in pasted(&fs::read_to_string(&path).unwrap()).into_iter().enumerate() {
             let name = format!("hpa{}-{number}", path.file_stem().unwrap().display());
             match env.typed("apply --dry-run=server -f -", &pasted.to_string()).await {
-                Ok(_) => drop(taken.insert(name, pasted["spec"].clone())),
-                Err(why) => drop(refused.insert(name, (pasted["spec"].to_string(), why))),
+                Ok(_) => drop(accepted.insert(name, pasted["spec"].clone())),
+                Err(why) => drop(rejected.insert(name, (pasted["spec"].to_string(), why))),
             }
         }
     }
-    for (name, (spec, why)) in &refused {
-        println!("{name} refused: {}", why.trim());
-        // Without a maximum it is no HPA either.
+    for (name, (spec, why)) in &rejected {
+        println!("{name} rejected: {}", why.trim());
+        // A manifest without `maxReplicas` is not a valid HPA either.
         if spec.contains("maxReplicas") {
             assert!(OLD_NAMES.iter().any(|old| spec.contains(old)), "{name}: {why}");
-            assert_contains(why, "write ");
+            // The error must show the replacement, which always has a `target`.
+            assert!(why.contains("target: {"), "{name}: {why}");
         }
     }
-    for (name, spec) in &taken {
+    for (name, spec) in &accepted {
         assert!(
             !OLD_NAMES.iter().any(|old| spec.to_string().contains(old)),
             "{name} has lost a field"
         );
     }
-    // Percent of each target; no product with them is a whole number, which the HPA may round otherwise.
-    let changes = Box::pin(compare(&taken, 173)).await + Box::pin(compare(&taken, 37)).await;
+    // The loads are percentages of each target. They are chosen so that no product is a whole number, which the HPA
+    // might round differently.
+    let changes = Box::pin(compare(&accepted, 173)).await + Box::pin(compare(&accepted, 37)).await;
     println!(
-        "{} taken, {} refused, {changes} changes as the HPA's",
-        taken.len(),
-        refused.len()
+        "{} accepted, {} rejected, {changes} replica changes equal to the HPA's",
+        accepted.len(),
+        rejected.len()
     );
-    assert!(changes > taken.len());
+    assert!(changes > accepted.len());
 }
 
-/// The HPAs of a file as ours, in whatever namespace.
+/// Converts the HPAs in a YAML file to `MetricAutoscaler` objects without a namespace.
 fn pasted(text: &str) -> Vec<Value> {
     let options = serde_saphyr::options! { duplicate_keys: serde_saphyr::DuplicateKeyPolicy::LastWins };
     let documents: Vec<Value> = serde_saphyr::from_multiple_with_options(text, options).unwrap();
@@ -82,7 +84,7 @@ fn pasted(text: &str) -> Vec<Value> {
     objects.filter(|object| object["kind"] == HPA).map(paste).collect()
 }
 
-/// One HPA with its pods.
+/// One HPA of the corpus, with its initial replica count and its load as a percentage of the targets.
 #[derive(Clone)]
 struct Case {
     name: String,
@@ -91,9 +93,10 @@ struct Case {
     percent: i128,
 }
 
-/// Asserts that both decide the same at so many percent of the targets. Returns how many of the decisions are changes.
+/// Asserts that the operator and the HPA controller choose the same replica counts at `percent` of each target. Returns
+/// how many of those counts differ from the initial ones.
 async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
-    let env = TestEnv::measured("twins").await;
+    let env = TestEnv::with_metrics_apis("twins").await;
     let cases: Vec<Case> = specs
         .iter()
         .map(|(name, spec)| Case::new(name, spec, percent))
@@ -101,7 +104,8 @@ async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
     let served = cases.clone();
     env.serve(move |asked| answer(&served, asked));
     for case in &cases {
-        env.requesting(&case.name, case.replicas, &case.containers()).await;
+        env.create_set_with_requests(&case.name, case.replicas, &case.containers())
+            .await;
     }
     let operator = env.operator().await;
     let mut ours = Vec::new();
@@ -124,7 +128,7 @@ async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
     let theirs = decided_by_the_controller(&env, &cases).await;
     for ((case, ours), theirs) in cases.iter().zip(&ours).zip(&theirs) {
         println!(
-            "{} at {percent} %: from {} ours {ours}, the HPA {theirs}",
+            "{} at {percent} %: from {}, the operator chose {ours} and the HPA {theirs}",
             case.name, case.replicas
         );
     }
@@ -136,7 +140,8 @@ async fn compare(specs: &BTreeMap<String, Value>, percent: i128) -> usize {
         .count()
 }
 
-/// The first count that the HPA controller writes for each, or the one that it leaves.
+/// Returns the first replica count that the HPA controller writes for each case, or the initial count if it writes
+/// none.
 async fn decided_by_the_controller(env: &TestEnv, cases: &[Case]) -> Vec<u32> {
     for Case { name, spec, .. } in cases {
         let metadata = json!({"name": name, "namespace": env.namespace});
@@ -147,7 +152,7 @@ async fn decided_by_the_controller(env: &TestEnv, cases: &[Case]) -> Vec<u32> {
     }
     let api = env.api(HPA);
     for Case { name, .. } in cases {
-        patiently(&format!("the HPA {name} has decided"), 3 * DEADLINE, || async {
+        eventually_slowly(&format!("the HPA {name} has decided"), 3 * DEADLINE, || async {
             let status = api.get(name).await.unwrap().data["status"].to_string();
             (status.contains("ValidMetricFound") && !status.contains("Failed"))
                 .then_some(())
@@ -202,7 +207,7 @@ impl Case {
         if named.is_empty() { vec!["app"] } else { named }
     }
 
-    /// What its metric of this name reads; an average for so many pods.
+    /// Returns the quantity to serve for a metric. An average target is multiplied by `pods`.
     fn load(&self, metric: &str, pods: u32) -> Option<String> {
         let source = self
             .sources()
@@ -222,7 +227,7 @@ impl Case {
     }
 }
 
-fn answer(cases: &[Case], Asked { subject, metric, .. }: &Asked) -> Answer {
+fn answer(cases: &[Case], MetricRequest { subject, metric, .. }: &MetricRequest) -> Answer {
     let selected = |selector: &str| -> Vec<&Case> {
         cases
             .iter()
@@ -231,7 +236,7 @@ fn answer(cases: &[Case], Asked { subject, metric, .. }: &Asked) -> Answer {
     };
     let usage = |case: &Case| {
         let [cpu, memory] = ["cpu", "memory"].map(|resource| case.load(resource, 1).unwrap_or("1".to_owned()));
-        using(&case.name, case.replicas, &case.containers(), [&cpu, &memory])
+        pod_usage(&case.name, case.replicas, &case.containers(), [&cpu, &memory])
     };
     let values = |case: &Case| -> Vec<Measured> {
         let of = |ordinal| {

@@ -1,4 +1,5 @@
-//! The steps of `docs/guide/coming-from-hpa.md`, and for how long nobody scales meanwhile.
+//! Follows the migration steps of `docs/guide/coming-from-hpa.md`, and measures how long the target has no active
+//! autoscaler.
 
 use std::time::Instant;
 
@@ -12,7 +13,7 @@ use crate::writers::{install_keda, rival};
 #[case("HorizontalPodAutoscaler")]
 #[case("ScaledObject")]
 #[tokio::test]
-async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_takes_one_window(#[case] kind: &str) {
+async fn after_replacing_another_autoscaler_only_scale_down_waits_for_the_stabilization_window(#[case] kind: &str) {
     let env = TestEnv::new("take-over").await;
     install_keda(env.plane).await;
     env.set_load(500.0).await;
@@ -26,7 +27,7 @@ async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_take
         json!({"metrics": [metric], "mode": "DryRun", "behavior": {}}),
     ))
     .await;
-    env.wait_status("web", "it would scale up", |status| {
+    env.wait_status("web", "the dry run recommends 5", |status| {
         (status.desired_replicas == Some(5)).then_some(())
     })
     .await;
@@ -37,7 +38,7 @@ async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_take
 
     env.typed(&format!("delete {kind} theirs"), "").await.unwrap();
     let deleted = Instant::now();
-    let began = env.wait_status("web", "it acts", |status| {
+    let began = env.wait_status("web", "the autoscaler is Ready", |status| {
         let ready = status
             .conditions
             .iter()
@@ -46,13 +47,17 @@ async fn the_first_evaluation_without_the_old_autoscaler_scales_up_and_down_take
     });
     let (began, scaled) = began.await;
     println!(
-        "nobody scaled for {:.1?} after the {kind} was deleted",
+        "no autoscaler was active for {:.1?} after the {kind} was deleted",
         deleted.elapsed()
     );
-    assert_eq!(scaled.map(|at| at.0), Some(began), "in one evaluation");
+    assert_eq!(
+        scaled.map(|at| at.0),
+        Some(began),
+        "the first Ready evaluation must scale"
+    );
     env.set_load(100.0).await;
     let next = env
-        .wait_status("web", "it waits to scale down", |status| {
+        .wait_status("web", "the scale-down is scheduled", |status| {
             status.next_change_time.clone()
         })
         .await;

@@ -1,27 +1,27 @@
-//! However many autoscalers follow the CPU, each namespace is asked about once in an interval. `AUTOSCALERS=1000` is the size that the
-//! guide tells of.
+//! The operator requests pod metrics once per namespace and interval, however many autoscalers use CPU. Set
+//! `AUTOSCALERS=1000` to reproduce the figure in `docs/reference/hpa-differences.md`.
 
 use std::time::{Duration, Instant};
 
 use autoscaler_testkit::metrics_api::Answer;
 use autoscaler_testkit::process::ProcessSpec;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use futures::future::join_all;
 use serde_json::json;
 
-use super::{cpu, start, using};
+use super::{cpu, pod_usage, start};
 use crate::shared::operator_binary;
 use crate::test_env::{Operator, TestEnv};
 
 const NAMESPACES: u32 = 10;
 const ROUNDS: u32 = 4;
-const PATIENCE: Duration = Duration::from_mins(10);
+const TIMEOUT: Duration = Duration::from_mins(10);
 
 #[tokio::test]
-async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
+async fn r26_autoscalers_in_one_namespace_share_one_request_for_cpu_usage() {
     let count: u32 = std::env::var("AUTOSCALERS").map_or(50, |count| count.parse().unwrap());
     let interval = (count / 25).clamp(2, 15);
-    // Of its own, for this operator looks after all namespaces.
+    // The test needs its own control plane, because this operator watches all namespaces.
     let (plane, metrics) = &*Box::leak(Box::new(Box::pin(start()).await));
     let fill = async |_| {
         let env = TestEnv::on(plane, "many").await;
@@ -29,9 +29,9 @@ async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
         for name in (0..count / NAMESPACES).map(|number| format!("web{number}")) {
             let mut fields = cpu();
             fields["intervalSeconds"] = json!(interval);
-            env.requesting(&name, 1, &["app"]).await;
+            env.create_set_with_requests(&name, 1, &["app"]).await;
             env.create(&env.beta("StatefulSet", &name, fields)).await;
-            usage.extend(using(&name, 1, &["app"], ["500m", "1Mi"]));
+            usage.extend(pod_usage(&name, 1, &["app"], ["500m", "1Mi"]));
         }
         env.serve(move |_| Answer::Usage(usage.clone()));
     };
@@ -40,7 +40,7 @@ async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
         .args(["--kubeconfig", &plane.kubeconfig_path().display().to_string()])
         .args(["--lease-namespace=default", "--min-interval=1"]);
     let operator = Operator::spawn(spec).unwrap();
-    patiently("all are measured", PATIENCE, || async {
+    eventually_slowly("all are measured", TIMEOUT, || async {
         let ready = r#"type="Ready",status="True""#;
         operator.metric("metric_autoscaler_condition", ready).await >= f64::from(count)
     })
@@ -55,7 +55,7 @@ async fn r26_one_request_for_a_namespace_serves_all_its_autoscalers() {
     println!(
         "{count} autoscalers in {NAMESPACES} namespaces: {requests} requests in {intervals:.1} intervals of {interval} s"
     );
-    // An answer serves for nine tenths of an interval, and one may have been on its way.
+    // A response is cached for 90% of an interval, and one request may already have been in flight.
     assert!(requests > 0.0 && requests <= f64::from(NAMESPACES) * (intervals / 0.9 + 2.0));
     for program in [&plane.controller_manager, &plane.api_server, &plane.etcd]
         .into_iter()

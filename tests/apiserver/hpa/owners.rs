@@ -1,5 +1,5 @@
-//! Custom resources whose pods have an owner that the operator cannot read (R10). The CRDs only have the names of those of
-//! Strimzi and `OpenShift`, and the tests create the objects that their controllers would.
+//! Custom resources whose pods have an owner that the operator cannot read (R10). The CRDs borrow only their names from
+//! Strimzi and `OpenShift`, and the tests create the objects that the real controllers would.
 
 use autoscaler_testkit::metrics_api::{Answer, PodUsage};
 use kube::api::{Patch, PatchParams, PostParams};
@@ -7,10 +7,10 @@ use rstest::rstest;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use super::using;
+use super::pod_usage;
 use crate::brokers;
 use crate::per_pod::pods;
-use crate::test_env::{TestEnv, api_version, assert_contains};
+use crate::test_env::{TestEnv, api_version};
 
 /// Creates a target `web` of a custom kind with two replicas. Returns an owner reference to it.
 async fn target(env: &TestEnv, kind: &str) -> Value {
@@ -65,13 +65,14 @@ async fn strimzi(env: &TestEnv) {
     }
 }
 
-/// Lets the two pods of the target use 1.4 cores each, and the `other-*` pods nothing. Expects 2 * 140 % / 70 % replicas.
+/// Reports 1.4 cores for each of the target's two pods and 0 for the `other-*` pods. Asserts that the target scales to
+/// 2 * 140% / 70% = 4 replicas, and that the operator only lists and watches pods.
 async fn scales_to_four(env: &TestEnv, kind: &str, selected: usize) {
     let usage = |name: String| {
         let cpu = if name.starts_with("other") { "0" } else { "1400m" };
         PodUsage {
             name,
-            ..using("", 1, &["main"], [cpu, "1Mi"]).remove(0)
+            ..pod_usage("", 1, &["main"], [cpu, "1Mi"]).remove(0)
         }
     };
     let usage: Vec<_> = pods(env, "web", selected).await.into_iter().map(usage).collect();
@@ -82,10 +83,11 @@ async fn scales_to_four(env: &TestEnv, kind: &str, selected: usize) {
     env.wait_wanted(kind, "web", 4).await;
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas(kind, "web").await, 4);
-    assert_contains(
-        &env.wait_condition("web", "Ready", "True", "ValidMetricFound").await,
-        "140 %",
-    );
+    let metric = env.wait_status("web", "the metric has a value", |status| {
+        status.current_metrics.first()?.value.clone()
+    });
+    assert_eq!(metric.await, "140");
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     let mut requests = env.all_requests_since(mark).await;
     requests.retain(|request| request.resource == "pods");
     let is_read = |verb: &str| verb == "list" || verb == "watch";
@@ -97,15 +99,15 @@ async fn scales_to_four(env: &TestEnv, kind: &str, selected: usize) {
 
 /// <https://github.com/strimzi/strimzi-kafka-operator/pull/3165>
 #[tokio::test]
-async fn r10_the_pods_of_a_strimzi_pod_set_supply_cpu() {
-    let env = TestEnv::measured("strimzi").await;
+async fn r10_target_scales_on_the_cpu_of_pods_that_a_strimzi_pod_set_owns() {
+    let env = TestEnv::with_metrics_apis("strimzi").await;
     strimzi(&env).await;
     scales_to_four(&env, "KafkaConnect", 2).await;
 }
 
 #[tokio::test]
-async fn r10_the_pods_of_a_deployment_config_supply_cpu_and_those_of_other_workloads_do_not() {
-    let env = TestEnv::measured("openshift").await;
+async fn r10_autoscaler_of_a_deployment_config_ignores_the_cpu_of_other_workloads() {
+    let env = TestEnv::with_metrics_apis("openshift").await;
     let target = target(&env, "DeploymentConfig").await;
     let spec = json!({"replicas": 2, "template": template("Always")});
     create(&env, "ReplicationController", "web-1", Some(&target), spec).await;
@@ -119,8 +121,11 @@ async fn r10_the_pods_of_a_deployment_config_supply_cpu_and_those_of_other_workl
 #[case::a_queue("load", true)]
 #[case::a_series_of_its_own_pod("busy", false)]
 #[tokio::test]
-async fn r25_the_wake_check_uses_the_pods_that_match_only_the_selector(#[case] series: &str, #[case] sleeps: bool) {
-    let mut env = TestEnv::measured("strimzi-zero").await;
+async fn r25_target_stays_awake_if_its_metric_comes_from_pods_that_match_its_selector(
+    #[case] series: &str,
+    #[case] sleeps: bool,
+) {
+    let mut env = TestEnv::with_metrics_apis("strimzi-zero").await;
     env.source = Some(env.proxy.url());
     strimzi(&env).await;
     env.exporter.set(r#"busy{pod="web-0"}"#, 0.0);
@@ -133,11 +138,7 @@ async fn r25_the_wake_check_uses_the_pods_that_match_only_the_selector(#[case] s
     if sleeps {
         env.wait_wanted("KafkaConnect", "web", 0).await;
     } else {
-        let says_why = |summary: &String| summary.contains("could not wake the target");
-        env.wait_status("web", "it keeps one replica", |status| {
-            status.summary.clone().filter(says_why)
-        })
-        .await;
+        env.wait_cannot_wake("web").await;
         env.wait_wanted("KafkaConnect", "web", 1).await;
     }
 }

@@ -1,12 +1,12 @@
-//! Utilization is relative to the requests that a pod really has (R26). The API server validates each resize. The nodes have
-//! no kubelet, so the tests write the status that a kubelet would.
+//! Utilization is relative to the requests that a pod really has (R26). The API server validates each resize. The nodes
+//! have no kubelet, so the tests write the status that a kubelet would.
 
 use autoscaler_testkit::metrics_api::{Answer, PodUsage};
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::using;
+use super::pod_usage;
 use crate::per_pod::pods;
 use crate::test_env::{DEADLINE, TestEnv};
 
@@ -22,7 +22,7 @@ async fn deploy(env: &TestEnv, replicas: u32, spec: Value, cpu: &str) -> Vec<Str
     let pods = pods(env, "web", replicas as usize).await;
     let usage = |name: &String| PodUsage {
         name: name.clone(),
-        ..using("", 1, &["app", "proxy"], [cpu, "1Mi"]).remove(0)
+        ..pod_usage("", 1, &["app", "proxy"], [cpu, "1Mi"]).remove(0)
     };
     let usage: Vec<_> = pods.iter().map(usage).collect();
     env.serve(move |_| Answer::Usage(usage.clone()));
@@ -30,29 +30,30 @@ async fn deploy(env: &TestEnv, replicas: u32, spec: Value, cpu: &str) -> Vec<Str
 }
 
 async fn wait_utilization(env: &TestEnv) -> String {
-    env.wait_status("web", "it has a value", |status| {
+    env.wait_status("web", "the metric has a value", |status| {
         status.current_metrics.first()?.value.clone()
     })
     .await
 }
 
-/// Four pods are at their target of 70 %, and a resize that has not happened must not change that
-/// (<https://github.com/kubernetes/kubernetes/issues/142155>).
+/// Four pods are at their target value of 70% utilization. A resize that the kubelet has not applied must not change
+/// the utilization (<https://github.com/kubernetes/kubernetes/issues/142155>).
 #[rstest]
 #[case::up_infeasible("app", "4", "Infeasible", None)]
 #[case::up_deferred("app", "4", "Deferred", Some("app"))]
 #[case::down_in_progress("app", "100m", "InProgress", None)]
 #[case::a_sidecar("proxy", "4", "Deferred", None)]
 #[case::only_a_sidecar("proxy", "100m", "InProgress", Some("proxy"))]
+#[ignore = "needs Kubernetes 1.36: make test-extended"]
 #[case::the_whole_pod("pod", "4", "Infeasible", None)]
 #[tokio::test]
-async fn r26_a_resize_that_is_not_applied_does_not_change_the_utilization(
+async fn r26_pending_resize_does_not_change_the_utilization(
     #[case] resized: &str,
     #[case] desired: &str,
     #[case] state: &str,
     #[case] container: Option<&str>,
 ) {
-    let env = TestEnv::measured("resize").await;
+    let env = TestEnv::with_metrics_apis("resize").await;
     let mut spec = json!({
         "containers": [{"name": "app", "image": "none", "resources": requests("500m")}],
         "initContainers": [{"name": "proxy", "image": "none", "resources": requests("500m"), "restartPolicy": "Always"}],
@@ -100,16 +101,17 @@ async fn r26_a_resize_that_is_not_applied_does_not_change_the_utilization(
     assert_eq!(env.replicas("Deployment", "web").await, 4);
 }
 
-/// The pod uses 300m. Its container `app` requests 50m, `proxy` requests nothing, and its overhead is 250m.
+/// The pod uses 300m of CPU and has an overhead of 250m. Its container `app` requests 50m, and `proxy` requests
+/// nothing.
 #[rstest]
 #[case::pod_level_cpu(json!({"cpu": "500m"}), 40)]
 #[case::only_pod_level_memory(json!({"memory": "1Gi"}), 100)]
 #[tokio::test]
-async fn r26_with_pod_level_requests_the_utilization_is_that_of_the_hpa(
+async fn r26_operator_and_hpa_compute_the_same_utilization_from_pod_level_requests(
     #[case] pod_level: Value,
     #[case] expected: u64,
 ) {
-    let env = TestEnv::measured("pod-level").await;
+    let env = TestEnv::with_metrics_apis("pod-level").await;
     let class = json!({
         "apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": env.cluster_name()},
         "handler": "sandbox", "overhead": {"podFixed": {"cpu": "250m"}},
@@ -126,7 +128,7 @@ async fn r26_with_pod_level_requests_the_utilization_is_that_of_the_hpa(
         "metadata": {"name": "web", "namespace": env.namespace}, "spec": {"scaleTargetRef": target, "maxReplicas": 1},
     });
     env.create(&hpa.to_string()).await;
-    let of_the_hpa = eventually("the HPA has a value", DEADLINE, || async {
+    let hpa_utilization = eventually("the HPA has a value", DEADLINE, || async {
         let hpa = env.api("HorizontalPodAutoscaler").get("web").await.unwrap().data;
         let value = hpa.pointer("/status/currentMetrics/0/resource/current/averageUtilization");
         value.and_then(Value::as_u64).ok_or_else(|| hpa.to_string())
@@ -136,7 +138,7 @@ async fn r26_with_pod_level_requests_the_utilization_is_that_of_the_hpa(
     env.create(&env.beta("Deployment", "web", json!({"mode": "DryRun"})))
         .await;
     assert_eq!(
-        (of_the_hpa, wait_utilization(&env).await),
+        (hpa_utilization, wait_utilization(&env).await),
         (expected, expected.to_string())
     );
 }

@@ -1,8 +1,8 @@
-# Unit tests of config/monitoring/prometheus_rule.yaml, run by promtool: each alert fires on what it is for, and not before.
+# Unit tests of config/monitoring/prometheus_rule.yaml, run by promtool. Each alert must fire on its cause, and not earlier.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
-- name: nobody leads
+- name: no replica is the leader
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_leader{instance="a",namespace="metric-autoscaler"}', values: '1x10 0x20'}
@@ -15,9 +15,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: metric-autoscaler}
       exp_annotations:
-        summary: No replica of the operator in metric-autoscaler leads, so nothing is scaled.
+        summary: No replica of the operator in metric-autoscaler is the leader, so nothing is scaled.
         runbook_url: docs/guide/operate.md#metricautoscalernoleader
-- name: nobody leads in the namespace of one tenant of two
+- name: one of two namespaced installations has no leader
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_leader{instance="a",namespace="shop"}', values: '1x30'}
@@ -31,9 +31,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: bank}
       exp_annotations:
-        summary: No replica of the operator in bank leads, so nothing is scaled.
+        summary: No replica of the operator in bank is the leader, so nothing is scaled.
         runbook_url: docs/guide/operate.md#metricautoscalernoleader
-- name: nobody is scraped
+- name: no replica is scraped
   interval: 1m
   input_series:
   - {series: unrelated, values: '1x10'}
@@ -43,9 +43,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: No replica of the operator leads, so nothing is scaled.
+        summary: No replica of the operator is the leader, so nothing is scaled.
         runbook_url: docs/guide/operate.md#metricautoscalernoleader
-- name: two evaluations in a hundred are late
+- name: 2% of evaluations are late
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_evaluation_lateness_seconds_bucket{le="5.0"}', values: '0+100x10 1098+98x20'}
@@ -60,7 +60,7 @@ tests:
       exp_annotations:
         summary: One evaluation in a hundred begins more than 5 seconds late.
         runbook_url: docs/guide/operate.md#metricautoscalerlate
-- name: requests wait for a minute, and later for long
+- name: API requests queue briefly, and later for a long time
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_api_queue_wait_seconds{namespace="ops"}', values: '0 60 0x8 90 0 90x10'}
@@ -87,7 +87,7 @@ tests:
         summary: An evaluation panicked. The autoscaler is tried again, later each time; others are not affected.
         runbook_url: docs/guide/operate.md#metricautoscalerpanicked
   - {alertname: MetricAutoscalerPanicked, eval_time: 40m}
-- name: an autoscaler is not ready, through a change of leader, and then deleted
+- name: an autoscaler stays unready across a leader change, and is then deleted
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{instance="a",namespace="shop",name="web",type="Ready",status="False",reason="TargetNotFound"}
@@ -103,10 +103,10 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe says why.'
+        summary: 'shop/web does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
   - {alertname: MetricAutoscalerNotReady, eval_time: 25m}
-- name: an autoscaler is not ready for one reason after the other
+- name: an autoscaler stays unready while the reason changes
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="False",reason="SourceTimeout"}
@@ -120,9 +120,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe says why.'
+        summary: 'shop/web does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
-- name: what else writes the size is never known
+- name: the check for conflicting autoscalers never completes
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="Unknown",reason="WaitingForCache"}
@@ -134,9 +134,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe says why.'
+        summary: 'shop/web does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
-- name: somebody fights over the size every twelve minutes, and somebody else did once
+- name: one target is contended every twelve minutes, and another only once
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="False",reason="Contended"}
@@ -150,14 +150,14 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'Another writer keeps changing the size of the target of shop/web.'
+        summary: 'Another controller keeps changing the replica count of the target of shop/web.'
         runbook_url: docs/guide/operate.md#metricautoscalercontended
-- name: a metric blocks shrinking
+- name: a metric blocks scale-down
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="ScalingLimited",status="True",reason="ScaleDownBlockedByMetric"}
     values: '1x20 stale _x40'
-  # The others cannot be read for a moment either, which is no recovery.
+  # The other metrics then fail too. That changes the reason, but must not reset the alert.
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="ScalingLimited",status="True",reason="NoUsableMetric"}
     values: '_x20 1x40'
   alert_rule_test:
@@ -169,7 +169,7 @@ tests:
       exp_annotations:
         summary: A metric that cannot be trusted keeps shop/web from scaling down.
         runbook_url: docs/guide/operate.md#metricautoscalerscaledownblocked
-- name: a size cannot be written
+- name: the replica count cannot be written
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="shop",name="web",type="AbleToScale",status="False",reason="FailedUpdateScale"}
@@ -181,7 +181,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: The size of the target of shop/web cannot be written.
+        summary: The replica count of the target of shop/web cannot be written.
         runbook_url: docs/guide/operate.md#metricautoscalercannotscale
 - name: the maximum is too low
   interval: 1m
@@ -197,7 +197,7 @@ tests:
       exp_annotations:
         summary: shop/web would scale beyond maxReplicas.
         runbook_url: docs/guide/operate.md#metricautoscaleratmaximum
-- name: most queries are not answered in time, and probes that were given up or queries that are wrong do not count
+- name: most queries time out, and abandoned probes and invalid queries do not count
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_queries_total{source="team-a",kind="query",outcome="answered"}', values: '0+10x40'}
@@ -212,9 +212,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, source: team-a}
       exp_annotations:
-        summary: More than half of the queries to the source team-a fail, whatever they ask.
+        summary: More than half of the queries to the source team-a fail.
         runbook_url: docs/guide/operate.md#metricautoscalersourcefailing
-- name: the file of sources stays broken
+- name: the sources file stays invalid
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_sources_outdated{namespace="metric-autoscaler"}', values: '0x5 1x10'}
@@ -225,9 +225,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: metric-autoscaler}
       exp_annotations:
-        summary: The file of sources cannot be used. The last good one stays, but no new pod of the operator can start.
+        summary: The sources file is invalid. The last valid version stays in use, but no new pod of the operator can start.
         runbook_url: docs/guide/operate.md#metricautoscalersourcesoutdated
-- name: the API server fails, and a conflict is no failure
+- name: API requests fail, and conflicts do not count as failures
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_api_requests_total{verb="patch",resource="x",code="200"}', values: '0+10x40'}
@@ -242,7 +242,7 @@ tests:
       exp_annotations:
         summary: More than a fifth of the requests to the API server for x fail.
         runbook_url: docs/guide/operate.md#metricautoscalerapiserverfailing
-- name: a right is missing
+- name: an RBAC permission is missing
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_api_requests_total{verb="list",resource="widgets",code="403"}', values: '0+1x40'}
@@ -253,9 +253,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, verb: list, resource: widgets}
       exp_annotations:
-        summary: The operator may not list widgets, for lack of a right or by an admission policy.
+        summary: The operator may not list widgets, because an RBAC permission is missing or an admission policy denies it.
         runbook_url: docs/guide/operate.md#metricautoscalerforbidden
-- name: a member is silent
+- name: a member does not respond
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="mq",name="broker",type="MembershipHealthy",status="False",reason="MemberSilent"}
@@ -269,9 +269,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: mq, name: broker}
       exp_annotations:
-        summary: 'No member of mq/broker may leave; kubectl describe says why.'
+        summary: 'No member of mq/broker may leave; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalermembersunhealthy
-- name: a member leaves, and then does not
+- name: a member starts to leave and gets stuck
   interval: 1m
   input_series:
   - series: metric_autoscaler_condition{namespace="mq",name="broker",type="MembershipStable",status="False",reason="MemberLeaving"}
@@ -285,9 +285,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: mq, name: broker}
       exp_annotations:
-        summary: 'A member of mq/broker neither leaves nor comes in; kubectl describe says why.'
+        summary: 'A member of mq/broker cannot leave or join; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscaleroperationstuck
-- name: our clock is behind
+- name: the operator's clock is behind
   interval: 1m
   input_series:
   - {series: 'metric_autoscaler_clock_skew_seconds{instance="a"}', values: '-60x30'}

@@ -1,4 +1,4 @@
-//! The dashboard of `config/monitoring`: each panel shows something, and Grafana's sidecar finds it.
+//! The dashboard of `config/monitoring`: every panel has data, and Grafana's sidecar can discover it.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::rendered::{Rendered, directory};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
-/// The row whose panels are about members: `crate::membership::panels`.
+/// The title of the row with the membership panels, which `crate::membership::panels` tests.
 pub(crate) const MEMBERS: &str = "Members of clusters";
 
 /// One query of a panel.
@@ -20,7 +20,7 @@ pub(crate) struct Query {
     pub(super) text: String,
 }
 
-/// Those of all panels, each in its row.
+/// Returns the queries of all panels.
 pub(crate) fn queries() -> Vec<Query> {
     let text = fs::read_to_string(directory("monitoring").join("dashboard.json")).unwrap();
     let dashboard: Value = serde_json::from_str(&text).unwrap();
@@ -41,13 +41,13 @@ pub(crate) fn queries() -> Vec<Query> {
     queries
 }
 
-/// What Grafana does before it asks. What stands for "none" is no answer here.
+/// Substitutes Grafana's variables. Also removes `or vector(0)`, which would hide a query that has no data.
 fn filled_in(query: &str) -> String {
     let query = query.replace("$__rate_interval", "10s").replace(" or vector(0)", "");
     query.replace("$namespace", ".*").replace("$name", ".*")
 }
 
-/// Waits until each has an answer.
+/// Waits until each query returns at least one series.
 pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
     for Query { panel, text, .. } in queries {
         let query = filled_in(text);
@@ -61,7 +61,7 @@ pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
 }
 
 #[tokio::test]
-async fn every_panel_shows_something() {
+async fn every_dashboard_panel_has_data() {
     let env = TestEnv::with_prometheus("dashboard", PrometheusOptions::default()).await;
     env.workload("Deployment", "web", 1).await;
     env.set_load(300.0).await;
@@ -86,14 +86,14 @@ async fn every_panel_shows_something() {
         .query("metric_autoscaler_desired_replicas")
         .await
         .to_string();
-    // As with `honorLabels`: it is the autoscaler's.
+    // The `namespace` label must be the autoscaler's, as it is with `honorLabels`.
     assert_contains(&replicas, &format!(r#""namespace":"{}""#, env.namespace));
 }
 
-/// Where Grafana's sidecar looks.
+/// Grafana's sidecar discovers dashboards by the `grafana_dashboard` label.
 #[tokio::test]
-async fn the_dashboard_is_picked_up() {
-    let rendered = Rendered::of("monitoring").await;
+async fn dashboard_config_map_has_the_grafana_sidecar_label() {
+    let rendered = Rendered::new("monitoring").await;
     let shipped = rendered.only("ConfigMap");
     assert_eq!(shipped["metadata"]["labels"]["grafana_dashboard"], "1");
     let dashboard: Value = serde_json::from_str(shipped["data"]["metric-autoscaler.json"].as_str().unwrap()).unwrap();

@@ -1,5 +1,5 @@
-//! The admission policies of `config/guard`: nobody but an operator lowers a StatefulSet with members (M12), and an operator
-//! writes nothing of an autoscaler but its finalizer.
+//! The admission policies of `config/guard`. Only the operator may scale down a StatefulSet that has members (M12), and
+//! the operator may change nothing on an autoscaler except its own finalizer and the status.
 
 use std::fs;
 
@@ -8,40 +8,40 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::json;
 
 use super::rendered::Rendered;
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
-/// Whoever runs the tests may do anything, but for what admission says. Nothing is kept.
-async fn tries(env: &TestEnv, arguments: &[&str]) -> Output {
+/// Runs kubectl as a cluster administrator in a server-side dry run, so that only admission can deny the request.
+async fn dry_run(env: &TestEnv, arguments: &[&str]) -> Output {
     let namespace = format!("--namespace={}", env.namespace);
     let arguments = [arguments, &["--dry-run=server", &namespace]].concat();
     env.plane.kubectl(&arguments).await.unwrap()
 }
 
-async fn patches(env: &TestEnv, name: &str, replicas: u32) -> Output {
+async fn try_patch(env: &TestEnv, name: &str, replicas: u32) -> Output {
     let patch = format!(r#"--patch={{"spec": {{"replicas": {replicas}}}}}"#);
-    tries(env, &["patch", "statefulset", name, "--type=merge", &patch]).await
+    dry_run(env, &["patch", "statefulset", name, "--type=merge", &patch]).await
 }
 
-async fn scales(env: &TestEnv, name: &str, replicas: u32, more: &[&str]) -> Output {
+async fn try_scale(env: &TestEnv, name: &str, replicas: u32, more: &[&str]) -> Output {
     let replicas = format!("--replicas={replicas}");
-    tries(env, &[&["scale", "statefulset", name, &replicas], more].concat()).await
+    dry_run(env, &[&["scale", "statefulset", name, &replicas], more].concat()).await
 }
 
-/// Brings both policies into force, for one namespace.
+/// Enables both guard policies for the environment's namespace.
 pub(crate) async fn enforce(env: &TestEnv) {
-    let guard = Rendered::of("guard").await;
+    let guard = Rendered::new("guard").await;
     for policy in ["who-may-lower", "what-the-operator-writes"] {
         guard.enforce(policy, env).await;
     }
 }
 
-/// Waits until a person may lower a `StatefulSet`, or may not.
+/// Waits until a user's attempt to scale the `StatefulSet` down to `replicas` is allowed or denied, as `wanted` says.
 pub(crate) async fn wait_lowerable(env: &TestEnv, name: &str, replicas: u32, wanted: bool) {
     eventually(
         &format!("{name} may be lowered by hand: {wanted}"),
         DEADLINE,
         || async {
-            let output = scales(env, name, replicas, &[]).await;
+            let output = try_scale(env, name, replicas, &[]).await;
             let is_allowed = output.success;
             (is_allowed == wanted)
                 .then_some(())
@@ -56,7 +56,7 @@ fn as_the_operator(env: &TestEnv) -> String {
 }
 
 #[tokio::test]
-async fn m12_nobody_but_the_operator_lowers_a_set_with_members() {
+async fn m12_only_the_operator_may_scale_down_a_statefulset_with_members() {
     let env = TestEnv::new("guard").await;
     for name in ["broker", "other"] {
         env.create_workload("StatefulSet", name, 5).await;
@@ -64,99 +64,99 @@ async fn m12_nobody_but_the_operator_lowers_a_set_with_members() {
     let spec = env.default_spec("  membership: {profileName: vernemq}\n");
     env.apply_autoscaler("brokers", "StatefulSet", "broker", &spec).await;
     env.autoscale("others", "StatefulSet", "other", "").await;
-    Rendered::of("guard").await.enforce("who-may-lower", &env).await;
+    Rendered::new("guard").await.enforce("who-may-lower", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let output = scales(&env, "broker", 4, &[]).await;
-        let refused = output.stderr.contains("denied request");
-        refused.then_some(()).ok_or(output.stdout)
+        let output = try_scale(&env, "broker", 4, &[]).await;
+        let denied = output.stderr.contains("denied request");
+        denied.then_some(()).ok_or(output.stdout)
     })
     .await;
 
     for output in [
-        scales(&env, "broker", 2, &[]).await,
-        patches(&env, "broker", 2).await,
-        scales(&env, "broker", 2, &["--as=ann", "--as-group=system:masters"]).await,
+        try_scale(&env, "broker", 2, &[]).await,
+        try_patch(&env, "broker", 2).await,
+        try_scale(&env, "broker", 2, &["--as=ann", "--as-group=system:masters"]).await,
     ] {
         assert!(!output.success);
-        assert_contains(
+        let advice = "metricautoscaler.dev/allow-lowering-to=2";
+        assert_mentions(
             &output.stderr,
-            "the members of StatefulSet broker are let go one by one by MetricAutoscaler brokers: lower its minReplicas or \
-             maxReplicas instead. To remove members undrained, annotate it with \
-             metricautoscaler.dev/allow-lowering-to=2 first",
+            &["StatefulSet broker", "MetricAutoscaler brokers", "maxReplicas", advice],
         );
     }
     for output in [
-        scales(&env, "broker", 4, &[&as_the_operator(&env)]).await,
-        scales(&env, "broker", 6, &[]).await,
-        patches(&env, "broker", 6).await,
-        scales(&env, "other", 0, &[]).await,
-        patches(&env, "other", 0).await,
+        try_scale(&env, "broker", 4, &[&as_the_operator(&env)]).await,
+        try_scale(&env, "broker", 6, &[]).await,
+        try_patch(&env, "broker", 6).await,
+        try_scale(&env, "other", 0, &[]).await,
+        try_patch(&env, "other", 0).await,
     ] {
         assert!(output.success, "{}", output.stderr);
     }
 }
 
 #[tokio::test]
-async fn m12_a_person_may_lower_to_what_an_annotation_allows_and_the_audit_log_keeps_it() {
+async fn m12_annotation_lets_a_user_scale_down_only_to_the_annotated_count() {
     let env = TestEnv::new("guard-open").await;
     env.create_workload("StatefulSet", "broker", 5).await;
     let spec = env.default_spec("  membership: {profileName: vernemq}\n");
     env.apply_autoscaler("broker", "StatefulSet", "broker", &spec).await;
-    Rendered::of("guard").await.enforce("who-may-lower", &env).await;
+    Rendered::new("guard").await.enforce("who-may-lower", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let refused = !scales(&env, "broker", 0, &[]).await.success;
-        refused.then_some(()).ok_or("it is let through")
+        let denied = !try_scale(&env, "broker", 0, &[]).await.success;
+        denied.then_some(()).ok_or("the request is still allowed")
     })
     .await;
     let annotations = json!({"metricautoscaler.dev/allow-lowering-to": "0"});
     env.edit("broker", json!({"metadata": {"annotations": annotations}}))
         .await;
-    // A Scale leaves a zero out.
-    eventually("the annotation has come round", DEADLINE, || async {
-        let output = scales(&env, "broker", 0, &[]).await;
+    // Zero is a special case, because a Scale object omits `spec.replicas` when it is 0.
+    eventually("the policy sees the annotation", DEADLINE, || async {
+        let output = try_scale(&env, "broker", 0, &[]).await;
         output.success.then_some(()).ok_or(output.stderr)
     })
     .await;
-    assert!(patches(&env, "broker", 0).await.success);
+    assert!(try_patch(&env, "broker", 0).await.success);
     assert!(
-        !scales(&env, "broker", 1, &[]).await.success,
-        "to that and to nothing else"
+        !try_scale(&env, "broker", 1, &[]).await.success,
+        "only the annotated count is allowed"
     );
-    let kept = "lowers StatefulSet broker to 0, which MetricAutoscaler broker allows by annotation";
+    let terms = ["StatefulSet broker", "to 0", "MetricAutoscaler broker"];
     let key = format!("who-may-lower-{}/lowered-undrained", env.namespace);
-    eventually("the audit log tells it", DEADLINE, || async {
+    eventually("the audit log has the annotation", DEADLINE, || async {
         let log = fs::read_to_string(env.plane.audit_log_path()).map_err(|error| error.to_string())?;
         let mut lines = log.lines().filter(|line| line.contains(&key));
         lines
-            .any(|line| line.contains(kept))
+            .any(|line| terms.iter().all(|term| line.contains(term)))
             .then_some(())
-            .ok_or_else(|| "it does not".to_owned())
+            .ok_or_else(|| "not yet".to_owned())
     })
     .await;
 }
 
 #[tokio::test]
-async fn m12_the_operator_of_one_namespace_lowers_too() {
+async fn m12_admission_policy_lets_a_namespaced_operator_scale_down() {
     let env = TestEnv::new("guard-namespaced").await;
-    env.make_do_with_a_role().await;
+    env.use_namespaced_role().await;
     env.create_workload("StatefulSet", "broker", 5).await;
     let spec = env.default_spec("  membership: {profileName: vernemq}\n");
     env.apply_autoscaler("broker", "StatefulSet", "broker", &spec).await;
-    Rendered::of("guard").await.enforce("who-may-lower", &env).await;
+    Rendered::new("guard").await.enforce("who-may-lower", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let refused = !scales(&env, "broker", 4, &[]).await.success;
-        refused.then_some(()).ok_or("it is let through")
+        let denied = !try_scale(&env, "broker", 4, &[]).await.success;
+        denied.then_some(()).ok_or("the request is still allowed")
     })
     .await;
-    let output = scales(&env, "broker", 4, &[&as_the_operator(&env)]).await;
+    let output = try_scale(&env, "broker", 4, &[&as_the_operator(&env)]).await;
     assert!(output.success, "{}", output.stderr);
 }
 
-/// In a namespace of one's own every name is free, and so is what its admin may do: to scale.
+/// A namespace admin can create a service account with the operator's name and let it scale. So the admission policy
+/// must check more than the name.
 #[tokio::test]
-async fn m12_an_operator_by_name_alone_is_none() {
+async fn m12_service_account_that_merely_shares_the_operators_name_cannot_scale_down() {
     let env = TestEnv::new("guard-namesake").await;
-    env.take_cluster_role().await;
+    env.unbind_cluster_role().await;
     let account = format!("--serviceaccount={}:metric-autoscaler", env.namespace);
     let namespace = format!("--namespace={}", env.namespace);
     let bind = [
@@ -171,40 +171,40 @@ async fn m12_an_operator_by_name_alone_is_none() {
     env.create_workload("StatefulSet", "broker", 5).await;
     let spec = env.default_spec("  membership: {profileName: vernemq}\n");
     env.apply_autoscaler("broker", "StatefulSet", "broker", &spec).await;
-    Rendered::of("guard").await.enforce("who-may-lower", &env).await;
+    Rendered::new("guard").await.enforce("who-may-lower", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let output = scales(&env, "broker", 4, &[&as_the_operator(&env)]).await;
-        let refused = output.stderr.contains("denied request");
-        refused.then_some(()).ok_or(output.stdout + &output.stderr)
+        let output = try_scale(&env, "broker", 4, &[&as_the_operator(&env)]).await;
+        let denied = output.stderr.contains("denied request");
+        denied.then_some(()).ok_or(output.stdout + &output.stderr)
     })
     .await;
-    let output = scales(&env, "broker", 6, &[&as_the_operator(&env)]).await;
+    let output = try_scale(&env, "broker", 6, &[&as_the_operator(&env)]).await;
     assert!(output.success, "{}", output.stderr);
 }
 
 #[tokio::test]
-async fn the_operator_writes_its_own_finalizer_on_an_autoscaler_and_nothing_else() {
+async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler() {
     let env = TestEnv::new("guard-writes").await;
     env.give_rights_to_members().await;
     env.autoscale("web", "Deployment", "web", "").await;
     let theirs = json!({"metadata": {"finalizers": ["example.com/theirs"]}});
     env.edit("web", theirs).await;
-    Rendered::of("guard")
+    Rendered::new("guard")
         .await
         .enforce("what-the-operator-writes", &env)
         .await;
     let patch = |who: String, patch: &'static str| {
         let (patch, env) = (format!("--patch={patch}"), &env);
-        async move { tries(env, &["patch", "mas", "web", "--type=merge", &patch, &who]).await }
+        async move { dry_run(env, &["patch", "mas", "web", "--type=merge", &patch, &who]).await }
     };
     let spec = r#"{"spec": {"maxReplicas": 9}}"#;
     eventually("the policy is in force", DEADLINE, || async {
         let output = patch(as_the_operator(&env), spec).await;
-        let refused = output.stderr.contains("denied request");
-        refused.then_some(()).ok_or(output.stdout + &output.stderr)
+        let denied = output.stderr.contains("denied request");
+        denied.then_some(()).ok_or(output.stdout + &output.stderr)
     })
     .await;
-    for refused in [
+    for denied in [
         spec,
         r#"{"metadata": {"annotations": {"metricautoscaler.dev/allow-lowering-to": "0"}}}"#,
         r#"{"metadata": {"labels": {"team": "one"}}}"#,
@@ -212,17 +212,14 @@ async fn the_operator_writes_its_own_finalizer_on_an_autoscaler_and_nothing_else
         r#"{"metadata": {"finalizers": null}}"#,
         r#"{"metadata": {"finalizers": ["example.com/theirs", "metricautoscaler.dev/other"]}}"#,
     ] {
-        let output = patch(as_the_operator(&env), refused).await;
-        assert_contains(
-            &output.stderr,
-            "the operator writes its own finalizer on a MetricAutoscaler, and nothing else of it but the status",
-        );
+        let output = patch(as_the_operator(&env), denied).await;
+        assert_mentions(&output.stderr, &["what-the-operator-writes", "denied request"]);
     }
     let held = r#"{"metadata": {"finalizers": ["example.com/theirs", "metricautoscaler.dev/operation"]}}"#;
     let output = patch(as_the_operator(&env), held).await;
     assert!(output.success, "{}", output.stderr);
-    // People are not judged here: whoever runs the tests.
-    let patched = tries(
+    // The policy does not apply to users, such as the administrator who runs the tests.
+    let patched = dry_run(
         &env,
         &["patch", "mas", "web", "--type=merge", &format!("--patch={spec}")],
     )

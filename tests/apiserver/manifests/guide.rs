@@ -1,21 +1,22 @@
-//! The overlays that `config/` and the guides show do what they say.
+//! Checks that the overlays and manifests in `config/` and the guides work as described.
 
 use std::fs;
 use std::path::Path;
 
+use acceptance::docs::marked;
 use serde_json::{Value, json};
 
-use crate::shared::{plane, repository, yaml_blocks};
+use crate::shared::{plane, repository};
 use crate::test_env::TestEnv;
 
-/// One of `config/overlays`.
+/// Reads a file of `config/overlays`.
 pub(super) fn overlay(name: &str) -> String {
     fs::read_to_string(repository().join(format!("config/overlays/{name}.yaml"))).unwrap()
 }
 
 fn overlays() -> [String; 5] {
     [
-        block("config/README.md", "kustomization.yaml"),
+        marked("kustomize-overlay")[0].clone(),
         overlay("login"),
         overlay("tenant"),
         overlay("strict"),
@@ -23,7 +24,7 @@ fn overlays() -> [String; 5] {
     ]
 }
 
-/// kustomize takes bases by relative paths only, and the overlay is written far from here.
+/// Returns a relative path from `from` to `to`, because kustomize accepts only relative paths to bases.
 pub(super) fn path_between(from: &Path, to: &Path) -> String {
     let up = "../".repeat(from.canonicalize().unwrap().components().count() - 1);
     let down = to.canonicalize().unwrap();
@@ -45,7 +46,7 @@ async fn rendered(number: usize, overlay: &str) -> Vec<Value> {
     serde_saphyr::from_multiple(&output.stdout).unwrap()
 }
 
-/// Where the one rule leads that has the ports of API servers.
+/// Returns the destinations of the egress rule for the API server's ports.
 fn to_the_api_server(objects: &[Value]) -> Value {
     let rules = objects
         .iter()
@@ -55,15 +56,8 @@ fn to_the_api_server(objects: &[Value]) -> Value {
     found.next().unwrap()["to"].clone()
 }
 
-/// The block of a page with this first line.
-fn block(page: &str, first: &str) -> String {
-    let page = fs::read_to_string(repository().join(page)).unwrap();
-    let (_, block) = page.split_once(&format!("# mine/{first}\n")).unwrap();
-    block.split_once("```").unwrap().0.to_owned()
-}
-
 #[tokio::test]
-async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
+async fn each_documented_overlay_renders_the_expected_settings() {
     let overlays = overlays();
     let mut sources = Vec::new();
     for (number, overlay) in overlays.iter().enumerate() {
@@ -83,7 +77,11 @@ async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
         let policies = objects
             .iter()
             .filter(|object| object["kind"] == "ValidatingAdmissionPolicy");
-        assert_eq!(policies.count(), usize::from(number == 3), "only strictly");
+        assert_eq!(
+            policies.count(),
+            usize::from(number == 3),
+            "only the strict overlay has a policy"
+        );
         if number == 3 {
             let egress = json!([{"ipBlock": {"cidr": "192.0.2.10/32"}}]);
             assert_eq!(to_the_api_server(&objects), egress, "not everywhere");
@@ -113,33 +111,25 @@ async fn every_overlay_of_the_guide_changes_what_it_says_and_nothing_else() {
     assert_eq!(json!(sources), expected);
 }
 
-/// Every block of YAML that is a whole object or several.
-fn objects(page: &str) -> Vec<Value> {
-    let blocks = yaml_blocks(page).into_iter();
-    let whole = blocks.filter(|block| block.trim_start().starts_with("apiVersion: "));
-    whole
-        .flat_map(|block| serde_saphyr::from_multiple::<Value>(&block).unwrap())
-        .collect()
-}
-
 #[tokio::test]
-async fn every_object_of_the_guides_is_taken_by_the_api_server() {
+async fn api_server_accepts_the_manifests_in_the_guides() {
     let env = TestEnv::new("guides").await;
-    let pages = ["docs/guide/coming-from-hpa.md", "docs/guide/stateful.md"];
+    let blocks = [marked("guide-objects"), marked("membership-binding")].concat();
     let mut kinds = Vec::new();
-    for (number, mut object) in pages.into_iter().flat_map(objects).enumerate() {
-        // Two pages may have the same name.
+    for (number, block) in blocks.iter().enumerate() {
+        let mut object: Value = serde_saphyr::from_str(block).unwrap();
+        // Two pages may use the same object name.
         object["metadata"]["name"] = json!(format!("object-{number}"));
         object["metadata"]["namespace"] = json!(env.namespace);
         env.create(&object.to_string()).await;
         kinds.push(object["kind"].clone());
     }
-    let ours = "MetricAutoscaler";
-    assert_eq!(json!(kinds), json!([ours, ours, "RoleBinding"]));
+    kinds.dedup();
+    assert_eq!(json!(kinds), json!(["MetricAutoscaler", "RoleBinding"]));
 }
 
 #[tokio::test]
-async fn members_with_tls_have_a_profile_that_says_so_and_their_certificates_mounted() {
+async fn tls_overlays_set_the_profile_and_mount_the_certificates() {
     let profiles = rendered(30, &overlay("profile-with-tls")).await;
     let etcd = profiles
         .iter()

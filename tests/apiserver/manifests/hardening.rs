@@ -1,5 +1,5 @@
-//! Each hardening fact, of the rendered YAML: the Pod Security Standard `restricted`, and what a security review asks
-//! beyond it.
+//! Checks the hardening of the rendered manifests: the `restricted` Pod Security Standard, and the further points of a
+//! typical security review.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::rendered::Rendered;
 
-/// Those that run something.
+/// The kustomizations that include the operator's Deployment.
 const RUNNING: [&str; 3] = ["default", "namespaced", "strict"];
 
 fn pod(rendered: &Rendered) -> &Value {
@@ -29,11 +29,11 @@ fn texts(list: &Value) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn the_pod_may_do_nothing_to_its_node() {
+async fn pod_is_unprivileged_and_has_no_host_access() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let (pod, container) = (pod(&rendered), container(&rendered));
-        // The image has a user, and OpenShift refuses a pod that names one.
+        // There is no `runAsUser`, because the image sets a user and OpenShift rejects pods that choose their own.
         let expected = json!({"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}});
         assert_eq!(pod["securityContext"], expected, "{target}");
         let expected = json!({
@@ -53,9 +53,9 @@ async fn the_pod_may_do_nothing_to_its_node() {
 }
 
 #[tokio::test]
-async fn the_pod_takes_no_more_than_it_was_given() {
+async fn container_has_requests_and_limits() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         for bound in ["requests", "limits"] {
             let bounds = container(&rendered)["resources"][bound].as_object().unwrap();
             let bounded: Vec<_> = bounds.keys().collect();
@@ -64,12 +64,12 @@ async fn the_pod_takes_no_more_than_it_was_given() {
     }
 }
 
-/// No token is mounted that is not asked for; the one that is expires within an hour. (With the 3607 seconds of a token that
-/// Kubernetes mounts by itself the API server would make it a year: `WarnOnlyBoundTokenExpirationPeriod`.)
+/// Automounting is off, because the API server would extend the lifetime of an automounted token from 3607 seconds to a
+/// year (`WarnOnlyBoundTokenExpirationPeriod`). Instead, the pod has one projected token, which expires after an hour.
 #[tokio::test]
-async fn the_token_is_for_the_one_container_that_needs_it() {
+async fn only_one_short_lived_service_account_token_is_mounted() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         assert_eq!(rendered.only("ServiceAccount")["automountServiceAccountToken"], false);
         assert_eq!(pod(&rendered)["automountServiceAccountToken"], false);
         let tokens: Vec<&Value> = pod(&rendered)["volumes"]
@@ -83,20 +83,20 @@ async fn the_token_is_for_the_one_container_that_needs_it() {
     }
 }
 
-/// The tag is the version of the workspace, so that two releases never share one.
+/// Two releases must never share a tag.
 #[tokio::test]
-async fn the_image_is_that_of_this_version() {
+async fn image_tag_is_the_workspace_version() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let image = concat!("localhost/metric-autoscaler:", env!("CARGO_PKG_VERSION"));
         assert_eq!(container(&rendered)["image"], image);
     }
 }
 
 #[tokio::test]
-async fn there_is_always_somebody_to_take_over() {
+async fn operator_replicas_are_spread_across_nodes_and_have_a_disruption_budget() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let deployment = &rendered.only("Deployment")["spec"];
         assert_eq!(deployment["replicas"], 2);
         assert_eq!(
@@ -124,11 +124,10 @@ async fn there_is_always_somebody_to_take_over() {
     }
 }
 
-/// Where a probe, the Service and the policy look is where the operator listens by default.
 #[tokio::test]
-async fn the_one_port_is_where_it_is_looked_for() {
+async fn health_probes_and_service_use_the_default_listen_port() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let container = container(&rendered);
         assert_eq!(container["ports"], json!([{"name": "metrics", "containerPort": 8080}]));
         assert_eq!(
@@ -150,9 +149,9 @@ async fn the_one_port_is_where_it_is_looked_for() {
 }
 
 #[tokio::test]
-async fn only_prometheus_is_let_in() {
+async fn ingress_is_allowed_only_from_the_monitoring_namespace() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let mut policies = rendered.of_kind("NetworkPolicy").map(|policy| &policy["spec"]);
         let policy = policies
             .find(|policy| policy["policyTypes"] == json!(["Ingress"]))
@@ -165,10 +164,11 @@ async fn only_prometheus_is_let_in() {
     }
 }
 
-/// The API server has no selector: until its address is said, as the guide shows, its ports are open everywhere.
+/// A network policy cannot select the API server. So egress to the API server's ports is allowed to any address, until
+/// the user sets the address as the guide shows.
 #[tokio::test]
-async fn strictly_nothing_is_reached_but_dns_prometheus_members_and_ports_of_api_servers() {
-    let rendered = Rendered::of("strict").await;
+async fn strict_install_allows_egress_only_to_dns_prometheus_members_and_api_server() {
+    let rendered = Rendered::new("strict").await;
     let policies: Vec<&Value> = rendered
         .of_kind("NetworkPolicy")
         .map(|policy| &policy["spec"])
@@ -197,10 +197,9 @@ async fn strictly_nothing_is_reached_but_dns_prometheus_members_and_ports_of_api
     assert_eq!(json!(reached.collect::<Vec<_>>()), expected);
 }
 
-/// Each at the port at which its profile asks.
 #[tokio::test]
-async fn the_members_of_every_shipped_profile_are_reached() {
-    let strict = Rendered::of("strict").await;
+async fn strict_install_allows_egress_to_the_port_of_every_shipped_profile() {
+    let strict = Rendered::new("strict").await;
     let mut policies = strict.of_kind("NetworkPolicy");
     let named = |policy: &&Value| policy["metadata"]["name"] == "metric-autoscaler-egress-members";
     let ports = &policies.find(named).unwrap()["spec"]["egress"][0]["ports"];
@@ -210,19 +209,20 @@ async fn the_members_of_every_shipped_profile_are_reached() {
         .iter()
         .filter_map(|port| port["port"].as_u64())
         .collect();
-    let profiles = Rendered::of("profiles").await;
-    let asked = profiles
+    let profiles = Rendered::new("profiles").await;
+    let needed = profiles
         .of_kind("MembershipProfile")
         .filter_map(|profile| profile["spec"]["member"]["port"].as_u64());
-    assert_eq!(asked.collect::<BTreeSet<_>>(), ports);
+    assert_eq!(needed.collect::<BTreeSet<_>>(), ports);
 }
 
-/// All that the operator may do beyond reading, and no more; nothing but metrics by a wildcard, and nothing of Secrets.
+/// Lists every write permission of the operator. Also checks that only the metrics APIs have a wildcard, and that there
+/// is no access to Secrets.
 #[tokio::test]
-async fn the_operator_may_write_sizes_status_events_and_its_lease_only() {
+async fn operator_has_only_the_expected_write_permissions() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
-        let for_people = |role: &&Value| {
+        let rendered = Rendered::new(target).await;
+        let is_for_users = |role: &&Value| {
             let name = role["metadata"]["name"].as_str().unwrap();
             ["view", "edit", "installer"]
                 .iter()
@@ -230,12 +230,12 @@ async fn the_operator_may_write_sizes_status_events_and_its_lease_only() {
         };
         let roles = rendered
             .of_kind("ClusterRole")
-            .filter(|role| !for_people(role))
+            .filter(|role| !is_for_users(role))
             .chain(rendered.of_kind("Role"));
         let given: Vec<&Value> = roles.filter_map(|role| role["rules"].as_array()).flatten().collect();
         let mut writes = BTreeSet::new();
         for rule in given {
-            // Each metric of an adapter is a resource of its own.
+            // Adapters need a wildcard, because each of their metrics is a separate resource.
             let is_of_adapters = texts(&rule["apiGroups"])
                 .iter()
                 .all(|group| group.ends_with(".metrics.k8s.io"));
@@ -254,7 +254,7 @@ async fn the_operator_may_write_sizes_status_events_and_its_lease_only() {
             "create events",
             "create leases",
             "patch deployments/scale",
-            // Its finalizer, by a role that is bound only where there are members (M13).
+            // This is for the finalizer, and its role is bound only in namespaces that use membership (M13).
             "patch metricautoscalers",
             "patch metricautoscalers/status",
             "patch replicasets/scale",
@@ -266,11 +266,12 @@ async fn the_operator_may_write_sizes_status_events_and_its_lease_only() {
     }
 }
 
-/// A readiness gate of ours would be set in the status of pods: while nobody runs the operator no pod would be Ready.
+/// The operator uses no readiness gate. It would have to write the status of pods, and no pod could become Ready while
+/// the operator is down.
 #[tokio::test]
-async fn m17_no_pod_waits_for_the_operator_to_be_ready() {
+async fn m17_operator_cannot_write_pods_or_their_status() {
     for target in RUNNING {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let roles = rendered.of_kind("ClusterRole").chain(rendered.of_kind("Role"));
         for rule in roles.filter_map(|role| role["rules"].as_array()).flatten() {
             let (resources, verbs) = (texts(&rule["resources"]), texts(&rule["verbs"]));
@@ -283,10 +284,10 @@ async fn m17_no_pod_waits_for_the_operator_to_be_ready() {
     }
 }
 
-/// Who applies it needs no right to the cluster, and nothing of it is left elsewhere.
+/// Applying this kustomization needs no cluster-wide permission, and leaves nothing outside the namespace.
 #[tokio::test]
-async fn the_namespaced_target_has_nothing_outside_of_its_namespace() {
-    let rendered = Rendered::of("namespaced").await;
+async fn namespaced_install_has_no_object_outside_its_namespace() {
+    let rendered = Rendered::new("namespaced").await;
     for object in rendered.all() {
         assert_eq!(object["metadata"]["namespace"], "default", "{}", object["kind"]);
         assert!(!object["kind"].as_str().unwrap().starts_with("Cluster"));
@@ -302,11 +303,12 @@ async fn the_namespaced_target_has_nothing_outside_of_its_namespace() {
     assert_eq!(watched["valueFrom"]["fieldRef"]["fieldPath"], "metadata.namespace");
 }
 
-/// An object of a kind whose definition comes with it is refused by the first `kubectl apply`, which does not wait.
+/// `kubectl apply` does not wait for a CRD to be served, so it would reject a custom resource in the same
+/// kustomization.
 #[tokio::test]
-async fn no_custom_resource_comes_with_its_definition() {
+async fn no_custom_resource_is_bundled_with_its_crd() {
     for target in ["crd", "default", "strict"] {
-        let rendered = Rendered::of(target).await;
+        let rendered = Rendered::new(target).await;
         let mut defined: Vec<&str> = rendered
             .of_kind("CustomResourceDefinition")
             .filter_map(|definition| definition["spec"]["names"]["kind"].as_str())
@@ -320,8 +322,8 @@ async fn no_custom_resource_comes_with_its_definition() {
 }
 
 #[tokio::test]
-async fn the_shipped_profiles_are_a_target_of_their_own() {
-    let rendered = Rendered::of("profiles").await;
+async fn profiles_kustomization_has_all_shipped_profiles() {
+    let rendered = Rendered::new("profiles").await;
     let mut names: Vec<&str> = rendered
         .of_kind("MembershipProfile")
         .filter_map(|profile| profile["metadata"]["name"].as_str())
@@ -332,17 +334,17 @@ async fn the_shipped_profiles_are_a_target_of_their_own() {
 
 #[tokio::test]
 async fn the_namespace_admits_restricted_pods_only() {
-    let rendered = Rendered::of("default").await;
+    let rendered = Rendered::new("default").await;
     let labels = &rendered.only("Namespace")["metadata"]["labels"];
     for mode in ["enforce", "warn", "audit"] {
         assert_eq!(labels[format!("pod-security.kubernetes.io/{mode}")], "restricted");
     }
 }
 
-/// Where to write it is one file, whose text is the whole `ConfigMap`.
+/// The user sets the URL in one file, from which the whole `ConfigMap` is generated.
 #[tokio::test]
-async fn the_source_is_one_file() {
-    let rendered = Rendered::of("default").await;
+async fn prometheus_url_comes_from_one_config_map() {
+    let rendered = Rendered::new("default").await;
     let source = rendered.only("ConfigMap");
     assert_eq!(
         source["data"],

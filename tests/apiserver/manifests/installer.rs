@@ -1,5 +1,5 @@
-//! `config/namespaced`, by an admin of that namespace and nobody else: with the one binding that the guide has an administrator
-//! make, and not without.
+//! A namespace admin can install `config/namespaced`, but only after a cluster administrator has created the one
+//! binding that the guide describes.
 
 use autoscaler_testkit::plane::Output;
 use autoscaler_testkit::wait::eventually;
@@ -23,39 +23,39 @@ async fn bind(namespace: &str, role: &str) {
 }
 
 #[tokio::test]
-async fn an_admin_of_a_namespace_installs_the_operator_there_once_an_administrator_lets_them() {
+async fn namespace_admin_can_install_only_with_the_installer_binding() {
     let plane = plane().await;
     let roles = directory("crd").join("user_roles.yaml");
-    // Other tests apply them too, maybe at this moment.
+    // Retry, because other tests may be applying the same roles.
     eventually("the roles are applied", DEADLINE, || async {
         plane.apply_file(&roles).await.map_err(|error| error.to_string())
     })
     .await;
     let namespace = plane.namespace("team").await.unwrap();
     bind(&namespace, "admin").await;
-    let namespaced = Rendered::of("namespaced").await;
+    let namespaced = Rendered::new("namespaced").await;
 
-    // The control plane adds the rights to autoscalers to the role `admin` a moment after they were applied: until then more is
-    // lacking than what the guide has them bind.
+    // Role aggregation adds the autoscaler permissions to `admin` after a short delay. Until then, more permissions are
+    // missing than the installer binding grants.
     let operator = namespaced
         .of_kind("Role")
         .find(|role| role["metadata"]["name"] == "metric-autoscaler-operator")
         .unwrap();
-    eventually("only what the guide says is lacking", DEADLINE, || async {
-        let said = applies(&namespace, operator).await.stderr;
-        let lacking: Vec<&str> = said.lines().filter(|line| line.starts_with('{')).collect();
+    eventually("only the installer's permissions are missing", DEADLINE, || async {
+        let printed = applies(&namespace, operator).await.stderr;
+        let lacking: Vec<&str> = printed.lines().filter(|line| line.starts_with('{')).collect();
         let expected = [
             r#"{APIGroups:["keda.sh"], Resources:["scaledobjects"], Verbs:["list" "watch"]}"#,
             r#"{APIGroups:["metricautoscaler.dev"], Resources:["metricautoscalers/status"], Verbs:["patch"]}"#,
         ];
-        (lacking == expected).then_some(()).ok_or(said)
+        (lacking == expected).then_some(()).ok_or(printed)
     })
     .await;
-    let said = applies(&namespace, operator).await.stderr;
-    assert_contains(&said, "is attempting to grant RBAC permissions not currently held");
+    let printed = applies(&namespace, operator).await.stderr;
+    assert_contains(&printed, "is attempting to grant RBAC permissions not currently held");
 
     bind(&namespace, "metric-autoscaler-installer").await;
-    eventually("they may", DEADLINE, || async {
+    eventually("the installer binding takes effect", DEADLINE, || async {
         let output = applies(&namespace, operator).await;
         output.success.then_some(()).ok_or(output.stderr)
     })

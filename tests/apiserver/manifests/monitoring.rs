@@ -1,4 +1,5 @@
-//! `config/monitoring`: the alerts fire when they should, and ask for what there is; so does the dashboard.
+//! The alerts of `config/monitoring` fire when they should, and the alerts and the dashboard query only metrics and
+//! label values that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,9 +16,9 @@ use crate::shared::{plane, repository};
 
 const ALERT_TESTS: &str = include_str!("alerts.yaml");
 
-/// The rules, as Prometheus would load them.
+/// Returns the alerting rules in the format of a Prometheus rule file.
 async fn rules() -> Value {
-    Rendered::of("monitoring").await.only("PrometheusRule")["spec"].clone()
+    Rendered::new("monitoring").await.only("PrometheusRule")["spec"].clone()
 }
 
 fn alerts(rules: &Value) -> Vec<&Value> {
@@ -29,12 +30,12 @@ fn alerts(rules: &Value) -> Vec<&Value> {
 }
 
 #[tokio::test]
-async fn every_alert_fires_on_what_it_is_for_and_not_before() {
+async fn alert_rules_pass_their_promtool_tests() {
     let directory = plane().await.directory().join("alerts");
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("rules.yaml"), rules().await.to_string()).unwrap();
     fs::write(directory.join("alerts.yaml"), ALERT_TESTS).unwrap();
-    let [promtool] = Versions::Tested.locate_all([Program::Promtool]).await.unwrap();
+    let [promtool] = Versions::default().locate_all([Program::Promtool]).await.unwrap();
     for arguments in [["check", "rules", "rules.yaml"], ["test", "rules", "alerts.yaml"]] {
         let output = Command::new(&promtool)
             .args(arguments)
@@ -42,8 +43,8 @@ async fn every_alert_fires_on_what_it_is_for_and_not_before() {
             .output()
             .await
             .unwrap();
-        let said = [output.stdout, output.stderr].concat();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&said));
+        let printed = [output.stdout, output.stderr].concat();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&printed));
     }
 }
 
@@ -63,7 +64,7 @@ async fn every_alert_has_a_unit_test_in_which_it_fires() {
 }
 
 #[tokio::test]
-async fn every_alert_has_a_runbook_that_is_there() {
+async fn every_alert_links_to_an_existing_runbook_section() {
     for alert in alerts(&rules().await) {
         let runbook = alert["annotations"]["runbook_url"].as_str().unwrap();
         let (page, anchor) = runbook.split_once('#').unwrap();
@@ -77,9 +78,9 @@ async fn every_alert_has_a_runbook_that_is_there() {
     }
 }
 
-/// The comment at the end of `config/monitoring/kustomization.yaml`: a runbook is a link only where it has an address.
+/// Uncomments the lines at the end of `config/monitoring/kustomization.yaml`, which turn runbook paths into URLs.
 #[tokio::test]
-async fn the_runbooks_are_where_the_guide_says_they_are() {
+async fn optional_lines_of_the_monitoring_kustomization_turn_runbook_paths_into_urls() {
     let plane = plane().await;
     let copy = plane.directory().join("monitoring");
     fs::create_dir_all(&copy).unwrap();
@@ -94,7 +95,7 @@ async fn the_runbooks_are_where_the_guide_says_they_are() {
         shipped.to_owned() + &yours.replace("# ", ""),
     )
     .unwrap();
-    let rendered = Rendered::of_directory(&copy).await;
+    let rendered = Rendered::from_directory(&copy).await;
     let rule = rendered.only("PrometheusRule");
     assert_eq!(rule["metadata"]["labels"]["release"], "kube-prometheus-stack");
     for alert in alerts(&rule["spec"]) {
@@ -104,9 +105,9 @@ async fn the_runbooks_are_where_the_guide_says_they_are() {
     }
 }
 
-/// Beside `config/namespaced`: everything goes where the operator is.
+/// With `config/namespaced`, the monitoring objects must move to the operator's namespace.
 #[tokio::test]
-async fn another_namespace_is_watched_by_the_overlay_that_the_guide_has_for_it() {
+async fn overlay_from_the_guide_moves_the_monitoring_objects_to_another_namespace() {
     let overlay = super::guide::overlay("monitoring");
     let directory = plane().await.directory().join("monitoring-elsewhere");
     fs::create_dir_all(&directory).unwrap();
@@ -116,27 +117,28 @@ async fn another_namespace_is_watched_by_the_overlay_that_the_guide_has_for_it()
         overlay.replace("../../config", &base),
     )
     .unwrap();
-    let rendered = Rendered::of_directory(&directory).await;
+    let rendered = Rendered::from_directory(&directory).await;
     assert_eq!(rendered.all().len(), 3);
     for object in rendered.all() {
         assert_eq!(object["metadata"]["namespace"], "shop", "{}", object["kind"]);
     }
-    // None of its own: what is scraped is what is there.
+    // Without a `namespaceSelector`, the `ServiceMonitor` selects its own namespace.
     assert_eq!(rendered.only("ServiceMonitor")["spec"].get("namespaceSelector"), None);
 }
 
 async fn queried() -> Vec<String> {
     let rules = rules().await;
-    let asked = alerts(&rules)
+    let expressions = alerts(&rules)
         .into_iter()
         .map(|alert| alert["expr"].as_str().unwrap().to_owned());
     let panels = super::dashboard::queries().into_iter().map(|query| query.text);
-    asked.chain(panels).collect()
+    expressions.chain(panels).collect()
 }
 
-/// All names in alerts and dashboard are on the page that is generated from the registry.
+/// Compares the metric names in alerts and panels with the reference page, which is generated from the metrics
+/// registry.
 #[tokio::test]
-async fn what_is_queried_is_exported() {
+async fn operator_exports_every_metric_that_alerts_and_panels_query() {
     let exported: BTreeSet<String> = rows("").map(|(name, _)| name).collect();
     for query in queried().await {
         let words = query.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -151,7 +153,8 @@ async fn what_is_queried_is_exported() {
     }
 }
 
-/// The rows of `docs/reference/metrics.md` below a heading: what is in backquotes, the first by itself.
+/// Parses the table rows after `heading` in `docs/reference/metrics.md`. Returns each row's first code span, and its
+/// other code spans.
 fn rows(heading: &str) -> impl Iterator<Item = (String, Vec<String>)> {
     let page = fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
     let below = page.split_once(heading).unwrap().1.to_owned();
@@ -166,9 +169,9 @@ fn rows(heading: &str) -> impl Iterator<Item = (String, Vec<String>)> {
     })
 }
 
-/// Whoever renames a reason or an outcome would silence an alert, whose own test has the same word.
+/// Renaming a reason or an outcome would silently break an alert, because the alert's unit test uses the old name too.
 #[tokio::test]
-async fn every_value_of_a_label_that_is_queried_is_one_that_is_exported() {
+async fn operator_exports_every_label_value_that_alerts_and_panels_query() {
     let outcomes: BTreeMap<String, Vec<String>> = rows("## Outcomes").collect();
     let of_conditions = |label: &str| -> BTreeSet<&str> {
         let all = || reason::TABLE.iter().flat_map(|entry| entry.stands_in);
@@ -176,7 +179,7 @@ async fn every_value_of_a_label_that_is_queried_is_one_that_is_exported() {
             "reason" => reason::TABLE.iter().map(|entry| entry.reason).collect(),
             "type" => all().map(|(condition, _)| condition.as_str()).collect(),
             "status" => all().map(|(_, status)| status.as_str()).collect(),
-            other => panic!("nobody knows the values of {other}"),
+            other => panic!("this test does not know the values of the label {other}"),
         }
     };
     let mut compared = 0;
@@ -184,7 +187,7 @@ async fn every_value_of_a_label_that_is_queried_is_one_that_is_exported() {
         for Matcher { metric, label, values } in matchers(&query) {
             for value in values {
                 let known = match label {
-                    // A user's own, and what the API server answers.
+                    // These values come from users or from the API server.
                     "namespace" | "name" | "code" => continue,
                     "outcome" => outcomes[metric].iter().any(|outcome| outcome == value),
                     "direction" => ["up", "down", "none"].contains(&value),
@@ -201,9 +204,8 @@ async fn every_value_of_a_label_that_is_queried_is_one_that_is_exported() {
     assert!(compared > 20, "{compared}");
 }
 
-/// And it stands in that condition.
 #[tokio::test]
-async fn every_reason_that_is_queried_stands_in_the_condition_that_is_queried() {
+async fn alerts_and_panels_query_only_reasons_that_their_condition_can_have() {
     for query in queried().await {
         let all = matchers(&query);
         let of = |label: &str| all.iter().find(|found| found.label == label).map(|found| &found.values);
@@ -212,16 +214,16 @@ async fn every_reason_that_is_queried_stands_in_the_condition_that_is_queried() 
         };
         for reason in reasons {
             let entry = reason::TABLE.iter().find(|entry| entry.reason == *reason).unwrap();
-            let stands = entry
+            let can_occur = entry
                 .stands_in
                 .iter()
                 .any(|(condition, _)| types.contains(&condition.as_str()));
-            assert!(stands, "{reason} never stands in {types:?}: {query}");
+            assert!(can_occur, "{reason} never occurs in {types:?}: {query}");
         }
     }
 }
 
-/// One condition on a label, as in `metric{label=~"one|other"}`.
+/// One label matcher of a query, such as `metric{label=~"one|other"}`.
 struct Matcher<'a> {
     metric: &'a str,
     label: &'a str,

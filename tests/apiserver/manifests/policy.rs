@@ -1,12 +1,13 @@
-//! The admission policy of `config/strict`: only who may scale a target may autoscale it.
+//! The admission policy of `config/strict`: a user may autoscale only a target that they are allowed to scale.
 
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::rendered::Rendered;
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
 
-/// May write autoscalers, and scale the StatefulSet `broker` and no other.
+/// Allows the user `ann` to write autoscalers, and to scale replication controllers, proxies and only the StatefulSet
+/// `broker`.
 async fn let_ann_scale_broker(env: &TestEnv) {
     let metadata = json!({"name": "ann", "namespace": env.namespace});
     let rules = json!([
@@ -27,8 +28,8 @@ async fn let_ann_scale_broker(env: &TestEnv) {
     }
 }
 
-/// What the API server says to Ann; nothing where it lets her.
-async fn refusal(env: &TestEnv, api_version: &str, kind: &str, target: &str) -> Option<String> {
+/// Creates an autoscaler as `ann` in a dry run. Returns the error, or `None` if the request is allowed.
+async fn denial(env: &TestEnv, api_version: &str, kind: &str, target: &str) -> Option<String> {
     let spec = env.default_spec("");
     let manifest = env.autoscaler_manifest(
         &format!("{}-{target}", kind.to_lowercase()),
@@ -48,43 +49,40 @@ async fn refusal(env: &TestEnv, api_version: &str, kind: &str, target: &str) -> 
 }
 
 #[tokio::test]
-async fn only_who_may_scale_a_target_may_autoscale_it() {
+async fn user_needs_permission_to_scale_a_target_to_create_its_autoscaler() {
     let env = TestEnv::new("policy").await;
     let_ann_scale_broker(&env).await;
-    Rendered::of("strict").await.enforce("who-may-autoscale", &env).await;
+    Rendered::new("strict").await.enforce("who-may-autoscale", &env).await;
     eventually("the policy is in force", DEADLINE, || async {
-        let refused = refusal(&env, "apps/v1", "Deployment", "web").await;
-        refused.filter(|said| said.contains("denied request"))
+        let denied = denial(&env, "apps/v1", "Deployment", "web").await;
+        denied.filter(|error| error.contains("denied request"))
     })
     .await;
-    let said = refusal(&env, "apps/v1", "Deployment", "web").await.unwrap();
-    assert_contains(
-        &said,
-        "to autoscale Deployment web you must be allowed to scale it: patch deployments/scale in the API group \"apps\"",
-    );
-    assert!(refusal(&env, "apps/v1", "StatefulSet", "store").await.is_some());
-    assert_eq!(refusal(&env, "apps/v1", "StatefulSet", "broker").await, None);
-    // The core group has no name.
-    assert_eq!(refusal(&env, "v1", "ReplicationController", "any").await, None);
-    // The plural is guessed.
-    assert_eq!(refusal(&env, "example.com/v2", "Proxy", "any").await, None);
-    let said = refusal(&env, "example.com/v1", "Bus", "any").await.unwrap();
-    assert_contains(&said, "patch buses/scale in the API group \"example.com\"");
+    let error = denial(&env, "apps/v1", "Deployment", "web").await.unwrap();
+    assert_mentions(&error, &["Deployment web", "patch deployments/scale", r#""apps""#]);
+    assert!(denial(&env, "apps/v1", "StatefulSet", "store").await.is_some());
+    assert_eq!(denial(&env, "apps/v1", "StatefulSet", "broker").await, None);
+    // The core API group has an empty name.
+    assert_eq!(denial(&env, "v1", "ReplicationController", "any").await, None);
+    // The policy derives the plural resource name from the kind.
+    assert_eq!(denial(&env, "example.com/v2", "Proxy", "any").await, None);
+    let error = denial(&env, "example.com/v1", "Bus", "any").await.unwrap();
+    assert_mentions(&error, &["patch buses/scale", r#""example.com""#]);
 }
 
-/// Labels and finalizers are also written by others, who need no right to scale; a new spec is judged like a new object, and so
-/// are annotations that act on members.
+/// Other controllers write labels and finalizers, and need no permission to scale the target. A user needs that
+/// permission to change the spec, or an annotation that acts on members.
 #[tokio::test]
-async fn what_leaves_the_spec_alone_is_not_judged() {
+async fn update_needs_scale_permission_only_if_it_changes_the_spec_or_a_membership_annotation() {
     let env = TestEnv::new("policy-updates").await;
     env.autoscale("web", "Deployment", "web", "").await;
     let_ann_scale_broker(&env).await;
-    Rendered::of("strict").await.enforce("who-may-autoscale", &env).await;
+    Rendered::new("strict").await.enforce("who-may-autoscale", &env).await;
     let patch = |patch: &'static str| {
         let (patch, env) = (format!("--patch={patch}"), &env);
         async move {
             let namespace = format!("--namespace={}", env.namespace);
-            // Not kept: once the spec were 9, to make it 9 would leave it alone.
+            // Use a dry run, because once 9 is stored, the same patch no longer changes the spec.
             let dry = "--dry-run=server";
             let arguments = [
                 "patch",
@@ -115,7 +113,7 @@ async fn what_leaves_the_spec_alone_is_not_judged() {
         let output = patch(harmless).await;
         assert!(output.success, "{}", output.stderr);
     }
-    // These act on members.
+    // These annotations act on members.
     for acts in [
         r#"{"metadata": {"annotations": {"metricautoscaler.dev/abort": "at-3-x"}}}"#,
         r#"{"metadata": {"annotations": {"metricautoscaler.dev/retry": "at-3-x"}}}"#,

@@ -1,4 +1,4 @@
-# The Prometheus Operator's kind, without its schema: promtool reads the rules, in another test.
+# The PrometheusRule CRD without its schema. Another test validates the rules with promtool.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,4 +1,4 @@
-//! A target of `config/`, rendered by the real kubectl.
+//! Renders a kustomization of `config/` with the real kubectl.
 
 use std::path::{Path, PathBuf};
 
@@ -7,39 +7,39 @@ use serde_json::{Value, json};
 use crate::shared::{plane, repository};
 use crate::test_env::TestEnv;
 
-/// Where a target is.
+/// Returns the directory of a kustomization in `config/`.
 pub(crate) fn directory(target: &str) -> PathBuf {
     repository().join("config").join(target)
 }
 
-/// The objects of a target.
+/// The objects that a kustomization renders to.
 pub(crate) struct Rendered(Vec<Value>);
 
 impl Rendered {
-    /// As `kubectl apply -k` would send them.
-    pub(crate) async fn of(target: &str) -> Self {
-        Self::of_directory(&directory(target)).await
+    /// Renders `config/<target>`, as `kubectl apply -k` would.
+    pub(crate) async fn new(target: &str) -> Self {
+        Self::from_directory(&directory(target)).await
     }
 
-    /// Of whatever kustomization.
-    pub(crate) async fn of_directory(directory: &Path) -> Self {
+    /// Renders the kustomization in any directory.
+    pub(crate) async fn from_directory(directory: &Path) -> Self {
         let directory = directory.display().to_string();
         let output = plane().await.kubectl(&["kustomize", &directory]).await.unwrap();
         assert!(output.success, "{}", output.stderr);
         Self(serde_saphyr::from_multiple(&output.stdout).unwrap())
     }
 
-    /// All of them.
+    /// Returns all objects.
     pub(crate) fn all(&self) -> &[Value] {
         &self.0
     }
 
-    /// Those of a kind.
+    /// Returns the objects of one kind.
     pub(crate) fn of_kind(&self, kind: &str) -> impl Iterator<Item = &Value> {
         self.0.iter().filter(move |object| object["kind"] == kind)
     }
 
-    /// The only one of a kind.
+    /// Returns the only object of a kind. Panics if there are none or several.
     pub(crate) fn only(&self, kind: &str) -> &Value {
         let mut found = self.of_kind(kind);
         let only = found.next().unwrap_or_else(|| panic!("there is no {kind}"));
@@ -47,7 +47,8 @@ impl Rendered {
         only
     }
 
-    /// Brings the target's admission policy into force, for one namespace only: other tests share the plane.
+    /// Applies an admission policy with a binding to the environment's namespace only, because other tests share the
+    /// control plane.
     pub(crate) async fn enforce(&self, policy: &str, env: &TestEnv) {
         let name = format!("{policy}-{}", env.namespace);
         let shipped = json!(format!("{policy}.metricautoscaler.dev"));

@@ -1,14 +1,14 @@
-//! Joins of VerneMQ brokers that need an API key, which a new broker gets from its cluster only after it has joined (M22).
+//! Joins of VerneMQ brokers that need an API key, which a new broker gets from its cluster only after it has joined
+//! (M22).
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::vernemq::Broker;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::json;
 
-use super::member_cluster::{MemberCluster, PATIENCE};
+use super::member_cluster::{MemberCluster, TIMEOUT};
 use super::walk::crash_case::CrashCase;
 use crate::operator::Operator;
-use crate::test_env::assert_contains;
 
 pub(super) const KEY: &str = "key-of-a-test";
 
@@ -26,13 +26,13 @@ impl MemberCluster {
     pub(super) async fn joins_with_the_key(&self, profile: &str, members: u32) {
         let _operator = self.operator_with_credential("vernemq-api-key", KEY).await;
         self.autoscale_by(profile, f64::from(members) * 100.0).await;
-        patiently("the join ends", PATIENCE, || async {
+        eventually_slowly("the join ends", TIMEOUT, || async {
             let text = self.describe().await;
             assert!(
-                !text.contains(reason::JOIN_STALLED) && !text.contains("refuses the credential"),
+                !text.contains(reason::JOIN_STALLED) && !text.contains("HTTP 401"),
                 "{text}"
             );
-            text.contains(&format!("grew from {} to {members}", members - 1))
+            text.contains(&self.joined_text(members))
         })
         .await;
     }
@@ -42,7 +42,7 @@ impl CrashCase {
     /// Starts two simulated brokers with a key. A third one gets the key 4 s after it has joined.
     async fn with_a_key() -> Self {
         let flags = ["--auth-mode=apikey", r#"--knobs={"hears_keys_after_seconds": 80}"#];
-        let case = Self::of("api-key", 2, 15, |options| {
+        let case = Self::with_options("api-key", 2, 15, |options| {
             options.flags = flags.map(str::to_owned).into();
         })
         .await;
@@ -59,28 +59,32 @@ async fn add_key(broker: &Broker) {
 }
 
 #[tokio::test]
-async fn m22_a_new_broker_is_not_sent_the_key_before_it_knows_it() {
+async fn m22_operator_sends_the_api_key_to_a_new_broker_only_after_the_broker_knows_it() {
     let case = CrashCase::with_a_key().await;
     case.cluster.joins_with_the_key(&case.cluster.env.namespace, 3).await;
 }
 
 #[tokio::test]
-async fn a_joining_broker_that_rejects_the_key_is_named_and_joins_once_it_is_repaired() {
+async fn new_broker_that_rejects_the_api_key_joins_once_the_key_is_added() {
     let case = CrashCase::with_a_key().await;
     let cluster = &case.cluster;
     let _operator = cluster.operator_with_credential("vernemq-api-key", KEY).await;
     cluster.autoscale_by(&cluster.env.namespace, 300.0).await;
-    // Another client of the API, such as a dashboard, is too early.
-    let broker = patiently("the new broker answers", PATIENCE, || async {
-        let broker = case.broker(2).ok_or("it does not run")?.with_key(KEY);
+    // Another API client, such as a dashboard, sends the key before the new broker knows it.
+    let broker = eventually_slowly("the new broker answers", TIMEOUT, || async {
+        let broker = case.broker(2).ok_or("the pod is not running")?.with_key(KEY);
         broker.get("/api/v1/cluster/show").await.map(|_| broker.clone())
     })
     .await;
 
-    let rejected = "broker-2 refuses the credential (HTTP 401)";
-    cluster.wait_describe(rejected).await;
-    assert_contains(&cluster.wait_healthy("False", reason::MEMBER_SILENT).await, rejected);
-    assert_contains(&cluster.wait_stable("False", reason::MEMBER_JOINING).await, rejected);
+    cluster.wait_describe("HTTP 401").await;
+    for message in [
+        cluster.wait_healthy("False", reason::MEMBER_SILENT).await,
+        cluster.wait_stable("False", reason::MEMBER_JOINING).await,
+    ] {
+        let names_broker = |error: &str| error.contains("broker-2 ") && error.contains("HTTP 401");
+        assert!(message.split("; ").any(names_broker), "{message}");
+    }
     add_key(&broker).await;
-    case.rests_with(3).await;
+    case.wait_steady_with(3).await;
 }

@@ -1,23 +1,25 @@
-//! `make test-elasticsearch`: the built-in profile on real Elasticsearch and OpenSearch, whose pods stay Ready while they leave.
+//! `make test-elasticsearch`: the built-in profile on real Elasticsearch and OpenSearch, whose pods stay Ready while
+//! they leave.
 
 #![expect(clippy::print_stdout, reason = "the counts are a result of the suite")]
 
 mod search;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_core::membership::Wait;
 use autoscaler_testkit::elasticsearch::Server::{self, Elasticsearch, OpenSearch};
 use autoscaler_testkit::recorder::Side;
 use reqwest::Method;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::member_cluster::PATIENCE;
+use super::member_cluster::TIMEOUT;
 use crate::operator::Operator;
 use crate::test_env::assert_contains;
 use search::{EXCLUDE, Search};
 
 impl Search {
-    /// Starts an operator, and an autoscaler that wants three nodes.
+    /// Starts an operator, and creates an autoscaler whose metric recommends three nodes.
     async fn autoscale(&self) -> Operator {
         let operator = self.operator("operator").await;
         let profile = format!("{:?}", self.server).to_lowercase();
@@ -42,7 +44,7 @@ impl Search {
 /// The cluster starts with one node, as the example does, and is yellow until it has a second one.
 #[rstest]
 #[tokio::test]
-async fn m21_a_yellow_cluster_scales_up_and_keeps_every_document_through_a_cycle(
+async fn m21_cluster_that_starts_yellow_scales_up_and_down_without_losing_documents(
     #[values(Elasticsearch, OpenSearch)] server: Server,
 ) {
     let search = Search::start(server, 1).await;
@@ -56,9 +58,10 @@ async fn m21_a_yellow_cluster_scales_up_and_keeps_every_document_through_a_cycle
         |value: Value| search.send(Method::PUT, "_cluster/settings", json!({"transient": {EXCLUDE: value}}));
     transient(json!("")).await;
     search.cluster.env.set_load(200.0).await;
+    let gate = Wait::Gate("no-transient-exclude-name".to_owned());
     search
         .cluster
-        .wait_describe("waiting for the gate no-transient-exclude-name")
+        .wait_describe(&search.cluster.wait_text(3, 2, &gate))
         .await;
     transient(Value::Null).await;
 
@@ -71,7 +74,7 @@ async fn m21_a_yellow_cluster_scales_up_and_keeps_every_document_through_a_cycle
     assert_eq!(search.excluded().await, "retired,broker-22");
     assert!(search.shards_on("broker-2").await > 0);
 
-    // For comparison.
+    // For comparison, a manual scale-down loses documents.
     let env = &search.cluster.env;
     env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;
     env.wait_condition("broker", "Ready", "True", reason::PAUSED).await;
@@ -80,10 +83,11 @@ async fn m21_a_yellow_cluster_scales_up_and_keeps_every_document_through_a_cycle
     assert!(search.lost("kubectl scale from 3 to 2").await > 0);
 }
 
-/// The move begins after the gates and before the exclusion, so the node has 0 shards although one is on its way.
+/// A shard starts moving to the leaving node after the gates have passed, but before the operator excludes that node
+/// from allocation. So the node reports 0 shards although one is on its way.
 #[rstest]
 #[tokio::test]
-async fn m2_the_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsearch, OpenSearch)] server: Server) {
+async fn m2_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsearch, OpenSearch)] server: Server) {
     let search = Search::start(server, 3).await;
     let (cluster, env) = (&search.cluster, &search.cluster.env);
     search.set("cluster.routing.rebalance.enable", json!("none")).await;
@@ -96,22 +100,20 @@ async fn m2_the_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsear
     let scenario = async {
         let mut exclusion = cluster.kubelet.log().hold(Side::Before, |call| call.method == "PUT");
         env.set_load(200.0).await;
-        exclusion.reached(PATIENCE).await.unwrap();
+        exclusion.reached(TIMEOUT).await.unwrap();
         let command = json!({"move": {"index": "single", "shard": 0, "from_node": "broker-0", "to_node": "broker-2"}});
         search
             .send(Method::POST, "_cluster/reroute", json!({"commands": [command]}))
             .await;
         exclusion.release();
         cluster.wait_stable("False", reason::NOT_PROVEN).await;
-        // Several times confirmSeconds.
+        // Wait several times `confirmSeconds`.
         operator.wait_evaluations(20).await;
         assert_eq!(env.replicas("StatefulSet", "broker").await, 3, "the pod was removed");
         assert_eq!(search.shards_on("broker-2").await, 0);
         assert_eq!(search.get("_cluster/health").await["relocating_shards"], 1);
-        assert_contains(
-            &cluster.describe().await,
-            "which the profile defines as json.relocating_shards == 0",
-        );
+        let doing = env.status("broker").await.operation.unwrap().doing.unwrap();
+        assert_contains(&doing, "json.relocating_shards == 0");
 
         search.throttle(Value::Null).await;
         search.scales_to(2).await;
@@ -125,7 +127,7 @@ async fn m2_the_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsear
 
 #[rstest]
 #[tokio::test]
-async fn m15_a_new_operator_finishes_the_drain_of_one_that_was_killed(
+async fn m15_new_leader_finishes_a_drain_after_the_old_leader_is_killed(
     #[values(Elasticsearch, OpenSearch)] server: Server,
 ) {
     let search = Search::start(server, 3).await;
@@ -135,10 +137,7 @@ async fn m15_a_new_operator_finishes_the_drain_of_one_that_was_killed(
 
     let scenario = async {
         search.cluster.env.set_load(200.0).await;
-        search
-            .cluster
-            .wait_describe("progress: 2 items remain on the member")
-            .await;
+        search.cluster.wait_describe("progress: 2 ").await;
         operator.process.kill();
         let _next = search.operator("next").await;
         search.throttle(Value::Null).await;

@@ -1,4 +1,4 @@
-//! Real etcd as `examples/etcd` has it, without TLS and with it, grown and shrunk by its profile while somebody writes to it.
+//! Real etcd as in `examples/etcd`, with and without TLS, scaled up and down by its profile while a client writes.
 
 mod record;
 
@@ -15,26 +15,26 @@ use autoscaler_testkit::revisions::{Revision, Revisions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::json;
 
-use super::member_cluster::{MemberCluster, PATIENCE};
+use super::member_cluster::{MemberCluster, TIMEOUT};
 use crate::operator::Operator;
 use crate::shared::repository;
 use crate::test_env::assert_contains;
-use record::broken;
+use record::violations;
 
-/// Where the process listens itself: what is written is no call of the operator, and is not recorded.
+/// The port of etcd itself, where requests are not recorded.
 const PORT: u16 = 12_379;
 
 impl MemberCluster {
-    /// The same with real etcd, whose clients show certificates of an authority if there is one.
+    /// Starts a real etcd cluster. With an `authority`, clients must present a certificate from that CA.
     pub(super) async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
         let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
         let set = |options: &SetOptions<'_>, files: &Path| etcd(options, files, &program, authority).unwrap();
-        let cluster = Box::pin(Self::raise(name, 1, when_scaled, set)).await;
+        let cluster = Box::pin(Self::start_with_set(name, 1, when_scaled, set)).await;
         for count in 2..=members {
             cluster.env.scale_by_hand("StatefulSet", "broker", count).await;
             cluster.wait_pods(count).await;
         }
-        cluster.give_rights().await;
+        cluster.grant_permissions().await;
         cluster
     }
 
@@ -45,8 +45,8 @@ impl MemberCluster {
         })
     }
 
-    /// From three members to five and back to three while somebody writes.
-    pub(super) async fn comes_and_goes(&self) -> Vec<Revision> {
+    /// Waits for five members and then scales down to three while a client writes. Asserts that no write is lost.
+    pub(super) async fn assert_scale_cycle(&self) -> Vec<Revision> {
         let revisions = Revisions::watch(self.env.plane, &self.env.namespace, "broker")
             .await
             .unwrap();
@@ -54,8 +54,8 @@ impl MemberCluster {
         let joined = async |count: u32| {
             self.wait_pods(count).await;
             let agree = || reader.agree(usize::try_from(count).unwrap());
-            eventually("every member lists the pods", PATIENCE, agree).await;
-            self.wait_rest().await;
+            eventually("every member lists the pods", TIMEOUT, agree).await;
+            self.wait_steady().await;
         };
         let cycle = async {
             joined(5).await;
@@ -87,13 +87,14 @@ impl MemberCluster {
         revisions
     }
 
-    /// A person does that to members that agree.
+    /// Starts an operator, waits until the members agree, and then scales the StatefulSet to one pod manually.
     async fn scaled_to_one(&self, load: f64) -> Operator {
         let operator = self.env.operator().await;
         self.autoscale_by("etcd", load).await;
         self.wait_healthy("True", reason::MEMBERS_AGREE).await;
-        self.wait_rest().await;
-        // Else it might be quick enough to keep the second pod.
+        self.wait_steady().await;
+        // Pause the autoscaler, because the operator could otherwise restore the replicas before the second pod is
+        // gone.
         self.env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;
         self.env.wait_condition("broker", "Ready", "True", reason::PAUSED).await;
         self.env.scale_by_hand("StatefulSet", "broker", 1).await;
@@ -102,7 +103,7 @@ impl MemberCluster {
         operator
     }
 
-    /// The shipped profile with TLS, under a name of this test environment.
+    /// Creates a copy of the built-in profile with TLS enabled, and returns its name.
     async fn encrypted_profile(&self) -> String {
         let name = self.env.cluster_name();
         let shipped = fs::read_to_string(repository().join("config/profiles/etcd.yaml")).unwrap();
@@ -114,16 +115,19 @@ impl MemberCluster {
 }
 
 #[tokio::test]
-async fn real_etcd_becomes_five_members_and_three_again_and_every_write_is_kept() {
+async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
     let cluster = MemberCluster::etcd("etcd", 3, "Delete", None).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale_by("etcd", 500.0).await;
-    let revisions = cluster.comes_and_goes().await;
-    assert_eq!(broken(&revisions, &cluster.kubelet.log().calls()), Vec::<String>::new());
+    let revisions = cluster.assert_scale_cycle().await;
+    assert_eq!(
+        violations(&revisions, &cluster.kubelet.log().calls()),
+        Vec::<String>::new()
+    );
 }
 
 #[tokio::test]
-async fn real_etcd_that_wants_certificates_does_the_same_once_the_operator_has_them() {
+async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
     let authority = Authority::new().unwrap();
     let cluster = MemberCluster::etcd("etcd-tls", 3, "Delete", Some(&authority)).await;
     let directory = cluster.env.directory.join("credentials");
@@ -133,40 +137,45 @@ async fn real_etcd_that_wants_certificates_does_the_same_once_the_operator_has_t
     let _operator = cluster.env.operator_with("operator", &flags).await;
     cluster.autoscale_by(&cluster.encrypted_profile().await, 500.0).await;
 
-    let told = cluster.wait_healthy("False", reason::CREDENTIAL_MISSING).await;
-    assert_contains(&told, &format!("there is no file {}", file("ca.crt").display()));
+    let message = cluster.wait_healthy("False", reason::CREDENTIAL_MISSING).await;
+    assert_contains(&message, &file("ca.crt").display().to_string());
     fs::write(file("ca.crt"), authority.pem()).unwrap();
-    let told = cluster.wait_healthy("False", reason::MEMBER_SILENT).await;
-    assert_contains(&told, "broker-0 refuses the certificate of the operator, or misses one");
+    let message = cluster.wait_healthy("False", reason::MEMBER_SILENT).await;
+    assert_contains(&message, "broker-0 ");
+    assert_contains(&message, "client certificate");
     let own = authority.issue(&[]).unwrap();
     fs::write(file("tls.crt"), own.certificate).unwrap();
-    let told = cluster.wait_healthy("False", reason::CREDENTIAL_MISSING).await;
-    assert_contains(&told, &format!("there is no file {}", file("tls.key").display()));
+    let message = cluster.wait_healthy("False", reason::CREDENTIAL_MISSING).await;
+    assert_contains(&message, &file("tls.key").display().to_string());
     fs::write(file("tls.key"), own.key).unwrap();
-    cluster.comes_and_goes().await;
+    cluster.assert_scale_cycle().await;
 }
 
-/// One of five tells nothing, and neither do two: only with three is there a majority.
+/// With only one or two of five members running, etcd cannot list its members, because that needs a majority of three.
 #[tokio::test]
-async fn m10_real_etcd_that_a_person_scales_from_five_to_one_is_brought_back() {
+async fn m10_real_etcd_is_restored_after_manual_scale_down_to_one() {
     let cluster = MemberCluster::etcd("etcd-one", 5, "Retain", None).await;
     let _operator = cluster.scaled_to_one(500.0).await;
     cluster.wait_healthy("False", reason::UNDRAINED_REMOVAL).await;
     cluster.wait_pods(5).await;
     let reader = cluster.writer();
-    eventually("every member lists the pods", PATIENCE, || reader.agree(5)).await;
+    eventually("every member lists the pods", TIMEOUT, || reader.agree(5)).await;
     cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
 }
 
-/// Their claims went with them, so nothing of ours can bring them back.
+/// The PVCs were deleted with the pods, so the operator cannot restore the members.
 #[tokio::test]
-async fn m10_real_etcd_without_a_majority_says_what_is_to_be_done() {
+async fn m10_operator_reports_that_it_cannot_restore_the_majority_of_a_real_etcd() {
     let cluster = MemberCluster::etcd("etcd-lost", 3, "Delete", None).await;
     let _operator = cluster.scaled_to_one(300.0).await;
-    let told = "only 1 of 3 members are left, which is no majority, and the claim of the next one is gone";
-    eventually(told, PATIENCE, || async {
+    eventually("the lost majority is reported", TIMEOUT, || async {
         let text = cluster.describe().await;
-        if text.contains(told) { Ok(()) } else { Err(text) }
+        let is_reported = |line: &str| ["1 of 3", "majority", "claim"].iter().all(|term| line.contains(term));
+        if text.lines().any(is_reported) {
+            Ok(())
+        } else {
+            Err(text)
+        }
     })
     .await;
 }

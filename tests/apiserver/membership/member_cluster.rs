@@ -1,13 +1,14 @@
-//! A test environment with a broker of so many members on a node of its own.
+//! A test environment with a StatefulSet of cluster members on its own simulated node.
 
 use std::path::Path;
 use std::time::Duration;
 
+use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::recorder::Call;
 use autoscaler_testkit::vernemq::{Broker, TEST};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::{Api, PostParams};
@@ -16,60 +17,60 @@ use serde_json::{Value, json};
 use crate::shared::operator_binary;
 use crate::test_env::TestEnv;
 
-/// An operation takes as long as its profile says, and the machine may be busy.
-pub(super) const PATIENCE: Duration = Duration::from_mins(15);
+/// The timeout of every wait. It is long because operations follow the profile's times and the machine may be busy.
+pub(super) const TIMEOUT: Duration = Duration::from_mins(15);
 
-/// See the module.
+/// The StatefulSet `broker`, its namespace, and the kubelet that runs its pods.
 pub(super) struct MemberCluster {
     pub(super) env: TestEnv,
     pub(super) kubelet: Kubelet,
-    /// `spec.ordinals.start`.
+    /// The first ordinal, from `spec.ordinals.start`.
     pub(super) first: u32,
 }
 
 impl MemberCluster {
     pub(super) async fn new(name: &str, members: u32) -> Self {
-        Self::of(name, members, |_| ()).await
+        Self::with_options(name, members, |_| ()).await
     }
 
-    /// The same, and claims are kept.
+    /// Starts a cluster whose claims are retained after a scale-down.
     pub(super) async fn with_kept_claims(name: &str, members: u32) -> Self {
-        Self::of(name, members, |options| options.when_scaled = "Retain").await
+        Self::with_options(name, members, |options| options.when_scaled = "Retain").await
     }
 
-    /// The same without the role that operations need.
-    pub(super) async fn without_rights(name: &str, members: u32) -> Self {
+    /// Starts a cluster without binding the role that membership operations need.
+    pub(super) async fn without_permissions(name: &str, members: u32) -> Self {
         let cluster = Self::brokers(name, members, |_| ()).await;
         cluster.env.rights_are_missing();
         cluster
     }
 
-    /// A set of brokers that differs from a usual one.
-    pub(super) async fn of(name: &str, members: u32, differ: impl Fn(&mut SetOptions<'_>)) -> Self {
-        let cluster = Self::brokers(name, members, differ).await;
-        cluster.give_rights().await;
+    /// Starts a cluster whose StatefulSet options are changed by `customize`.
+    pub(super) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
+        let cluster = Self::brokers(name, members, customize).await;
+        cluster.grant_permissions().await;
         cluster
     }
 
-    async fn brokers(name: &str, members: u32, differ: impl Fn(&mut SetOptions<'_>)) -> Self {
+    async fn brokers(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
         let program = operator_binary().with_file_name("vernemq-double");
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
-            // After so long a node that has left and was started again serves clients alone (M2). The chart has 90, which is long enough
-            // for the proof, but not on a machine that runs many clusters at once.
+            // After this delay, a broker that has left and was restarted serves clients alone (M2). The Helm chart's 90
+            // seconds normally suffice for the proof, but not on a machine that runs many clusters at once.
             options.ready_after = 300;
-            differ(&mut options);
+            customize(&mut options);
             vernemq(&options, &program)
         };
-        let cluster = Box::pin(Self::raise(name, members, "Delete", set)).await;
+        let cluster = Box::pin(Self::start_with_set(name, members, "Delete", set)).await;
         cluster.set_netsplits(0.0).await;
         cluster.wait_members(members).await;
         cluster
     }
 
-    /// A test environment with this set, whose pods are ready. What the pods have mounted elsewhere lies in the directory that `set` is
-    /// given.
-    pub(super) async fn raise(
+    /// Creates the StatefulSet that `set` returns, and waits until its pods are Ready. `set` receives the directory for
+    /// the files that the pods would mount.
+    pub(super) async fn start_with_set(
         name: &str,
         members: u32,
         when_scaled: &str,
@@ -91,13 +92,13 @@ impl MemberCluster {
         cluster
     }
 
-    /// What `docs/guide/stateful.md` says to bind.
-    pub(super) async fn give_rights(&self) {
+    /// Binds the namespaced membership role, as `docs/guide/stateful.md` describes.
+    pub(super) async fn grant_permissions(&self) {
         self.env.give_rights_to_members().await;
     }
 
-    /// And for what is in no namespace.
-    pub(super) async fn give_rights_to_the_cluster(&self) {
+    /// Binds the membership role for cluster-scoped resources.
+    pub(super) async fn grant_cluster_permissions(&self) {
         let binding = json!({
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "ClusterRoleBinding",
@@ -110,20 +111,20 @@ impl MemberCluster {
         self.env.plane.apply(&binding.to_string()).await.unwrap();
     }
 
-    /// An autoscaler with 100 of this load per member.
+    /// Sets the load, and creates an autoscaler with the VerneMQ profile and a target of 100 per member.
     pub(super) async fn autoscale(&self, load: f64) {
         self.autoscale_by("vernemq", load).await;
     }
 
-    /// The same by another profile.
+    /// Sets the load, and creates an autoscaler with this profile and a target of 100 per member.
     pub(super) async fn autoscale_by(&self, profile: &str, load: f64) {
         self.env.set_load(load).await;
         let more = format!("  membership: {{profileName: {profile}}}\n");
         self.env.autoscale("broker", "StatefulSet", "broker", &more).await;
     }
 
-    /// A netsplit was seen a moment ago.
-    pub(super) async fn shut_the_gate(&self) {
+    /// Closes the `netsplit` gate by reporting a netsplit to Prometheus.
+    pub(super) async fn close_gate(&self) {
         self.set_netsplits(1.0).await;
         let query = format!(
             "sum(increase(vernemq_netsplit_detected{{namespace=\"{}\",pod=~\"broker-[0-9]+\"}}[5m]))",
@@ -142,14 +143,14 @@ impl MemberCluster {
             .await;
     }
 
-    /// Those of so many pods.
+    /// Returns the ordinals of the first `count` pods.
     pub(super) fn ordinals(&self, count: u32) -> std::ops::Range<u32> {
         self.first..self.first + count
     }
 
     pub(super) async fn wait_pods(&self, count: u32) {
         let sets: Api<StatefulSet> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
-        patiently(&format!("{count} ready pods"), PATIENCE, || async {
+        eventually_slowly(&format!("{count} ready pods"), TIMEOUT, || async {
             let status = sets.get("broker").await.unwrap().status.unwrap_or_default();
             let seen = (status.replicas, status.ready_replicas.unwrap_or_default());
             let wanted = i32::try_from(count).unwrap();
@@ -157,36 +158,36 @@ impl MemberCluster {
                 return Ok(());
             }
             let autoscaler = self.env.autoscalers().get_opt("broker").await.ok().flatten();
-            let told = autoscaler.and_then(|autoscaler| autoscaler.status).unwrap_or_default();
-            Err(format!("{seen:?}, {:?} {:?}", told.conditions, told.membership))
+            let reported = autoscaler.and_then(|autoscaler| autoscaler.status).unwrap_or_default();
+            Err(format!("{seen:?}, {:?} {:?}", reported.conditions, reported.membership))
         })
         .await;
     }
 
-    /// Waits until what runs in a pod was started again, and is Ready.
-    pub(super) async fn wait_started_again(&self, ordinal: u32) {
+    /// Waits until the container of a pod has restarted and is Ready.
+    pub(super) async fn wait_restarted(&self, ordinal: u32) {
         let pods: Api<Pod> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         let name = format!("broker-{ordinal}");
-        patiently(&format!("{name} is started again"), PATIENCE, || async {
+        eventually_slowly(&format!("{name} has restarted"), TIMEOUT, || async {
             let status = pods.get(&name).await.unwrap().status.unwrap_or_default();
             let containers = status.container_statuses.unwrap_or_default();
-            let is_again = containers
+            let has_restarted = containers
                 .iter()
                 .any(|container| container.restart_count > 0 && container.ready);
-            is_again.then_some(()).ok_or(format!("{containers:?}"))
+            has_restarted.then_some(()).ok_or(format!("{containers:?}"))
         })
         .await;
     }
 
-    /// Waits until every pod lists exactly so many members, all running.
+    /// Waits until every pod lists exactly `count` members, all of them running.
     pub(super) async fn wait_members(&self, count: u32) {
         self.wait_pods(count).await;
         for ordinal in self.ordinals(count) {
             let name = format!("broker-{ordinal}");
-            patiently(&format!("{name} lists {count} members"), PATIENCE, || async {
+            eventually_slowly(&format!("{name} lists {count} members"), TIMEOUT, || async {
                 let address = self.kubelet.address(&self.env.namespace, &name);
-                let address = address.ok_or_else(|| "it does not run".to_owned())?;
-                // What it knows, and not what its API tells: that may want a key.
+                let address = address.ok_or_else(|| "the pod is not running".to_owned())?;
+                // Read the simulator's internal state, because its API may require a key.
                 let members = Broker::at(address.into()).inside().await?.members;
                 let is_whole = members.len() == usize::try_from(count).unwrap() && members.values().all(|runs| *runs);
                 is_whole.then_some(()).ok_or(format!("{members:?}"))
@@ -195,13 +196,15 @@ impl MemberCluster {
         }
     }
 
-    /// Waits until no operation is under way.
-    pub(super) async fn wait_rest(&self) {
-        patiently("no operation is under way", PATIENCE, || async {
+    /// Waits until no operation is in progress.
+    pub(super) async fn wait_steady(&self) {
+        eventually_slowly("no operation is in progress", TIMEOUT, || async {
             let status = self.env.status("broker").await;
             let stable = status.conditions.iter().find(|found| found.type_ == "MembershipStable");
-            let rests = status.operation.is_none() && stable.is_some_and(|stable| stable.status == "True");
-            rests.then_some(()).ok_or(format!("{:?} {stable:?}", status.operation))
+            let is_steady = status.operation.is_none() && stable.is_some_and(|stable| stable.status == "True");
+            is_steady
+                .then_some(())
+                .ok_or(format!("{:?} {stable:?}", status.operation))
         })
         .await;
     }
@@ -215,20 +218,20 @@ impl MemberCluster {
     }
 
     async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
-        patiently(&format!("{condition}={status}/{reason}"), PATIENCE, || async {
+        eventually_slowly(&format!("{condition}={status}/{reason}"), TIMEOUT, || async {
             let found = self.env.status("broker").await.conditions;
-            let of = found.iter().find(|found| found.type_ == condition);
-            let fits = of.filter(|found| found.status == status && found.reason == reason);
-            fits.map(|found| found.message.clone()).ok_or(format!("{of:?}"))
+            let current = found.iter().find(|found| found.type_ == condition);
+            let fits = current.filter(|found| found.status == status && found.reason == reason);
+            fits.map(|found| found.message.clone()).ok_or(format!("{current:?}"))
         })
         .await
     }
 
-    /// Waits until `kubectl describe` tells this.
-    pub(super) async fn wait_describe(&self, sentence: &str) {
-        patiently(&format!("it is told: {sentence}"), PATIENCE, || async {
+    /// Waits until the output of `kubectl describe` contains `part`.
+    pub(super) async fn wait_describe(&self, part: &str) {
+        eventually_slowly(&format!("kubectl describe shows: {part}"), TIMEOUT, || async {
             let text = self.describe().await;
-            text.contains(sentence).then_some(()).ok_or(text)
+            text.contains(part).then_some(()).ok_or(text)
         })
         .await;
     }
@@ -243,7 +246,7 @@ impl MemberCluster {
         described.unwrap().stdout
     }
 
-    /// `kubectl annotate` of the autoscaler.
+    /// Annotates the autoscaler with `kubectl annotate`.
     pub(super) async fn annotate(&self, annotation: &str) {
         let arguments = [
             "annotate",
@@ -258,16 +261,44 @@ impl MemberCluster {
         assert!(annotated.success, "{}", annotated.stderr);
     }
 
-    /// Waits until an operation has ended so.
-    pub(super) async fn wait_result(&self, beginning: &str) {
-        patiently(&format!("an operation ends: {beginning}"), PATIENCE, || async {
+    /// Waits until `status.summary` contains all of `parts`.
+    pub(super) async fn wait_summary(&self, parts: &[&str]) {
+        eventually_slowly(&format!("the summary contains {parts:?}"), TIMEOUT, || async {
+            let summary = self.env.status("broker").await.summary.unwrap_or_default();
+            parts
+                .iter()
+                .all(|part| summary.contains(part))
+                .then_some(())
+                .ok_or(summary)
+        })
+        .await;
+    }
+
+    /// Asserts that the current operation is a committed leave at the VerneMQ profile's second step, `hard`.
+    pub(super) async fn assert_committed(&self) {
+        let record = self.env.status("broker").await.operation.unwrap().record;
+        let committed = Leave::Draining {
+            step: 1,
+            committed: true,
+        };
+        assert_eq!(Operation::decode(&record).unwrap().work, Work::Leave(committed));
+    }
+
+    /// Waits until the last operation is a successful leave of the highest of `from` members.
+    pub(super) async fn wait_left(&self, from: u32) {
+        self.wait_result(&self.left_text(from)).await;
+    }
+
+    /// Waits until `status.membership.lastResult` contains `part`.
+    pub(super) async fn wait_result(&self, part: &str) {
+        eventually_slowly(&format!("an operation ends: {part}"), TIMEOUT, || async {
             let status = self.env.status("broker").await;
             let last = status
                 .membership
                 .and_then(|membership| membership.last_result)
                 .unwrap_or_default();
             let why = format!("{last:?}, {:?}", status.conditions);
-            last.contains(beginning).then_some(()).ok_or(why)
+            last.contains(part).then_some(()).ok_or(why)
         })
         .await;
     }
@@ -277,17 +308,17 @@ impl MemberCluster {
         autoscaler.metadata.finalizers.unwrap_or_default()
     }
 
-    /// How often the members were asked to do this, as they saw it.
-    pub(super) fn calls(&self, of: &str) -> usize {
+    /// Counts the requests to members whose path contains `part`.
+    pub(super) fn calls(&self, part: &str) -> usize {
         self.kubelet
             .log()
             .calls()
             .iter()
-            .filter(|call| call.path.contains(of))
+            .filter(|call| call.path.contains(part))
             .count()
     }
 
-    /// What operators asked and told members, and the API server where it is recorded; tests ask members too.
+    /// Returns the recorded calls of operators to members and to the API server, without the test's own calls.
     pub(super) fn operators_calls(&self) -> Vec<Call> {
         let mut calls = self.kubelet.log().calls();
         calls.retain(|call| call.caller != TEST);

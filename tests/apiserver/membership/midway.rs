@@ -1,88 +1,92 @@
-//! Something happens while a member leaves: before the commit, with its listeners closed already, the operation is taken back
-//! and nothing is left of it; after it, it is finished.
+//! Disturbances during a leave. Before the commit, the operator aborts the leave and reopens the member's listeners.
+//! After the commit, it finishes the leave.
 
+use autoscaler_core::membership::{AbortCause, Ended, Leave, Work};
 use autoscaler_testkit::recorder::Loss;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::json;
 
-use super::member_cluster::PATIENCE;
+use super::member_cluster::TIMEOUT;
 use super::numbers;
 use super::walk::crash_case::CrashCase;
 use super::walk::point::{COMMIT, REOPEN, RESIZE, SOFT, effect};
 
-/// What happens.
+/// An event that disturbs a leave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Happens {
+pub(super) enum Disturbance {
     Rollout,
-    /// The pod of the member is made anew.
+    /// The member's pod is deleted and recreated.
     Eviction,
     Deletion,
     Bounds,
     Profile,
-    /// Another one is named.
+    /// The autoscaler switches to another profile.
     OtherProfile,
     Pause,
-    /// `spec.membership` is removed, and nothing else is to scale it.
+    /// `spec.membership` is removed, and the autoscaler is paused so that it does not scale directly.
     Membership,
     Load,
-    /// An HPA for the same set.
-    Rival,
-    /// A person annotates it.
+    /// An HPA targets the same StatefulSet.
+    ConflictingHpa,
+    /// The user sets the `abort` annotation.
     Abort,
-    /// Prometheus tells of a netsplit.
+    /// Prometheus reports a netsplit.
     Netsplit,
 }
 
 impl CrashCase {
-    /// An operation that has closed the listeners of its member, and cannot store that it will make it leave for good.
+    /// Starts a leave and holds it between the soft leave and the commit, by dropping the status write that commits.
     pub(super) async fn before_the_commit(&self) {
         let log = self.cluster.kubelet.log();
         log.lose(Loss::Request, u32::MAX, |call| effect(call).as_deref() == Some(COMMIT));
         self.autoscale().await;
-        self.shrink(2).await;
-        patiently("it would commit", PATIENCE, || async { self.tried(COMMIT) > 0 }).await;
-        assert!(!self.listeners_that_do_not_run(3).await.is_empty());
+        self.recommend(2).await;
+        eventually_slowly("the operator tries to commit", TIMEOUT, || async {
+            self.tried(COMMIT) > 0
+        })
+        .await;
+        assert!(!self.stopped_listeners(3).await.is_empty());
     }
 
-    pub(super) async fn happens(&self, what: Happens) {
+    pub(super) async fn disturb(&self, disturbance: Disturbance) {
         let env = &self.cluster.env;
         let template = json!({"metadata": {"annotations": {"rolled": "out"}}});
-        match what {
-            Happens::Rollout => {
+        match disturbance {
+            Disturbance::Rollout => {
                 let patch = Patch::Merge(json!({"spec": {"template": template}}));
                 let sets = env.api("StatefulSet");
                 sets.patch("broker", &PatchParams::default(), &patch).await.unwrap();
             }
-            Happens::Eviction => {
+            Disturbance::Eviction => {
                 let pods = self.cluster.pods();
                 pods.delete("broker-2", &DeleteParams::default()).await.unwrap();
             }
-            Happens::Deletion => self.delete().await,
-            Happens::Bounds => env.edit("broker", json!({"spec": {"minReplicas": 3}})).await,
-            Happens::Profile => self.edit_profile(json!({"times": {"stallSeconds": 299}})).await,
-            Happens::OtherProfile => {
+            Disturbance::Deletion => self.delete().await,
+            Disturbance::Bounds => env.edit("broker", json!({"spec": {"minReplicas": 3}})).await,
+            Disturbance::Profile => self.edit_profile(json!({"times": {"stallSeconds": 299}})).await,
+            Disturbance::OtherProfile => {
                 let other = json!({"spec": {"membership": {"profileName": "vernemq"}}});
                 env.edit("broker", other).await;
             }
-            Happens::Pause => env.edit("broker", json!({"spec": {"mode": "Paused"}})).await,
-            Happens::Membership => {
+            Disturbance::Pause => env.edit("broker", json!({"spec": {"mode": "Paused"}})).await,
+            Disturbance::Membership => {
                 let plain = json!({"spec": {"membership": null, "mode": "Paused"}});
                 env.edit("broker", plain).await;
             }
-            Happens::Load => env.set_load(300.0).await,
-            Happens::Rival => env.create(&self.rival()).await,
-            Happens::Netsplit => self.cluster.shut_the_gate().await,
-            Happens::Abort => {
+            Disturbance::Load => env.set_load(300.0).await,
+            Disturbance::ConflictingHpa => env.create(&self.conflicting_hpa()).await,
+            Disturbance::Netsplit => self.cluster.close_gate().await,
+            Disturbance::Abort => {
                 let id = env.status("broker").await.operation.unwrap().id;
                 self.cluster.annotate(&format!("metricautoscaler.dev/abort={id}")).await;
             }
         }
     }
 
-    fn rival(&self) -> String {
+    fn conflicting_hpa(&self) -> String {
         let namespace = &self.cluster.env.namespace;
         let hpa = json!({
             "apiVersion": "autoscaling/v2",
@@ -96,7 +100,7 @@ impl CrashCase {
         hpa.to_string()
     }
 
-    /// What no operator keeps anywhere else.
+    /// Deletes the operation and the membership history from the status, which is their only copy.
     pub(super) async fn wipe_the_status(&self) {
         let nothing = Patch::Merge(json!({"status": {"operation": null, "membership": null}}));
         let autoscalers = self.cluster.env.autoscalers();
@@ -111,9 +115,9 @@ impl CrashCase {
         autoscalers.delete("broker", &DeleteParams::default()).await.unwrap();
     }
 
-    /// Nothing is said of members any more.
-    async fn wait_let_go(&self) {
-        patiently("the operation is over", PATIENCE, || async {
+    /// Waits until the autoscaler has no operation and no finalizer.
+    async fn wait_released(&self) {
+        eventually_slowly("the operation is over", TIMEOUT, || async {
             let operation = self.cluster.env.status("broker").await.operation;
             let is_over = operation.is_none() && self.cluster.finalizers().await.is_empty();
             is_over.then_some(()).ok_or(format!("{operation:?}"))
@@ -122,7 +126,7 @@ impl CrashCase {
     }
 
     async fn wait_gone(&self) {
-        patiently("the autoscaler is gone", PATIENCE, || async {
+        eventually_slowly("the autoscaler is gone", TIMEOUT, || async {
             let found = self.cluster.env.autoscalers().get_opt("broker").await;
             found.is_ok_and(|found| found.is_none())
         })
@@ -131,63 +135,63 @@ impl CrashCase {
 }
 
 #[rstest]
-#[case::m9_a_rollout_begins(Happens::Rollout)]
-#[case::m3_the_pod_is_made_anew(Happens::Eviction)]
-#[case::m13_the_autoscaler_is_deleted(Happens::Deletion)]
-#[case::m9_the_minimum_is_raised(Happens::Bounds)]
-#[case::m9_the_profile_is_edited(Happens::Profile)]
-#[case::m9_another_profile_is_named(Happens::OtherProfile)]
-#[case::m9_it_is_paused(Happens::Pause)]
-#[case::m9_membership_is_removed(Happens::Membership)]
-#[case::m5_the_load_comes_back(Happens::Load)]
-#[case::m12_another_autoscaler_comes(Happens::Rival)]
-#[case::m14a_a_person_takes_it_back(Happens::Abort)]
-#[case::m19_a_gate_closes(Happens::Netsplit)]
+#[case::m9_rollout_begins(Disturbance::Rollout)]
+#[case::m3_pod_is_recreated(Disturbance::Eviction)]
+#[case::m13_autoscaler_is_deleted(Disturbance::Deletion)]
+#[case::m9_minimum_is_raised(Disturbance::Bounds)]
+#[case::m9_profile_is_edited(Disturbance::Profile)]
+#[case::m9_profile_name_changes(Disturbance::OtherProfile)]
+#[case::m9_autoscaler_is_paused(Disturbance::Pause)]
+#[case::m9_membership_is_removed(Disturbance::Membership)]
+#[case::m5_load_returns(Disturbance::Load)]
+#[case::m12_conflicting_hpa_appears(Disturbance::ConflictingHpa)]
+#[case::m14a_user_requests_abort(Disturbance::Abort)]
+#[case::m19_gate_closes(Disturbance::Netsplit)]
 #[tokio::test]
-async fn what_happens_before_the_commit_takes_a_closed_door_back(#[case] what: Happens) {
+async fn disturbance_before_the_commit_aborts_the_leave_and_reopens_listeners(#[case] disturbance: Disturbance) {
     let case = CrashCase::new("midway", 3, 15).await;
     let _operator = case.operator("operator").await;
     case.before_the_commit().await;
-    case.happens(what).await;
+    case.disturb(disturbance).await;
     let happened = Timestamp::now();
-    match what {
-        Happens::Deletion => case.wait_gone().await,
-        Happens::Membership => case.wait_let_go().await,
-        _ => case.cluster.wait_rest().await,
+    match disturbance {
+        Disturbance::Deletion => case.wait_gone().await,
+        Disturbance::Membership => case.wait_released().await,
+        _ => case.cluster.wait_steady().await,
     }
     case.cluster.wait_members(3).await;
-    assert_eq!(case.listeners_that_do_not_run(3).await, Vec::<String>::new());
+    assert_eq!(case.stopped_listeners(3).await, Vec::<String>::new());
     assert_eq!(case.cluster.env.replicas("StatefulSet", "broker").await, 3);
     assert_eq!((case.times(RESIZE), case.cluster.calls("--kill_sessions")), (0, 0));
-    assert_eq!(case.broken(), Vec::<String>::new());
-    if what != Happens::Deletion {
+    assert_eq!(case.violations(), Vec::<String>::new());
+    if disturbance != Disturbance::Deletion {
         assert_eq!(case.cluster.finalizers().await, Vec::<String>::new());
     }
-    // A pod that is made anew has new listeners.
-    let is_made_anew = matches!(what, Happens::Rollout | Happens::Eviction);
-    assert!(is_made_anew || case.times(REOPEN) > 0, "{what:?}");
-    assert!(case.times(SOFT) == 1, "{what:?}");
+    // A recreated pod has new listeners, so the operator need not reopen them.
+    let is_recreated = matches!(disturbance, Disturbance::Rollout | Disturbance::Eviction);
+    assert!(is_recreated || case.times(REOPEN) > 0, "{disturbance:?}");
+    assert!(case.times(SOFT) == 1, "{disturbance:?}");
     let mut aborted = case.measured();
     aborted.aborts = 1;
-    if what == Happens::Netsplit {
+    if disturbance == Disturbance::Netsplit {
         let last = case
             .calls()
             .into_iter()
             .rfind(|call| effect(call).as_deref() == Some(COMMIT));
-        aborted.went_on_after_a_gate = last.unwrap().at.duration_since(happened).max(SignedDuration::ZERO);
+        aborted.gate_reaction = last.unwrap().at.duration_since(happened).max(SignedDuration::ZERO);
     }
-    numbers::tell("aborted", aborted);
+    numbers::record_part("aborted", aborted);
 }
 
 #[tokio::test]
-async fn m13_an_autoscaler_that_is_deleted_after_the_commit_removes_the_member_first() {
+async fn m13_deletion_of_an_autoscaler_waits_for_its_committed_leave_to_finish() {
     let case = CrashCase::new("deleted", 3, 15).await;
     let log = case.cluster.kubelet.log();
     log.lose(Loss::Request, u32::MAX, |call| effect(call).as_deref() == Some(RESIZE));
     let _operator = case.operator("operator").await;
     case.autoscale().await;
-    case.shrink(2).await;
-    patiently("it would lower the replicas", PATIENCE, || async {
+    case.recommend(2).await;
+    eventually_slowly("the operator tries to lower the replicas", TIMEOUT, || async {
         case.tried(RESIZE) > 0
     })
     .await;
@@ -195,26 +199,28 @@ async fn m13_an_autoscaler_that_is_deleted_after_the_commit_removes_the_member_f
     case.cluster.kubelet.log().clear();
     case.wait_gone().await;
     case.cluster.wait_members(2).await;
-    assert_eq!(case.broken(), Vec::<String>::new());
+    assert_eq!(case.violations(), Vec::<String>::new());
 }
 
 #[rstest]
 #[case::on_the_highest_pod(3)]
-#[case::on_another_pod_for_a_person_has_added_one(4)]
+#[case::on_a_lower_pod_after_manual_scale_up(4)]
 #[tokio::test]
-async fn m13_what_is_left_of_an_operation_is_found_and_taken_back_although_the_status_is_lost(#[case] members: u32) {
+async fn m13_uncommitted_leave_is_undone_after_the_status_is_lost(#[case] members: u32) {
     let case = CrashCase::new("forgotten", 3, 15).await;
     let operator = case.operator("operator").await;
     case.before_the_commit().await;
     operator.process.kill();
     case.wipe_the_status().await;
-    // Nobody wants another one after it.
-    case.shrink(members).await;
+    // Match the load to the member count, so that no new operation starts.
+    case.recommend(members).await;
     case.cluster.env.scale_by_hand("StatefulSet", "broker", members).await;
     case.let_lease_expire().await;
     let _next = case.operator("next").await;
-    case.cluster.wait_result("what an earlier operation had left of").await;
-    case.ends_whole(members).await;
+    let undone = Ended::Aborted(AbortCause::Leftover);
+    let result = case.cluster.result_text(Work::Leave(Leave::Gating), 3, 2, undone);
+    case.cluster.wait_result(&result).await;
+    case.assert_ends_intact(members).await;
     assert!(case.times(REOPEN) > 0);
     assert_eq!((case.times(RESIZE), case.cluster.calls("--kill_sessions")), (0, 0));
 }

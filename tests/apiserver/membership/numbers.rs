@@ -1,27 +1,27 @@
-//! What `docs/guide/stateful.md` promises of operations on members, measured. `make membership-numbers` prints it as
-//! one table, and fails if a number is not as promised. It runs some of the tests of `tests/apiserver`: one cycle
-//! from 5 members to 3 and back, the crash walk (`walk.rs`), and operations that are taken back (`midway.rs`).
+//! Measures the guarantees that `docs/guide/stateful.md` gives for membership operations. `make membership-numbers`
+//! prints them as one table, and fails if one is violated. The data comes from a cycle from 5 members to 3 and back,
+//! the crash walk (`walk.rs`), and aborted operations (`midway.rs`).
 //!
-//! Nothing is what the operator says of itself. Proxies in front of the members and of the API server record the calls
-//! (`tools/testkit/src/recorder.rs`), watches record revisions and ends of pods (`tools/testkit/src/revisions.rs`).
-//! The members are doubles of `VerneMQ`'s management API, a process for each pod; everything else is real.
+//! No number is self-reported by the operator. Proxies in front of the members and the API server record the calls
+//! (`tools/testkit/src/recorder.rs`), and watches record revisions and pod deletions
+//! (`tools/testkit/src/revisions.rs`). Each pod runs a simulator of VerneMQ's management API. Everything else is real.
 //!
-//! - A removal has a proof if the last answer of every survivor before the revision that lowers `spec.replicas` is
-//!   fresh and without the member. The member must have been told to leave, and must not have served clients since.
-//! - A member is in transit from the call that makes it leave for good until the revision that removes its pod, or from
-//!   the revision that adds its pod until every member lists it.
-//! - Residue after an abort is a listener that does not run, in any pod.
-//! - Repeated acts are calls that were passed on to the members, counted for each member.
-//! - After a gate has closed, time runs from when Prometheus tells of a netsplit until the operator last tried to go
-//!   on.
-//! - From proof to patch, time runs from the answer that completes the proof to the revision that lowers the count. The
-//!   promise is for the undisturbed cycle: where a leader is cut off in between, another one has to take over first.
-//! - Members are the same as pods once every survivor has listed exactly those that are left. Time runs from the
-//!   deletion of the pod's object.
+//! - A removal is proven if every survivor's last response before the revision that lowers `spec.replicas` is fresh and
+//!   does not list the member. The member must have received a leave request, and must not have served clients since.
+//! - A member is in transit from its hard leave until the revision that removes its pod, or from the revision that adds
+//!   its pod until every member lists it.
+//! - Residue after an abort is a stopped listener in any pod.
+//! - Repeated acts are the calls that reached the members, counted per member.
+//! - The reaction time to a closed gate runs from when Prometheus reports a netsplit until the operator's last attempt
+//!   to commit.
+//! - The time from proof to patch runs from the response that completes the proof to the revision that lowers the
+//!   replicas. It is guaranteed only for the undisturbed cycle, because a leader failure adds the takeover time.
+//! - The time until members equal pods runs from the deletion of the pod object until every survivor has listed exactly
+//!   the remaining members.
 
 #![expect(
     clippy::print_stdout,
-    reason = "the numbers are for people, whether or not they are as promised"
+    reason = "the table is the output of `make membership-numbers`"
 )]
 
 use std::collections::BTreeMap;
@@ -35,20 +35,21 @@ use k8s_openapi::jiff::SignedDuration;
 
 use super::member_cluster::MemberCluster;
 
-/// What is put together in one table, and how many tests tell of it.
+/// The parts of the table, each with the number of tests that report to it.
 const PARTS: [(&str, usize); 4] = [("cycle", 1), ("killed", 5), ("paused", 5), ("aborted", 12)];
 
-/// A look takes at most six seconds, and the next begins a second later.
-const LOOK: SignedDuration = SignedDuration::from_secs(7);
+/// The longest interval between membership checks: a check takes at most six seconds, and the next starts a second
+/// later.
+const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(7);
 
-/// What is recorded of one set, from now on.
+/// The recorded revisions and pod deletions of one StatefulSet.
 pub(super) struct Record {
     revisions: Revisions,
     ends: PodEnds,
 }
 
 impl Record {
-    pub(super) async fn of(cluster: &MemberCluster) -> Self {
+    pub(super) async fn start(cluster: &MemberCluster) -> Self {
         let (plane, namespace) = (cluster.env.plane, &cluster.env.namespace);
         Self {
             revisions: Revisions::watch(plane, namespace, "broker").await.unwrap(),
@@ -56,8 +57,8 @@ impl Record {
         }
     }
 
-    /// What no final state shows.
-    pub(super) fn broken(&self, cluster: &MemberCluster) -> Vec<String> {
+    /// Returns the rule violations during the run, which the final state would not show.
+    pub(super) fn violations(&self, cluster: &MemberCluster) -> Vec<String> {
         broken_rules(
             "broker",
             cluster.first,
@@ -69,47 +70,47 @@ impl Record {
 
     pub(super) fn measured(&self, cluster: &MemberCluster) -> Measured {
         let calls = cluster.operators_calls();
-        Measured::of(&self.revisions.seen().unwrap(), &calls, &self.ends.seen().unwrap())
+        Measured::from_records(&self.revisions.seen().unwrap(), &calls, &self.ends.seen().unwrap())
     }
 }
 
-/// What was seen of one operation or more.
+/// Measurements of one or more operations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Measured {
-    /// Points at which an operator was cut off.
+    /// The number of points at which an operator was killed or paused.
     pub(super) points: usize,
-    /// Operations that were taken back, and left nothing.
+    /// The number of operations that were aborted without residue.
     pub(super) aborts: usize,
     removals: usize,
-    /// Removals by which a rule was broken, or of whom not every survivor had said that it is gone.
+    /// The number of removals that violated a rule, or that not every survivor had confirmed.
     unproven: usize,
     most_in_transit: usize,
-    /// How often one member was made to leave for good, at most.
-    most_told: usize,
-    /// How often one act that may be repeated was, at most.
+    /// The most hard leaves that one member received.
+    most_commits: usize,
+    /// The most repetitions of one repeatable act.
     pub(super) most_repeats: usize,
-    /// From when a gate was known to be closed until it was last tried to go on.
-    pub(super) went_on_after_a_gate: SignedDuration,
-    oldest_word: SignedDuration,
+    /// The time from the report of a closed gate until the last attempt to commit.
+    pub(super) gate_reaction: SignedDuration,
+    oldest_member_list: SignedDuration,
     proof_to_patch: SignedDuration,
     agreed_after: SignedDuration,
-    /// Removals after which nobody was heard to agree.
+    /// The number of removals after which the survivors were never seen to agree.
     disagreed: usize,
 }
 
 impl Measured {
-    /// From what was recorded of one set.
-    fn of(revisions: &[Revision], calls: &[Call], ends: &[PodEnd]) -> Self {
+    /// Computes the measurements from the records of one StatefulSet.
+    fn from_records(revisions: &[Revision], calls: &[Call], ends: &[PodEnd]) -> Self {
         let reading = reading();
         let removals = removals("broker", 0, revisions, calls, ends, &reading);
         let longest = |each: &mut dyn Iterator<Item = Option<SignedDuration>>| each.flatten().max().unwrap_or_default();
-        let mut told: BTreeMap<(String, String), usize> = BTreeMap::new();
+        let mut commits: BTreeMap<(String, String), usize> = BTreeMap::new();
         for call in calls.iter().filter(|call| call.is_passed_on) {
             if let Some(member) = (reading.removes)(call) {
-                *told.entry((member, call.callee.uid.clone())).or_default() += 1;
+                *commits.entry((member, call.callee.uid.clone())).or_default() += 1;
             }
         }
-        let broken = broken_rules("broker", 0, revisions, calls, &reading).len();
+        let violations = broken_rules("broker", 0, revisions, calls, &reading).len();
         let unproven = removals
             .iter()
             .filter(|removal| removal.proof_to_patch.is_none())
@@ -117,12 +118,12 @@ impl Measured {
         Self {
             points: 0,
             aborts: 0,
-            unproven: unproven.max(broken),
+            unproven: unproven.max(violations),
             most_in_transit: most_in_transit("broker", 0, revisions, calls, &reading),
-            most_told: told.into_values().max().unwrap_or(0),
+            most_commits: commits.into_values().max().unwrap_or(0),
             most_repeats: 0,
-            went_on_after_a_gate: SignedDuration::ZERO,
-            oldest_word: longest(&mut removals.iter().map(|removal| removal.oldest_word)),
+            gate_reaction: SignedDuration::ZERO,
+            oldest_member_list: longest(&mut removals.iter().map(|removal| removal.oldest_member_list)),
             proof_to_patch: longest(&mut removals.iter().map(|removal| removal.proof_to_patch)),
             agreed_after: longest(&mut removals.iter().map(|removal| removal.agreed_after)),
             disagreed: removals.iter().filter(|removal| removal.agreed_after.is_none()).count(),
@@ -138,60 +139,60 @@ impl AddAssign for Measured {
         self.removals += other.removals;
         self.unproven += other.unproven;
         self.most_in_transit = self.most_in_transit.max(other.most_in_transit);
-        self.most_told = self.most_told.max(other.most_told);
+        self.most_commits = self.most_commits.max(other.most_commits);
         self.most_repeats = self.most_repeats.max(other.most_repeats);
-        self.went_on_after_a_gate = self.went_on_after_a_gate.max(other.went_on_after_a_gate);
-        self.oldest_word = self.oldest_word.max(other.oldest_word);
+        self.gate_reaction = self.gate_reaction.max(other.gate_reaction);
+        self.oldest_member_list = self.oldest_member_list.max(other.oldest_member_list);
         self.proof_to_patch = self.proof_to_patch.max(other.proof_to_patch);
         self.agreed_after = self.agreed_after.max(other.agreed_after);
         self.disagreed += other.disagreed;
     }
 }
 
-/// Keeps what a test has measured; with the last of them the table is printed.
-pub(super) fn tell(part: &'static str, measured: Measured) {
-    static TOLD: Mutex<BTreeMap<&str, Vec<Measured>>> = Mutex::new(BTreeMap::new());
+/// Stores the measurements of one test. Prints the table once all tests have reported.
+pub(super) fn record_part(part: &'static str, measured: Measured) {
+    static REPORTS: Mutex<BTreeMap<&str, Vec<Measured>>> = Mutex::new(BTreeMap::new());
     println!("{part}: {measured:?}");
-    let mut told = TOLD.lock().unwrap_or_else(PoisonError::into_inner);
-    told.entry(part).or_default().push(measured);
+    let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    reports.entry(part).or_default().push(measured);
     if PARTS
         .iter()
-        .all(|(part, tests)| told.get(part).is_some_and(|told| told.len() == *tests))
+        .all(|(part, tests)| reports.get(part).is_some_and(|reports| reports.len() == *tests))
     {
-        println!("{}", table(&told));
-        let broken = broken_promises(&told);
+        println!("{}", table(&reports));
+        let violations = violated_guarantees(&reports);
         assert!(
-            broken.is_empty() || std::env::var_os("MEMBERSHIP_NUMBERS").is_none(),
-            "{broken:?}"
+            violations.is_empty() || std::env::var_os("MEMBERSHIP_NUMBERS").is_none(),
+            "{violations:?}"
         );
     }
 }
 
-/// Times depend on the machine: only `make membership-numbers` asks for them.
-fn broken_promises(told: &BTreeMap<&str, Vec<Measured>>) -> Vec<&'static str> {
-    let (cycle, all) = (sum(&told["cycle"]), sum(told.values().flatten()));
+/// Returns the violated guarantees. Only `make membership-numbers` enforces them, because times depend on the machine.
+fn violated_guarantees(reports: &BTreeMap<&str, Vec<Measured>>) -> Vec<&'static str> {
+    let (cycle, all) = (sum(&reports["cycle"]), sum(reports.values().flatten()));
     let promises = [
         ("a removal without a proof", all.unproven == 0),
         ("two members in transit", all.most_in_transit <= 1),
-        ("a commit that was sent twice", all.most_told <= 1),
+        ("a commit that was sent twice", all.most_commits <= 1),
         ("an act that was repeated twice for a crash", all.most_repeats <= 1),
         (
-            "went on for more than a look after a gate had closed",
-            all.went_on_after_a_gate <= LOOK,
+            "the leave continued for more than one check after a gate closed",
+            all.gate_reaction <= CHECK_INTERVAL,
         ),
         (
             "more than 2 s from proof to patch",
             cycle.proof_to_patch <= SignedDuration::from_secs(2),
         ),
         (
-            "a survivor's word that was older than 2 s",
-            cycle.oldest_word <= SignedDuration::from_secs(2),
+            "a survivor's response that was older than 2 s",
+            cycle.oldest_member_list <= SignedDuration::from_secs(2),
         ),
         (
             "more than 30 s until members == pods",
             cycle.agreed_after <= SignedDuration::from_secs(30),
         ),
-        ("removals after which nobody agreed", cycle.disagreed == 0),
+        ("removals after which the survivors never agreed", cycle.disagreed == 0),
     ];
     promises
         .into_iter()
@@ -200,10 +201,10 @@ fn broken_promises(told: &BTreeMap<&str, Vec<Measured>>) -> Vec<&'static str> {
         .collect()
 }
 
-fn table(told: &BTreeMap<&str, Vec<Measured>>) -> String {
-    let of = |part: &str| sum(&told[part]);
-    let all = sum(told.values().flatten());
-    let (killed, paused, cycle) = (of("killed").points, of("paused").points, of("cycle"));
+fn table(reports: &BTreeMap<&str, Vec<Measured>>) -> String {
+    let total = |part: &str| sum(&reports[part]);
+    let all = sum(reports.values().flatten());
+    let (killed, paused, cycle) = (total("killed").points, total("paused").points, total("cycle"));
     let seconds = |duration: SignedDuration| format!("{:.2} s", duration.as_secs_f64());
     let rows = [
         ("promised", "measured".to_owned()),
@@ -223,21 +224,21 @@ fn table(told: &BTreeMap<&str, Vec<Measured>>) -> String {
         (
             "at most one repeated act for a crash, none that commits",
             format!(
-                "{} at most; what commits was sent {} time at most",
-                all.most_repeats, all.most_told
+                "{} at most; the commit was sent {} time at most",
+                all.most_repeats, all.most_commits
             ),
         ),
         (
-            "holds within one look after a gate has closed",
-            format!("{} at most", seconds(all.went_on_after_a_gate)),
+            "holds within one check after a gate has closed",
+            format!("{} at most", seconds(all.gate_reaction)),
         ),
         (
             "at most 2 s from proof to patch",
             format!("{} at most, undisturbed", seconds(cycle.proof_to_patch)),
         ),
         (
-            "every survivor's word is at most 2 s old at the patch",
-            format!("{} at most, crashes included", seconds(all.oldest_word)),
+            "survivors' responses are at most 2 s old at the patch",
+            format!("{} at most, crashes included", seconds(all.oldest_member_list)),
         ),
         (
             "members == pods within 30 s of the pod's end",

@@ -1,4 +1,4 @@
-//! The panels of the dashboard that are about members, while one is to leave.
+//! The membership panels of the dashboard, during a leave.
 
 use autoscaler_api::conditions::reason;
 
@@ -6,9 +6,9 @@ use super::member_cluster::MemberCluster;
 use crate::manifests::dashboard::{MEMBERS, all_show_something, queries};
 
 #[tokio::test]
-async fn every_panel_of_members_shows_something_while_one_is_to_leave() {
+async fn every_membership_panel_has_data_during_a_pending_leave() {
     let cluster = MemberCluster::new("panels", 3).await;
-    cluster.shut_the_gate().await;
+    cluster.close_gate().await;
     let env = &cluster.env;
     let operator = env.operator().await;
     env.prometheus.add_target("panels", operator.address, &[]).unwrap();

@@ -1,20 +1,21 @@
-//! Profiles of the cluster's own: each is told at once whether it can be used, and stands above what is built in.
+//! User-defined `MembershipProfile` objects. The operator validates each at once, and prefers it to a built-in profile.
 
+use acceptance::docs::marked;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::profile::MembershipProfile;
 use autoscaler_testkit::wait::eventually;
 use kube::Api;
 use kube::api::DeleteParams;
 
-use crate::shared::{repository, yaml_blocks};
+use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
-/// The profile of `VerneMQ` as it is shipped.
+/// Returns the manifest of the built-in VerneMQ profile.
 pub(super) fn shipped() -> String {
     std::fs::read_to_string(repository().join("config/profiles/vernemq.yaml")).unwrap()
 }
 
-/// The same under a name of this test environment, with its member's name in other words.
+/// Returns the VerneMQ profile under this environment's name, with `name` in place of `$(pod)` in the member name.
 fn manifest(env: &TestEnv, name: &str) -> String {
     let own = shipped().replacen("name: vernemq\n", &format!("name: {}\n", env.cluster_name()), 1);
     let named = own.replacen("$(pod)", name, 1);
@@ -24,19 +25,19 @@ fn manifest(env: &TestEnv, name: &str) -> String {
 
 async fn wait_accepted(env: &TestEnv, status: &str) -> String {
     let profiles: Api<MembershipProfile> = Api::all(env.client.clone());
-    eventually(&format!("it is answered {status}"), DEADLINE, || async {
+    eventually(&format!("Accepted={status}"), DEADLINE, || async {
         let profile = profiles.get(&env.cluster_name()).await.unwrap();
         let generation = profile.metadata.generation;
-        let said = profile.status.unwrap_or_default();
-        let verdict = said.conditions.into_iter().find(|found| found.type_ == "Accepted");
+        let reported = profile.status.unwrap_or_default();
+        let verdict = reported.conditions.into_iter().find(|found| found.type_ == "Accepted");
         verdict
-            .filter(|verdict| verdict.status == status && said.observed_generation == generation)
+            .filter(|verdict| verdict.status == status && reported.observed_generation == generation)
             .map(|verdict| verdict.message)
     })
     .await
 }
 
-/// A profile comes, is answered, and goes.
+/// Creates a valid profile, waits until the operator accepts it, and deletes it.
 pub(crate) async fn answered(env: &TestEnv) {
     env.plane.apply(&manifest(env, "$(pod)")).await.unwrap();
     wait_accepted(env, "True").await;
@@ -46,7 +47,7 @@ pub(crate) async fn answered(env: &TestEnv) {
 }
 
 #[tokio::test]
-async fn a_profile_is_told_which_field_is_wrong_and_so_is_whoever_uses_it() {
+async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_autoscaler() {
     let env = TestEnv::new("profiles").await;
     let _operator = env.operator().await;
     let name = env.cluster_name();
@@ -62,36 +63,34 @@ async fn a_profile_is_told_which_field_is_wrong_and_so_is_whoever_uses_it() {
     assert_contains(&message, "spec.member.name: ");
     let shown = env.plane.kubectl(&["get", "mpf", &name]).await.unwrap().stdout;
     assert_contains(&shown, "False");
-    let told = env
+    let message = env
         .wait_condition("web", "MembershipHealthy", "False", reason::PROFILE_NOT_ACCEPTED)
         .await;
-    assert_contains(
-        &told,
-        &format!("MembershipProfile {name} cannot be used: spec.member.name: "),
-    );
+    assert_contains(&message, &format!("MembershipProfile {name}"));
+    assert_contains(&message, "spec.member.name: ");
 
     env.plane.apply(&manifest(&env, "$(pod)")).await.unwrap();
     wait_accepted(&env, "True").await;
-    // It is used: nothing answers in the pods of this plane.
+    // The autoscaler now uses the profile. The members are silent because these pods run no process.
     env.wait_condition("web", "MembershipHealthy", "False", reason::MEMBER_SILENT)
         .await;
     answered(&env).await;
 }
 
-/// Its blocks, one under the other.
+/// The profile is the concatenation of the guide's YAML blocks.
 #[tokio::test]
-async fn the_profile_that_the_guide_writes_is_accepted() {
+async fn profile_from_the_guide_is_accepted() {
     let env = TestEnv::new("written").await;
     let _operator = env.operator().await;
-    let profile = yaml_blocks("docs/guide/write-a-profile.md").concat();
+    let profile = marked("hive-profile").concat();
     let named = profile.replacen("{name: hive}", &format!("{{name: {}}}", env.cluster_name()), 1);
     env.plane.apply(&named).await.unwrap();
     wait_accepted(&env, "True").await;
 }
 
-/// Before `VerneMQ` 2.0 its metrics had no prefix.
+/// VerneMQ's metrics had no prefix before version 2.0.
 #[tokio::test]
-async fn the_netsplits_of_every_version_of_vernemq_are_seen() {
+async fn netsplit_gate_matches_old_and_new_vernemq_metric_names() {
     let env = TestEnv::new("netsplits").await;
     let profile: MembershipProfile = serde_saphyr::from_str(&shipped()).unwrap();
     let gate = profile

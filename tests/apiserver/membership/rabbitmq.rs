@@ -1,6 +1,7 @@
-//! Real RabbitMQ as `examples/rabbitmq` has it, shrunk and grown by its profile, with sessions of MQTT and a quorum queue in it.
+//! Real RabbitMQ as in `examples/rabbitmq`, with MQTT sessions and a quorum queue, scaled down and up by its profile.
 //!
-//! It wants Debian's packages and some minutes, and so is run by `make test-rabbitmq` and left out of `make test-apiserver`.
+//! These tests need Debian's packages and take several minutes, so `make test-rabbitmq` runs them and `make
+//! test-apiserver` does not.
 
 mod contents;
 mod sidecar;
@@ -17,16 +18,16 @@ use autoscaler_testkit::wait::eventually;
 use jiff::SignedDuration;
 use serde_json::Value;
 
-use super::member_cluster::{MemberCluster, PATIENCE};
+use super::member_cluster::{MemberCluster, TIMEOUT};
 use contents::Contents;
 
 const COOKIE: &str = "of-a-test";
 const CREDENTIAL: &str = "Bearer of-a-test";
-/// Where the sidecar listens itself: what the test asks is no call of the operator, and is not recorded.
+/// The port of the sidecar itself, where requests are not recorded.
 const SIDECAR: u16 = 25_680;
 
 impl MemberCluster {
-    /// The same with real RabbitMQ.
+    /// Starts a real RabbitMQ cluster.
     async fn rabbitmq(name: &str, members: u32) -> Self {
         let found = tokio::task::spawn_blocking(Rabbitmq::locate).await.unwrap();
         let found = found.unwrap_or_else(|error| panic!("{error}"));
@@ -37,35 +38,35 @@ impl MemberCluster {
             };
             rabbitmq(options, files, &found, secrets).unwrap()
         };
-        let cluster = Box::pin(Self::raise(name, members, "Delete", set)).await;
-        cluster.give_rights().await;
+        let cluster = Box::pin(Self::start_with_set(name, members, "Delete", set)).await;
+        cluster.grant_permissions().await;
         cluster
     }
 
-    /// Waits until every node lists exactly the nodes that there are, and all of them run.
+    /// Waits until every node lists exactly the first `count` nodes, all of them running.
     async fn wait_nodes(&self, count: u32) {
         self.wait_pods(count).await;
         let client = reqwest::Client::new();
         let pods: BTreeSet<String> = (0..count).map(|ordinal| format!("broker-{ordinal}")).collect();
         for pod in &pods {
-            eventually(&format!("{pod} lists the pods"), PATIENCE, || async {
+            eventually(&format!("{pod} lists the pods"), TIMEOUT, || async {
                 let address = self
                     .kubelet
                     .address(&self.env.namespace, pod)
-                    .ok_or("it does not run")?;
-                let asked = client
+                    .ok_or("the pod is not running")?;
+                let request = client
                     .get(format!("http://{address}:{SIDECAR}/members"))
                     .header("authorization", CREDENTIAL);
-                let answer = asked.send().await.and_then(reqwest::Response::error_for_status);
-                let answer = answer.map_err(|error| error.to_string())?;
-                let said: Value = answer.json().await.map_err(|error| error.to_string())?;
+                let response = request.send().await.and_then(reqwest::Response::error_for_status);
+                let response = response.map_err(|error| error.to_string())?;
+                let body: Value = response.json().await.map_err(|error| error.to_string())?;
                 let names = |field: &str| -> BTreeSet<String> {
-                    let names = said[field].as_array().into_iter().flatten();
+                    let names = body[field].as_array().into_iter().flatten();
                     names.map(|name| pod_of(name.as_str().unwrap_or_default())).collect()
                 };
                 (names("members") == pods && names("running") == pods)
                     .then_some(())
-                    .ok_or(said.to_string())
+                    .ok_or(body.to_string())
             })
             .await;
         }
@@ -73,7 +74,7 @@ impl MemberCluster {
 }
 
 #[tokio::test]
-async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_session_and_message() {
+async fn real_rabbitmq_scales_down_and_up_without_losing_sessions_or_messages() {
     let cluster = MemberCluster::rabbitmq("rabbitmq", 5).await;
     cluster.wait_nodes(5).await;
     let contents = Contents::new(&cluster);
@@ -85,10 +86,10 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
         .unwrap();
     cluster.autoscale_by("rabbitmq", 300.0).await;
     cluster.wait_nodes(3).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
     cluster.env.set_load(500.0).await;
     cluster.wait_nodes(5).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
 
     contents.assert_all_there(5).await;
     let revisions = revisions.seen().unwrap();
@@ -97,11 +98,11 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
         serves: |_| false,
         lists: held,
         proof: SignedDuration::from_secs(5),
-        // It may be repeated, and is harmless.
+        // Repeating the request is harmless.
         times: usize::MAX,
     };
-    let broken = broken_rules("broker", 0, &revisions, &cluster.kubelet.log().calls(), &reading);
-    assert_eq!(broken, Vec::<String>::new());
+    let violations = broken_rules("broker", 0, &revisions, &cluster.kubelet.log().calls(), &reading);
+    assert_eq!(violations, Vec::<String>::new());
     assert!(
         revisions
             .windows(2)
@@ -113,7 +114,7 @@ async fn real_rabbitmq_becomes_three_nodes_and_five_again_and_keeps_every_sessio
 }
 
 #[tokio::test]
-async fn queues_become_unreadable_after_a_scale_down_by_hand() {
+async fn manual_scale_down_without_a_drain_makes_some_queues_unreadable() {
     let cluster = MemberCluster::rabbitmq("rabbitmq-plain", 5).await;
     cluster.wait_nodes(5).await;
     let contents = Contents::new(&cluster);
@@ -125,11 +126,11 @@ async fn queues_become_unreadable_after_a_scale_down_by_hand() {
     assert!((1..200).contains(&readable));
 }
 
-/// The member that an answer is about, as long as there is something on it.
+/// Parses a `/queues` call. Returns the queried node's pod if the node still has queues, and an empty set otherwise.
 fn held(call: &Call) -> Option<BTreeSet<String>> {
     let node = call.path.strip_prefix("/queues?node=")?;
-    let said: Value = serde_json::from_str(&call.said).ok()?;
-    let is_empty = said["quorum"] == 0 && said["classic"] == 0;
+    let body: Value = serde_json::from_str(&call.said).ok()?;
+    let is_empty = body["quorum"] == 0 && body["classic"] == 0;
     Some(if is_empty {
         BTreeSet::new()
     } else {
@@ -137,7 +138,7 @@ fn held(call: &Call) -> Option<BTreeSet<String>> {
     })
 }
 
-/// `rabbit@<pod>.<service>...`, also as it stands in a query.
+/// Returns the pod in a node name of the form `rabbit@<pod>.<service>...`, which may be URL-encoded.
 fn pod_of(node: &str) -> String {
     let node = node.replace("%40", "@");
     let host = node.split_once('@').map_or("", |(_, host)| host);

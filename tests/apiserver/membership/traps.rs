@@ -1,6 +1,6 @@
-//! The two traps of `write-a-profile.md` on real etcd, and a scale-down by hand for comparison.
+//! The two pitfalls described in `write-a-profile.md` on real etcd, and a manual scale-down for comparison.
 //!
-//! Tests run in the order of their names. These are apart from `etcd.rs`, because two cores cannot carry six etcd clusters at once.
+//! Tests run in name order. These are kept apart from `etcd.rs` because two cores cannot run six etcd clusters at once.
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::process::Signal;
@@ -8,16 +8,16 @@ use autoscaler_testkit::recorder::Side;
 use autoscaler_testkit::wait::eventually;
 use serde_json::json;
 
-use super::member_cluster::{MemberCluster, PATIENCE};
+use super::member_cluster::{MemberCluster, TIMEOUT};
 use crate::test_env::assert_contains;
 
-/// Every member has all data, so a new one cannot cure a full database, and a write is
-/// acknowledged only when a majority has it.
+/// Every etcd member holds all data, so adding a member does not help when the database is full. Removing etcd's leader
+/// loses no writes, because etcd acknowledges a write only when a majority has it.
 #[tokio::test]
-async fn real_etcd_gets_no_member_during_an_alarm_and_keeps_every_write_when_its_leader_leaves() {
+async fn real_etcd_gains_no_member_during_an_alarm_and_loses_no_writes_when_its_leader_leaves() {
     let cluster = MemberCluster::etcd("etcd-traps", 3, "Delete", None).await;
     let client = cluster.writer();
-    let ask = async |pod: &str, what: &str, body| eventually(what, PATIENCE, || client.ask(pod, what, &body)).await;
+    let ask = async |pod: &str, what: &str, body| eventually(what, TIMEOUT, || client.ask(pod, what, &body)).await;
     let id = async |pod: &str| ask(pod, "maintenance/status", json!({})).await["header"]["member_id"].clone();
     let first = id("broker-0").await;
     let alarm = |action: &str| json!({"action": action, "memberID": first, "alarm": "NOSPACE"});
@@ -36,9 +36,9 @@ async fn real_etcd_gets_no_member_during_an_alarm_and_keeps_every_write_when_its
         .log()
         .hold(Side::Before, |call| call.path.ends_with("/member/remove"));
     let lead = async {
-        removal.reached(PATIENCE).await.unwrap();
+        removal.reached(TIMEOUT).await.unwrap();
         let target = json!({"targetID": id("broker-4").await});
-        // Only the leader accepts it.
+        // Only the current etcd leader accepts the transfer, so try every member.
         for ordinal in 0..4 {
             let _ = client
                 .ask(&format!("broker-{ordinal}"), "maintenance/transfer-leadership", &target)
@@ -50,24 +50,24 @@ async fn real_etcd_gets_no_member_during_an_alarm_and_keeps_every_write_when_its
         );
         removal.release();
     };
-    tokio::join!(Box::pin(cluster.comes_and_goes()), lead);
+    tokio::join!(Box::pin(cluster.assert_scale_cycle()), lead);
 }
 
 /// The removed members still count for the quorum.
 #[tokio::test]
-async fn real_etcd_that_is_scaled_from_five_to_three_by_hand_stops_at_the_next_failure() {
+async fn real_etcd_scaled_down_manually_loses_quorum_at_the_next_failure() {
     let cluster = MemberCluster::etcd("etcd-plain", 5, "Delete", None).await;
     cluster.env.scale_by_hand("StatefulSet", "broker", 3).await;
     cluster.wait_pods(3).await;
     let (client, write) = (cluster.writer(), json!({"key": "0000", "value": "0000"}));
     let put = || client.ask("broker-0", "kv/put", &write);
-    eventually("a write succeeds", PATIENCE, put).await;
+    eventually("a write succeeds", TIMEOUT, put).await;
     cluster
         .kubelet
         .signal(&cluster.env.namespace, "broker-2", Signal::STOP)
         .unwrap();
-    eventually("a write fails", PATIENCE, || async { put().await.is_err() }).await;
-    // Longer than an election.
+    eventually("a write fails", TIMEOUT, || async { put().await.is_err() }).await;
+    // These attempts take longer than an election.
     for _ in 0..4 {
         assert!(put().await.is_err());
     }

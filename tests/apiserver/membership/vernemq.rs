@@ -7,11 +7,11 @@ use autoscaler_api::conditions::reason;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::vernemq::{clients, release::Release};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use rstest::rstest;
 
 use super::api_key::KEY;
-use super::member_cluster::{MemberCluster, PATIENCE};
+use super::member_cluster::{MemberCluster, TIMEOUT};
 
 /// Each broker has this many offline sessions, each with ten messages.
 const SESSIONS: u32 = 100;
@@ -24,7 +24,8 @@ struct Brokers {
 }
 
 impl Brokers {
-    /// Starts the brokers one after the other. A pod is Ready as soon as its port is open, which is before it has joined.
+    /// Starts the brokers one after the other. A pod is Ready as soon as its port is open, which is before it has
+    /// joined.
     async fn start(count: u32, auth_mode: &str) -> Self {
         let directory = std::env::var_os("VERNEMQ").expect("run make test-vernemq VERNEMQ=DIR");
         let release = Release::open(Path::new(&directory)).unwrap();
@@ -34,8 +35,8 @@ impl Brokers {
             options.flags.push(format!("--auth-mode={auth_mode}"));
             vernemq(&options, &release.program())
         };
-        let cluster = Box::pin(MemberCluster::raise("vernemq", count, "Delete", set)).await;
-        cluster.give_rights().await;
+        let cluster = Box::pin(MemberCluster::start_with_set("vernemq", count, "Delete", set)).await;
+        cluster.grant_permissions().await;
         let brokers = Self { cluster, release };
         brokers.wait_members(count).await;
         for ordinal in 0..count {
@@ -63,7 +64,7 @@ impl Brokers {
         self.cluster.wait_pods(count).await;
         for ordinal in 0..count {
             let api = (self.address(ordinal), PORT).into();
-            patiently(&format!("broker-{ordinal} lists {count} members"), PATIENCE, || async {
+            eventually_slowly(&format!("broker-{ordinal} lists {count} members"), TIMEOUT, || async {
                 let listed = Broker::new(api, api).listed().await?;
                 let is_whole = listed.len() == count as usize && listed.values().all(|runs| *runs);
                 is_whole.then_some(()).ok_or(format!("{listed:?}"))
@@ -83,21 +84,21 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
     let messages: Vec<_> = (0..10).map(|number| number.to_string()).collect();
     for session in 0..3 * SESSIONS {
         let (broker, client) = (brokers.address(session % 3), format!("client-{session}"));
-        let connection = patiently(&client, PATIENCE, || clients::subscribe(broker, &client)).await;
+        let connection = eventually_slowly(&client, TIMEOUT, || clients::subscribe(broker, &client)).await;
         connection.disconnect().await.unwrap();
         clients::publish(broker, &client, &messages).await.unwrap();
     }
 
     // After `kubectl scale`, the operator only makes the others forget the broker, so that they serve clients again.
     if !drains {
-        cluster.give_rights_to_the_cluster().await;
+        cluster.grant_cluster_permissions().await;
         env.scale_by_hand("StatefulSet", "broker", 2).await;
         cluster.wait_pods(2).await;
     }
     let _operator = env.operator().await;
     cluster.autoscale(200.0).await;
     brokers.wait_members(2).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
 
     let mut delivered = 0;
     for session in 0..3 * SESSIONS {
@@ -114,10 +115,10 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
 
 /// Only the first broker is given the key. The new one gets it from the cluster.
 #[tokio::test]
-async fn m22_a_broker_joins_a_cluster_that_has_an_api_key() {
+async fn m22_broker_joins_a_cluster_that_has_an_api_key() {
     let brokers = Brokers::start(1, "apikey").await;
     let cluster = &brokers.cluster;
-    let first = format!("VerneMQ@broker-0.broker.{}.svc.cluster.local", cluster.env.namespace);
+    let first = cluster.member_name(0);
     let (hosts, add) = (
         cluster.kubelet.directory().join("hosts"),
         format!("api-key add key={KEY} scope=mgmt"),

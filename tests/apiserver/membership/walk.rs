@@ -1,26 +1,25 @@
-//! The crash walk: the operator is killed at every effect of an operation on a real API server, and each time
-//! everything ends as if nothing had happened. The same with the leader paused at every effect, and another replica
-//! taking over.
+//! The crash walk kills or pauses the leader at every effect of an operation, on a real API server. Each run must end
+//! in the same state as an undisturbed one.
 //!
-//! The effects are those of a run that nobody disturbs, told by a recording proxy in front of the API server and of the
-//! members: what the operator stores, and what it does. Each has three sides: before it is sent, after it was carried
-//! out with the reply swallowed, and after the reply. What is after a reply is before the next effect, so one run
-//! stands for both; after the last reply the operator is at rest. An effect that is not reached fails the walk.
+//! An effect is a write to the API server or a request that changes a member. Recording proxies list the effects of an
+//! undisturbed run. The leader is interrupted on two sides of each: before the call is delivered, and after it was
+//! executed but before the response arrives. "After the response" equals "before the next effect", so it needs no run
+//! of its own. The walk fails if an effect is never reached.
 //!
-//! The proxy holds the call at that side. To kill is SIGKILL: another operator starts, and goes on. To pause is
-//! SIGSTOP: another replica takes over and looks twice, then what was held arrives, and the first one goes on
-//! (`cut.rs`). Where the machine is so busy that this comes later than the profile allows (`inFlightSeconds`), the run
-//! says nothing, and is made again with twice the time.
+//! The proxy holds the call at the chosen side. After SIGKILL, a new operator starts and continues. After SIGSTOP,
+//! another replica takes over and runs two membership checks; then the held call is delivered and the old leader
+//! resumes (`cut.rs`). If a busy machine delivers the call later than the profile's `inFlightSeconds`, the run is
+//! invalid and is repeated with twice the time.
 //!
-//! The rules of a leave are held against every revision of the set, joined with the calls, and the end is compared
-//! whole (`end.rs`). Of each cluster three members go, each with operators that are cut off somewhere else: of one
-//! operation two are killed, one of them up to the act that commits and one after it. `others.rs` walks through
-//! whatever else is done with members.
+//! The rules of a leave are checked against every revision of the StatefulSet and the recorded calls, and the whole
+//! final state is compared (`end.rs`). Three members leave each cluster, each with different interruption points. Two
+//! operators are killed per leave: one in its first half and one in its second. `other_operations.rs` covers joins,
+//! withdrawals, aborts and forgetting.
 
 pub(super) mod crash_case;
 mod cut;
 mod end;
-mod others;
+mod other_operations;
 pub(super) mod point;
 
 use std::panic::AssertUnwindSafe;
@@ -31,33 +30,33 @@ use futures::future::{join, join_all, join3};
 
 use super::numbers::{self, Measured};
 use crash_case::CrashCase;
-use cut::{Cut, Trouble};
+use cut::{Cut, WalkError};
 use end::End;
 use point::{EFFECTS, Point, first_effects, is_act};
 
 const MEMBERS: u32 = 5;
 const LEFT: u32 = 2;
 
-/// What a case came to: the end, and which rules were broken on the way.
+/// The result of one case: its final state and the rules that it violated.
 struct Walked {
     end: End,
-    broken: Vec<String>,
-    /// What was stored and done, in order.
-    story: Vec<String>,
+    violations: Vec<String>,
+    /// The effects in order, for failure messages.
+    trace: Vec<String>,
     measured: Measured,
 }
 
 #[tokio::test]
-async fn an_operator_killed_at_any_effect_ends_where_it_would_have_ended() {
+async fn killing_the_operator_at_any_step_of_a_leave_does_not_change_the_result() {
     let operations = point::operations(&point::walked());
     let ((expected, mut measured), walked) = join(undisturbed("walk"), walk(Cut::Killed, &operations)).await;
     measured += compare(walked, &expected);
     measured.points = operations.iter().map(Vec::len).sum();
-    numbers::tell("killed", measured);
+    numbers::record_part("killed", measured);
 }
 
 #[tokio::test]
-async fn m15_a_leader_paused_at_any_effect_ends_where_it_would_have_ended() {
+async fn m15_freezing_the_leader_at_any_step_of_a_leave_does_not_change_the_result() {
     let walked = point::walked().into_iter();
     let points = walked.flat_map(Point::both).map(|point| vec![point]);
     let (acts, writes): (Vec<_>, Vec<_>) = points.partition(|points| is_act(points[0].effect));
@@ -66,27 +65,28 @@ async fn m15_a_leader_paused_at_any_effect_ends_where_it_would_have_ended() {
     measured += compare(after_acts, &expected);
     measured += compare(after_writes, &expected);
     measured.points = acts.len() + writes.len();
-    numbers::tell("paused", measured);
+    numbers::record_part("paused", measured);
 }
 
-/// No member is started again here but one that has left: on however busy a machine it serves nobody before its pod is removed.
-fn is_patient(options: &mut SetOptions<'_>) {
+/// Delays readiness after a restart, so that a departed member never serves clients before its pod is removed, even on
+/// a busy machine. No other member restarts in these tests.
+fn delay_readiness(options: &mut SetOptions<'_>) {
     options.ready_after = 600;
 }
 
-/// A run without any trouble but that the operator is killed when it is at rest.
+/// Runs the leaves without interruption, and returns the reference state. Kills the operator only in the steady state.
 async fn undisturbed(name: &str) -> (End, Measured) {
-    let case = CrashCase::of(name, MEMBERS, Cut::Killed.in_flight(), is_patient).await;
+    let case = CrashCase::with_options(name, MEMBERS, Cut::Killed.in_flight(), delay_readiness).await;
     let operator = case.operator("undisturbed").await;
     case.autoscale().await;
     for to in (LEFT..MEMBERS).rev() {
-        case.shrink(to).await;
-        case.rests_with(to).await;
+        case.recommend(to).await;
+        case.wait_steady_with(to).await;
     }
     let expected = case.end(LEFT).await;
     assert_eq!(expected.messages, case.published, "{expected:#?}");
     assert_eq!(expected.residue, Vec::<String>::new());
-    assert_eq!(case.broken(), Vec::<String>::new());
+    assert_eq!(case.violations(), Vec::<String>::new());
     let effects = first_effects(&case.calls());
     assert_eq!(
         effects, EFFECTS,
@@ -95,15 +95,19 @@ async fn undisturbed(name: &str) -> (End, Measured) {
     operator.process.kill();
     let next = case.operator_that_leads("next").await;
     next.wait_evaluations(3).await;
-    assert_eq!(first_effects(&case.calls()), EFFECTS, "something was done at rest");
+    assert_eq!(
+        first_effects(&case.calls()),
+        EFFECTS,
+        "the operator acted in the steady state"
+    );
     assert_eq!(case.end(LEFT).await, expected);
     (expected, case.measured())
 }
 
-/// How a walk from some points ended; none if it panicked.
+/// The interruption points of a case and its result, which is `None` if the case panicked.
 type Outcome<'a> = (&'a [Vec<Point>], Option<Result<Walked, String>>);
 
-/// Walks all of them.
+/// Runs all cases concurrently.
 async fn walk(cut: Cut, operations: &[Vec<Point>]) -> Vec<Outcome<'_>> {
     let cases = operations.chunks(cut.operations_of_a_case()).enumerate();
     let walks = cases.map(|(number, points)| async move {
@@ -116,61 +120,61 @@ async fn walk(cut: Cut, operations: &[Vec<Point>]) -> Vec<Outcome<'_>> {
     join_all(walks).await
 }
 
-/// Walks, on a machine that is too busy for it once more with a profile that allows more time. None if it panicked.
-async fn in_time(cut: Cut, walk: impl AsyncFn(u32) -> Result<Walked, Trouble>) -> Option<Result<Walked, String>> {
+/// Runs a case, and repeats it with twice the in-flight time while the machine is too slow. Returns `None` on a panic.
+async fn in_time(cut: Cut, walk: impl AsyncFn(u32) -> Result<Walked, WalkError>) -> Option<Result<Walked, String>> {
     let mut in_flight = cut.in_flight();
     loop {
-        // The others walk on.
+        // Catch panics, so that the other cases continue.
         match AssertUnwindSafe(walk(in_flight)).catch_unwind().await {
-            Ok(Err(Trouble::TooLate)) => in_flight *= 2,
-            Ok(Err(Trouble::Failed(why))) => return Some(Err(why)),
+            Ok(Err(WalkError::TooLate)) => in_flight *= 2,
+            Ok(Err(WalkError::Failed(why))) => return Some(Err(why)),
             Ok(Ok(walked)) => return Some(Ok(walked)),
             Err(_) => return None,
         }
     }
 }
 
-/// What was measured, if all ended as expected.
+/// Asserts that every case reached the expected state without violations, and returns the summed measurements.
 fn compare(outcomes: Vec<Outcome<'_>>, expected: &End) -> Measured {
     let (mut measured, mut wrong) = (Measured::default(), Vec::new());
     for (points, outcome) in outcomes {
         match outcome {
-            Some(Ok(walked)) if walked.end == *expected && walked.broken.is_empty() => measured += walked.measured,
+            Some(Ok(walked)) if walked.end == *expected && walked.violations.is_empty() => measured += walked.measured,
             Some(Ok(walked)) => wrong.push(format!(
                 "{points:?}: {:#?} {:#?} {:#?}",
-                walked.broken, walked.end, walked.story
+                walked.violations, walked.end, walked.trace
             )),
             Some(Err(why)) => wrong.push(format!("{points:?}: {why}")),
-            None => wrong.push(format!("{points:?}: gave up, as told above")),
+            None => wrong.push(format!("{points:?}: panicked, see above")),
         }
     }
-    let told = wrong.join("\n");
+    let report = wrong.join("\n");
     assert!(
         wrong.is_empty(),
-        "{} cases: {told}\nexpected {expected:#?}",
+        "{} cases: {report}\nexpected {expected:#?}",
         wrong.len()
     );
     measured
 }
 
-/// One member goes for each operation, and the leader is cut off at each of its points.
-async fn walked(name: String, cut: Cut, operations: &[Vec<Point>], in_flight: u32) -> Result<Walked, Trouble> {
-    let case = CrashCase::of(&name, MEMBERS, in_flight, is_patient).await;
+/// Removes one member per entry of `operations`, and interrupts the leader at each point of the entry.
+async fn walked(name: String, cut: Cut, operations: &[Vec<Point>], in_flight: u32) -> Result<Walked, WalkError> {
+    let case = CrashCase::with_options(&name, MEMBERS, in_flight, delay_readiness).await;
     let mut leader = case.operator("leader").await;
     case.autoscale().await;
     for (number, to) in (LEFT..MEMBERS).rev().enumerate() {
         let points = operations.get(number).map_or(&[][..], Vec::as_slice);
         let held = case.hold_all(points);
-        case.shrink(to).await;
-        // Those before it are paused at most, and go on.
-        let mut leaders = cut.off_at_all(&case, leader, held, &number.to_string()).await?;
-        leader = leaders.pop().expect("one leads");
-        case.rests_with(to).await;
+        case.recommend(to).await;
+        // The earlier leaders were killed or have resumed as followers. Keep only the current one.
+        let mut leaders = cut.interrupt_at_all(&case, leader, held, &number.to_string()).await?;
+        leader = leaders.pop().expect("there is a leader");
+        case.wait_steady_with(to).await;
     }
     Ok(Walked {
         end: case.end(LEFT).await,
-        broken: case.broken(),
-        story: case.story(),
+        violations: case.violations(),
+        trace: case.trace(),
         measured: case.measured(),
     })
 }

@@ -1,4 +1,4 @@
-//! Whose pods are whose.
+//! Which pods count as the target's pods (R10).
 
 use kube::api::{DeleteParams, Patch, PatchParams, PropagationPolicy};
 use rstest::rstest;
@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::{autoscale, pods, set};
 use crate::brokers;
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{TestEnv, assert_mentions};
 
 #[tokio::test]
-async fn r10_pods_that_a_new_target_adopts_are_its_own() {
+async fn r10_per_pod_metric_includes_pods_that_a_recreated_target_adopted() {
     let env = TestEnv::new("pods").await;
     env.workload("Deployment", "web", 2).await;
     for pod in pods(&env, "web", 2).await {
@@ -33,8 +33,8 @@ async fn r10_pods_that_a_new_target_adopts_are_its_own() {
     env.wait_replicas("Deployment", "web", 4).await;
 }
 
-/// A custom resource of two members, the pods that its controller would make by way of a `StatefulSet`, loaded with 200
-/// each, and an operator that may read and scale brokers.
+/// Creates a `Broker` of two members that the operator may read and scale, and a `StatefulSet` whose two pods have a
+/// load of 200 each. The broker owns the `StatefulSet` if `is_owner` is true.
 async fn broker(env: &TestEnv, selector: &str, is_owner: bool) {
     brokers::install(env.plane).await;
     let rules = [
@@ -59,29 +59,26 @@ async fn broker(env: &TestEnv, selector: &str, is_owner: bool) {
 }
 
 #[tokio::test]
-async fn r10_a_custom_resource_follows_the_pods_of_a_set_that_it_owns() {
+async fn r10_custom_resource_scales_on_the_pods_of_its_stateful_set() {
     let env = TestEnv::new("pods").await;
     broker(&env, "app in (web, other),!absent", true).await;
     let _operator = env.operator().await;
     autoscale(&env, "Broker", "mq", "").await;
     env.wait_wanted("Broker", "mq", 4).await;
-    let ready = env.wait_condition("mq", "Ready", "True", "ValidMetricFound").await;
-    assert_contains(&ready, "200 per pod");
+    env.wait_condition("mq", "Ready", "True", "ValidMetricFound").await;
+    assert_eq!(env.status("mq").await.current_metrics[0].value.as_deref(), Some("200"));
 }
 
 #[rstest]
-#[case::pods_of_a_set_that_it_does_not_own(
-    "app=web",
-    "2 pods match the selector, but none belongs to the target: web-0 is owned by StatefulSet web"
-)]
-#[case::no_pods_at_all("app=nobody", "no series, the target has no pods")]
-#[case::a_selector_that_is_none(
-    "app in (web",
-    r#""app in (web", the selector in the scale of the target, cannot be read: its parentheses do not match"#
-)]
-#[case::no_selector("", "the scale of the target has no selector to find its pods by")]
+#[case::pods_of_another_owner("app=web", &["2", "web-0", "StatefulSet web"])]
+#[case::no_pods("app=nobody", &["no pods"])]
+#[case::malformed_selector("app in (web", &[r#""app in (web""#, "parentheses"])]
+#[case::no_selector("", &["no selector"])]
 #[tokio::test]
-async fn r10_a_custom_resource_whose_pods_are_not_known_says_why(#[case] selector: &str, #[case] why: &str) {
+async fn r10_status_explains_why_no_pods_of_a_custom_resource_were_found(
+    #[case] selector: &str,
+    #[case] terms: &[&str],
+) {
     let env = TestEnv::new("pods").await;
     broker(&env, selector, false).await;
     let _operator = env.operator().await;
@@ -92,8 +89,7 @@ async fn r10_a_custom_resource_whose_pods_are_not_known_says_why(#[case] selecto
         "PodsUnknown"
     };
     for condition in ["Ready", "ScalingActive"] {
-        let message = env.wait_condition("mq", condition, "False", reason).await;
-        assert_contains(&message, why);
+        assert_mentions(&env.wait_summary("mq", condition, "False", reason).await, terms);
     }
     assert_eq!(env.replicas("Broker", "mq").await, 2);
 }

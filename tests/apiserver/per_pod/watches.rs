@@ -1,4 +1,4 @@
-//! How long pods are watched, and by how many (R24), as the API server's own audit log has it.
+//! When the operator watches pods, and with how many watches (R24), according to the API server's audit log.
 
 use autoscaler_testkit::audit::Mark;
 use autoscaler_testkit::wait::eventually;
@@ -10,40 +10,48 @@ use super::{LOAD, autoscale, set};
 use crate::test_env::{DEADLINE, TestEnv};
 use crate::writers::rival;
 
-/// The verbs of what our operators have asked about pods since then.
-async fn asked(env: &TestEnv, mark: Mark) -> Vec<String> {
-    let requests = env.all_requests_since(mark).await;
-    let asked = requests.into_iter().filter(|request| request.resource == "pods");
-    asked.map(|request| request.verb).collect()
+/// Returns the verbs of the operator's requests for pods since `mark`.
+async fn pod_verbs(env: &TestEnv, mark: Mark) -> Vec<String> {
+    let mut requests = env.all_requests_since(mark).await;
+    requests.retain(|request| request.resource == "pods");
+    requests.into_iter().map(|request| request.verb).collect()
 }
 
-/// Waits until an autoscaler knows its pods.
+/// Waits until the autoscaler has evaluated the per-pod metric of its current spec. The reading is `Failed` as long as
+/// the pods are unknown.
 async fn knows_pods(env: &TestEnv, name: &str) {
-    env.wait_status(name, "on how many pods the number rests", |status| {
-        let summary = status.summary.as_deref()?;
-        (summary.contains("per pod") || summary.contains("pods measured")).then_some(())
+    let generation = env
+        .api(autoscaler_api::KIND)
+        .get(name)
+        .await
+        .unwrap()
+        .metadata
+        .generation;
+    env.wait_status(name, "the per-pod metric is evaluated", |status| {
+        let metric = status.current_metrics.first()?;
+        (status.observed_generation == generation && metric.reading != "Failed").then_some(())
     })
     .await;
 }
 
-/// How many watches of pods there are of those that have begun since then.
-async fn present(env: &TestEnv, mark: Mark) -> usize {
+/// Returns how many of the pod watches that were opened since `mark` are still open.
+async fn open_watches(env: &TestEnv, mark: Mark) -> usize {
     let ended = env.watches_ended_since(mark);
     let ended = ended.iter().filter(|request| request.resource == "pods").count();
-    let begun = asked(env, mark).await;
+    let begun = pod_verbs(env, mark).await;
     begun.iter().filter(|verb| *verb == "watch").count() - ended
 }
 
-async fn wait_present(env: &TestEnv, mark: Mark, count: usize) {
+async fn wait_open_watches(env: &TestEnv, mark: Mark, count: usize) {
     eventually(&format!("{count} watches of pods"), DEADLINE, || async {
-        let present = present(env, mark).await;
-        (present == count).then_some(()).ok_or(present)
+        let open = open_watches(env, mark).await;
+        (open == count).then_some(()).ok_or(open)
     })
     .await;
 }
 
 #[tokio::test]
-async fn r24_pods_are_watched_from_the_first_metric_that_is_about_each_of_them() {
+async fn r24_pods_are_not_watched_without_a_per_pod_metric() {
     let env = TestEnv::new("pods").await;
     env.set_load(200.0).await;
     env.workload("StatefulSet", "web", 2).await;
@@ -52,7 +60,7 @@ async fn r24_pods_are_watched_from_the_first_metric_that_is_about_each_of_them()
     let _operator = env.operator().await;
     env.autoscale("web", "StatefulSet", "web", "").await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    assert_eq!(asked(&env, mark).await, Vec::<String>::new());
+    assert_eq!(pod_verbs(&env, mark).await, Vec::<String>::new());
 
     let per_pod = json!({"spec": {"metrics": [{
         "name": "load",
@@ -61,11 +69,11 @@ async fn r24_pods_are_watched_from_the_first_metric_that_is_about_each_of_them()
     }]}});
     env.edit("web", per_pod).await;
     knows_pods(&env, "web").await;
-    let asked = asked(&env, mark).await;
-    assert!(asked.contains(&"list".to_owned()), "{asked:?}");
+    let verbs = pod_verbs(&env, mark).await;
+    assert!(verbs.contains(&"list".to_owned()), "{verbs:?}");
 }
 
-/// What ends the need of an autoscaler for its pods.
+/// A reason why an autoscaler no longer needs to watch pods.
 #[derive(Debug)]
 enum End {
     Edit,
@@ -80,7 +88,7 @@ enum End {
 #[case(End::Conflict)]
 #[case(End::Deletion)]
 #[tokio::test]
-async fn r24_pods_are_watched_until_the_last_that_needs_them_does_no_longer(#[case] end: End) {
+async fn r24_pod_watch_ends_when_no_autoscaler_needs_it(#[case] end: End) {
     let env = TestEnv::new("pods").await;
     for name in ["other", "web"] {
         env.workload("Deployment", name, 1).await;
@@ -96,7 +104,7 @@ async fn r24_pods_are_watched_until_the_last_that_needs_them_does_no_longer(#[ca
         .await
         .unwrap();
     operator.wait_evaluations(3).await;
-    wait_present(&env, mark, 1).await;
+    wait_open_watches(&env, mark, 1).await;
 
     match end {
         End::Edit => {
@@ -111,11 +119,11 @@ async fn r24_pods_are_watched_until_the_last_that_needs_them_does_no_longer(#[ca
         End::Conflict => env.create(&rival(&env, "HorizontalPodAutoscaler")).await,
         End::Deletion => drop(env.autoscalers().delete("web", &DeleteParams::default()).await.unwrap()),
     }
-    wait_present(&env, mark, 0).await;
+    wait_open_watches(&env, mark, 0).await;
 }
 
 #[tokio::test]
-async fn r24_the_autoscalers_of_a_namespace_share_one_watch_of_its_pods() {
+async fn r24_autoscalers_in_one_namespace_share_one_pod_watch() {
     const MANY: u32 = 10;
     let env = TestEnv::new("pods").await;
     let names: Vec<String> = (0..MANY).map(|number| format!("web-{number}")).collect();
@@ -138,15 +146,15 @@ async fn r24_the_autoscalers_of_a_namespace_share_one_watch_of_its_pods() {
         env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
     }
     operator.wait_evaluations(2 * MANY).await;
-    let rest = env.mark();
+    let settled = env.mark();
     operator.wait_evaluations(3 * MANY).await;
-    let at_rest = env.requests_since(rest).await;
-    // The API server may end a watch early (its cache is behind the list, say), and then it is begun again.
-    let others: Vec<_> = at_rest.into_iter().filter(|request| request.verb != "watch").collect();
+    let steady = env.requests_since(settled).await;
+    // Ignore watches, because the API server may end one early, for example if its cache is behind the list.
+    let others: Vec<_> = steady.into_iter().filter(|request| request.verb != "watch").collect();
     assert_eq!(others, []);
-    wait_present(&env, mark, 1).await;
-    let asked = asked(&env, mark).await;
-    let times = |verb: &str| asked.iter().filter(|asked| *asked == verb).count();
+    wait_open_watches(&env, mark, 1).await;
+    let verbs = pod_verbs(&env, mark).await;
+    let times = |verb: &str| verbs.iter().filter(|seen| *seen == verb).count();
     let (lists, watches) = (times("list"), times("watch"));
     assert!((1..=names.len()).contains(&lists), "{lists} lists");
     assert!(watches <= lists + 2, "{watches} watches after {lists} lists");

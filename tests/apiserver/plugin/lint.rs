@@ -1,4 +1,4 @@
-//! `kubectl mas lint` on a cluster and a real Prometheus.
+//! Tests `kubectl mas lint` against a cluster and a real Prometheus.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::shared::repository;
 use crate::test_env::TestEnv;
 
 #[tokio::test]
-async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
+async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
     let past = |options: PrometheusOptions, pod| {
         let series = format!("hits_total{{pod=\"{pod}\"}}");
         options.with_history(series, Duration::from_hours(1), Duration::from_secs(30), |age| {
@@ -58,7 +58,7 @@ async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
 
     let (code, output, errors) =
         viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
-    // Before it there is a warning, if another test has installed the kind of KEDA.
+    // A warning precedes this line if another test has installed KEDA's CRD.
     assert!(
         code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6\n"),
         "{errors}{output}"
@@ -69,7 +69,7 @@ async fn who_may_view_is_told_what_prometheus_answers_and_who_else_writes() {
 }
 
 #[tokio::test]
-async fn r1_r2_late_samples_are_a_warning_and_stale_ones_a_finding() {
+async fn r1_r2_lint_warns_about_late_samples_and_fails_on_stale_ones() {
     let late = (Duration::from_hours(1), Duration::from_mins(2));
     let options = PrometheusOptions::default().with_history_until("jobs", late, Duration::from_secs(15), |_| 5.0);
     let env = TestEnv::with_prometheus("lint-late", options).await;
@@ -82,13 +82,15 @@ async fn r1_r2_late_samples_are_a_warning_and_stale_ones_a_finding() {
     let found: Vec<_> = findings.iter().map(|it| json!([it["name"], it["rule"]])).collect();
     assert_eq!(found, [json!(["stale", "StaleSamples"])], "{errors}");
     assert!(
-        errors.contains("late, metric load: the samples of jobs arrive late"),
+        errors
+            .lines()
+            .any(|line| line.contains("late, metric load: ") && line.contains("jobs")),
         "{errors}"
     );
 }
 
 #[tokio::test]
-async fn the_examples_have_no_mistake() {
+async fn examples_pass_lint() {
     for example in std::fs::read_dir(repository().join("examples")).unwrap() {
         let file = example.unwrap().path().join("autoscaler.yaml");
         if file.exists() {

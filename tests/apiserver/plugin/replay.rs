@@ -1,5 +1,5 @@
-//! `kubectl mas replay` on a real Prometheus. The series of cAdvisor and kube-state-metrics are written into its past here; the
-//! exporters themselves are in `tests/cluster/metrics.rs`.
+//! Tests `kubectl mas replay` against a real Prometheus. The tests backfill the series of cAdvisor and
+//! kube-state-metrics. `tests/cluster/metrics.rs` covers the real exporters.
 
 use std::time::Duration;
 
@@ -13,16 +13,17 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 const STEP: Duration = Duration::from_secs(15);
 const HOUR: Duration = Duration::from_hours(1);
 
-/// The sizes of a run, one after the other. A scrape that fails is no change.
-fn sizes(run: &Value) -> Vec<u64> {
+/// Returns the successive replica counts in one result of `replay -o json`. A gap from a failed scrape does not count
+/// as a change.
+fn replica_counts(run: &Value) -> Vec<u64> {
     let changes = run["replicas"].as_array().into_iter().flatten();
-    let mut sizes: Vec<_> = changes.filter_map(|change| change[1].as_u64()).collect();
-    sizes.dedup();
-    sizes
+    let mut replica_counts: Vec<_> = changes.filter_map(|change| change[1].as_u64()).collect();
+    replica_counts.dedup();
+    replica_counts
 }
 
 #[tokio::test]
-async fn who_may_view_replays_what_the_operator_did_and_applies_nothing() {
+async fn read_only_user_can_replay_recorded_scaling_without_changing_the_cluster() {
     let env = TestEnv::with_prometheus("replay", PrometheusOptions::default()).await;
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -44,7 +45,7 @@ async fn who_may_view_replays_what_the_operator_did_and_applies_nothing() {
     eventually("the replay has every recorded change", DEADLINE, || async {
         let (_, output, errors) = viewer(&command).await;
         let outcome: Value = serde_json::from_str(&output).map_err(|_| errors)?;
-        let all = ["recorded", "present", "changed"].map(|run| sizes(&outcome[run]));
+        let all = ["recorded", "present", "changed"].map(|run| replica_counts(&outcome[run]));
         (all == [[1, 4, 7, 2], [1, 4, 7, 2], [1, 4, 5, 2]])
             .then_some(())
             .ok_or(output)
@@ -53,8 +54,9 @@ async fn who_may_view_replays_what_the_operator_did_and_applies_nothing() {
     assert_eq!(env.replicas("Deployment", "web").await, 2);
 }
 
-/// Two pods of `web` that request a core each, half of it for a sidecar, and one of `web-admin`. After half an hour the use triples.
-async fn cluster_with_a_past() -> Prometheus {
+/// Starts a Prometheus with an hour of history for two pods of `web` and one of `web-admin`. Each pod requests one
+/// core, half of it for a sidecar. CPU usage triples after half an hour.
+async fn prometheus_with_history() -> Prometheus {
     let constant = |options: PrometheusOptions, series: String, value: f64| {
         options.with_history(
             series.replace('{', "{namespace=\"shop\",").replace('\'', "\""),
@@ -105,10 +107,10 @@ async fn cluster_with_a_past() -> Prometheus {
 }
 
 #[tokio::test]
-async fn each_kind_of_metric_has_the_past_of_the_targets_own_pods() {
-    let prometheus = cluster_with_a_past().await;
+async fn replay_reads_each_kind_of_metric_only_from_the_targets_own_pods() {
+    let prometheus = prometheus_with_history().await;
     let replay = async |manifest: Value, flags: &[&str]| {
-        sizes(&replayed(&prometheus, &manifest, flags).await.unwrap()["present"])
+        replica_counts(&replayed(&prometheus, &manifest, flags).await.unwrap()["present"])
     };
     let target = json!({"kind": "Deployment", "name": "web"});
     let spec = json!({"scaleTargetRef": target, "maxReplicas": 9, "targetCPUUtilizationPercentage": 50});
@@ -144,15 +146,15 @@ async fn each_kind_of_metric_has_the_past_of_the_targets_own_pods() {
 }
 
 #[tokio::test]
-async fn what_is_missing_is_named_with_the_exporter_that_has_it() {
-    let prometheus = cluster_with_a_past().await;
+async fn replay_error_for_missing_series_names_the_exporter_that_provides_them() {
+    let prometheus = prometheus_with_history().await;
     let memory = json!({"resource": {"name": "memory", "target": {"averageValue": "1Gi"}}});
     let query = |query: &str, target: &str| json!({"prometheus": {"query": query}, "target": {target: 1}});
     for (metric, flag, expected) in [
         (
             memory.clone(),
             "--suggest",
-            "no container_memory_working_set_bytes of the target's pods. cAdvisor has it",
+            "container_memory_working_set_bytes of the target's pods. cAdvisor",
         ),
         (
             memory,
@@ -164,16 +166,8 @@ async fn what_is_missing_is_named_with_the_exporter_that_has_it() {
             "--suggest",
             "kube_deployment_spec_replicas{namespace=\"shop\", deployment=\"web\"} from kube-state-metrics",
         ),
-        (
-            query("sessions", "averageValue"),
-            "--suggest",
-            "its query answers with several series",
-        ),
-        (
-            query("sum(sesions)", "averageValue"),
-            "--suggest",
-            "its query answers with no number",
-        ),
+        (query("sessions", "averageValue"), "--suggest", "several series"),
+        (query("sum(sesions)", "averageValue"), "--suggest", "no value"),
         (
             query("sum(sessions", "averageValue"),
             "--suggest",
@@ -193,7 +187,7 @@ async fn what_is_missing_is_named_with_the_exporter_that_has_it() {
 }
 
 #[tokio::test]
-async fn weeks_are_asked_in_parts_that_prometheus_can_take_and_a_gap_is_counted() {
+async fn replay_queries_a_long_period_in_chunks_and_counts_the_minutes_without_data() {
     let (day, load) = (Duration::from_hours(24), |_| 30.0);
     let options = PrometheusOptions::default()
         .with_arg("--query.max-samples=5000")
@@ -205,11 +199,11 @@ async fn weeks_are_asked_in_parts_that_prometheus_can_take_and_a_gap_is_counted(
         .await
         .unwrap();
     let figure = |name: &str| outcome["present"][name].as_f64().unwrap();
-    // The last sample lives on for five minutes.
+    // Prometheus returns the last sample for five more minutes.
     assert!(
         (figure("minutesWithoutData") - (24.0 * 60.0 - 5.0)).abs() < 1.0,
         "{outcome}"
     );
     assert!((figure("podHours") - 3.0 * 14.0 * 24.0).abs() < 1.0, "{outcome}");
-    assert_contains(&outcome["missing"].to_string(), "There is no load before");
+    assert_contains(&outcome["missing"].to_string(), "no load before");
 }

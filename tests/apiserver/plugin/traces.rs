@@ -1,6 +1,7 @@
-//! `replay --suggest` on loads that nobody made up, against the defaults of the HPA: the table of `docs/guide/replay.md`.
+//! Compares `replay --suggest` with the HPA's defaults on real traces. Produces the table in `docs/guide/replay.md`.
 //!
-//! Points are joined by straight lines, and a pod carries a tenth of the peak. The long traces take minutes: `make replay-numbers`.
+//! The load between two points of a trace is interpolated linearly, and one pod handles a tenth of the peak load. The
+//! full traces take minutes; run them with `make replay-numbers`.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -15,7 +16,7 @@ use crate::test_env::TestEnv;
 
 const TRACES: [&str; 3] = ["elb_requests.csv", "taxi_passengers.csv", "worldcup98_requests.csv.gz"];
 
-/// Seconds since the first point, and the load.
+/// Reads a trace as pairs of seconds since the first point and load. Returns `None` if the file is missing or empty.
 fn points(name: &str) -> Option<Vec<(f64, f64)>> {
     let file = repository().join("../shared/traces").join(name);
     let read = Command::new("gzip").arg("-dcf").arg(file).output().unwrap();
@@ -32,7 +33,7 @@ fn points(name: &str) -> Option<Vec<(f64, f64)>> {
     )
 }
 
-fn between(points: &[(f64, f64)], time: f64) -> f64 {
+fn interpolate(points: &[(f64, f64)], time: f64) -> f64 {
     let next = points
         .partition_point(|point| point.0 < time)
         .clamp(1, points.len() - 1);
@@ -41,22 +42,21 @@ fn between(points: &[(f64, f64)], time: f64) -> f64 {
 }
 
 #[tokio::test]
-async fn suggestions_cost_less_with_no_more_short_minutes_in_the_third_that_was_not_seen() {
+#[ignore = "needs ../shared"]
+async fn shared_inputs_suggestions_hold_on_the_held_out_third_of_each_trace() {
     let is_whole = std::env::var_os("ALL_TRACES").is_some();
     if !is_whole {
         println!(
-            "NOT TRIED: all but the first three days of {}; ALL_TRACES=1 tries all",
+            "replaying only the first three days of {}; set ALL_TRACES=1 for all traces",
             TRACES[0]
         );
     }
     let env = TestEnv::new("traces").await;
     for name in &TRACES[..if is_whole { 3 } else { 1 }] {
-        let Some(mut points) = points(name) else {
-            return println!("NOT TRIED: there is no ../shared/traces/{name}");
-        };
+        let mut points = points(name).unwrap_or_else(|| panic!("cannot read ../shared/traces/{name}"));
         points.retain(|(time, _)| is_whole || *time <= 3.0 * 86_400.0);
         let length = Duration::from_secs_f64(points[points.len() - 1].0);
-        let load = |age: Duration| between(&points, age.as_secs_f64());
+        let load = |age: Duration| interpolate(&points, age.as_secs_f64());
         let options = PrometheusOptions::default().with_arg("--storage.tsdb.retention.time=1y");
         let prometheus = Prometheus::start(options.with_history("load", length, Duration::from_secs(15), load))
             .await
@@ -92,7 +92,7 @@ async fn suggestions_cost_less_with_no_more_short_minutes_in_the_third_that_was_
     }
 }
 
-#[expect(clippy::print_stdout, reason = "the table is what one wants")]
+#[expect(clippy::print_stdout, reason = "the printed table is the result of this test")]
 fn show(title: &str, run: &Value) {
     let [hours, short, flaps] = ["podHours", "shortMinutes", "flaps"].map(|name| run[name].as_f64().unwrap());
     println!(

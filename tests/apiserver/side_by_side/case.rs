@@ -1,4 +1,4 @@
-//! What is drawn for one pair of twins: a specification that both sides can be given, and the world it acts in.
+//! One randomly generated case: a spec for both the HPA and the operator, its metric series, and its pods' behavior.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use autoscaler_api::MetricAutoscalerSpec;
 use autoscaler_core::{Policy, Seconds};
 use serde_json::{Value, json};
 
-use crate::side_by_side::pods::{self, Habits, PodLoad, PodState};
+use crate::side_by_side::pods::{self, PodBehavior, PodLoad, PodState};
 use crate::side_by_side::random::Random;
 use crate::side_by_side::series::{self, Flaws, Sample, Shape};
 
-/// `--horizontal-pod-autoscaler-downscale-stabilization` of the experiment: the window where `behavior` names none.
+/// The value of `--horizontal-pod-autoscaler-downscale-stabilization`, which is the window if `behavior` sets none.
 pub(crate) const DOWNSCALE_STABILIZATION: u32 = 10;
 
-/// Thousandths of the target's amount in one thousandth of load: each target is 100.
+/// The target of every metric. Loads are expressed in thousandths of it.
 const UNIT: i64 = 100;
 
-/// How the metrics of a case are compared.
+/// The target type of a case's metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Value,
@@ -25,7 +25,7 @@ pub(crate) enum Kind {
     Pods,
 }
 
-/// In which of the HPA's words a metric of one number is asked for.
+/// The HPA metric type of a single-value metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Source {
     External,
@@ -33,7 +33,7 @@ pub(crate) enum Source {
     Object,
 }
 
-/// One pair of twins.
+/// The inputs that the HPA and the core both get.
 #[derive(Debug, Clone)]
 pub(crate) struct Case {
     pub(crate) name: String,
@@ -41,25 +41,25 @@ pub(crate) struct Case {
     pub(crate) source: Source,
     pub(crate) min: u32,
     pub(crate) max: u32,
-    /// The count when the autoscaler begins.
+    /// The initial replica count.
     pub(crate) start: u32,
-    /// As it is written in either resource; none means none.
+    /// The `behavior` field of both resources, if set.
     pub(crate) behavior: Option<Value>,
     /// The series of each metric.
     pub(crate) metrics: Vec<Vec<Sample>>,
-    /// What each pod is worth at each sample of the only metric; empty unless each is measured.
+    /// The load of each pod at each sample of the only metric. Empty unless the kind is `Pods`.
     pub(crate) loads: Vec<Vec<PodLoad>>,
-    pub(crate) habits: Habits,
-    /// How long after a change of size the status and the pods follow.
+    pub(crate) pod_behavior: PodBehavior,
+    /// The delay until the status and the pods follow a change of `spec.replicas`.
     pub(crate) lag: Duration,
-    /// How often somebody changes the size by hand, if ever.
-    pub(crate) meddling: Option<Duration>,
-    /// What decides when and how somebody meddles.
+    /// The interval between manual replica changes, if there are any.
+    pub(crate) manual_scaling: Option<Duration>,
+    /// The generator for the time and amount of manual changes.
     pub(crate) random: Random,
 }
 
 impl Case {
-    /// Draws case number `index` of an experiment.
+    /// Generates case number `index`.
     pub(crate) fn draw(random: &mut Random, index: usize) -> Self {
         let kind = if index.is_multiple_of(5) {
             Kind::Pods
@@ -71,7 +71,7 @@ impl Case {
         let max = match kind {
             Kind::Value => random.between(5, 12),
             Kind::Pods => random.between(4, 10),
-            // Round numbers, for percentages of those are what floats miss.
+            // Use round numbers, because floating-point percentages of them expose rounding errors.
             Kind::AverageValue => 10 * random.between(1, 15),
         };
         let min = random.pick(&[1, 1, 2, 3]);
@@ -84,7 +84,7 @@ impl Case {
         } else {
             150
         };
-        let meddling = random.percent(8).then(|| random.between(4, 12));
+        let manual_scaling = random.percent(8).then(|| random.between(4, 12));
         let (max, metrics) = (narrow(max), metrics(random, kind, max, tolerances));
         let loads = match kind {
             Kind::Value | Kind::AverageValue => Vec::new(),
@@ -100,29 +100,29 @@ impl Case {
             behavior,
             metrics,
             loads,
-            habits: Habits::draw(random),
+            pod_behavior: PodBehavior::draw(random),
             lag: Duration::from_millis(u64::from(narrow(lag))),
-            meddling: meddling.map(|seconds| Duration::from_secs(u64::from(narrow(seconds)))),
+            manual_scaling: manual_scaling.map(|seconds| Duration::from_secs(u64::from(narrow(seconds)))),
             random: random.fork(),
         }
     }
 
-    /// The name of one of its metrics.
+    /// Returns the name of the metric with this index.
     pub(crate) fn metric(&self, index: usize) -> String {
         format!("{}-metric-{index}", self.name)
     }
 
-    /// What the served API answers to a load, in thousandths.
+    /// Converts a load to the value that the metrics API serves, in thousandths.
     pub(crate) const fn quantity(load: i64) -> i64 {
         load * UNIT
     }
 
-    /// What each pod is worth at the n-th reading of the metric; the last one stays.
+    /// Returns the load of each pod at the n-th reading. The last sample repeats forever.
     pub(crate) fn loads(&self, reading: usize) -> &[PodLoad] {
         self.loads.get(reading).or(self.loads.last()).map_or(&[], Vec::as_slice)
     }
 
-    /// What a pod is when the autoscaler begins.
+    /// Returns the initial state of the pod with this index.
     pub(crate) const fn first_state(&self, index: u32) -> PodState {
         if index < self.start {
             PodState::Running
@@ -138,7 +138,7 @@ impl Case {
         }
     }
 
-    /// The `HorizontalPodAutoscaler`, from `spec` down.
+    /// Returns the spec of the `HorizontalPodAutoscaler`.
     pub(crate) fn hpa(&self, workload: &Value) -> Value {
         let metric = |index| {
             let mut target = self.target();
@@ -165,7 +165,7 @@ impl Case {
         spec
     }
 
-    /// The `MetricAutoscaler` of the twin, from `spec` down.
+    /// Returns the spec of the equivalent `MetricAutoscaler`.
     pub(crate) fn autoscaler(&self, target: &Value) -> Value {
         let metric = |index| {
             let query = self.metric(index).replace('-', "_");
@@ -185,11 +185,11 @@ impl Case {
         spec
     }
 
-    /// What our core is given for that `MetricAutoscaler`.
+    /// Returns the core's policy for the equivalent `MetricAutoscaler`.
     pub(crate) fn policy(&self) -> Policy {
         let spec = self.autoscaler(&json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": self.name}));
-        let spec: MetricAutoscalerSpec = serde_json::from_value(spec).expect("the specification is one of ours");
-        let mut policy = autoscaler_api::convert::policy(&spec, |_| Seconds::new(60)).expect("it is valid");
+        let spec: MetricAutoscalerSpec = serde_json::from_value(spec).expect("the spec matches the CRD");
+        let mut policy = autoscaler_api::convert::policy(&spec, |_| Seconds::new(60)).expect("the spec is valid");
         if self.behavior.is_none() {
             policy.scale_down.window = Seconds::new(DOWNSCALE_STABILIZATION);
         }
@@ -206,7 +206,7 @@ const SHAPES: [Shape; 6] = [
     Shape::Threshold,
 ];
 
-/// In thousandths.
+/// The tolerances to choose from, in thousandths.
 const TOLERANCES: [i64; 7] = [100, 100, 100, 0, 0, 50, 300];
 
 const SELECT: [&str; 8] = ["Max", "Max", "Max", "Max", "Min", "Min", "Min", "Disabled"];
@@ -218,8 +218,8 @@ fn metrics(random: &mut Random, kind: Kind, max: i64, tolerances: (i64, i64)) ->
         negative: if random.percent(4) { 4 } else { 0 },
     };
     let (loads, count) = match kind {
-        // A ratio; with a mean near one, else every size ends at a bound. The HPA counts ready pods once for each metric:
-        // with two of them it may see two counts in one look.
+        // The load is a ratio whose mean is near 1, because otherwise every case would end at a bound. Use only one
+        // metric, because the HPA counts Ready pods per metric and could see two different counts in one evaluation.
         Kind::Value | Kind::Pods => ((350, 1800), 1),
         Kind::AverageValue => ((0, max * 1150), random.pick(&[1, 1, 1, 2])),
     };
@@ -232,7 +232,7 @@ fn metrics(random: &mut Random, kind: Kind, max: i64, tolerances: (i64, i64)) ->
 
 const FREE: (bool, bool) = (false, false);
 
-/// Most cases follow their metrics freely; the others are held by windows, by policies, or by both.
+/// Generates a `behavior`. Most cases are unrestricted, and the rest have windows, rate policies, or both.
 fn behavior(random: &mut Random, (down, up): (i64, i64)) -> Value {
     let (windows, policies) = random.pick(&[FREE, FREE, FREE, FREE, (true, false), (false, true), (true, true)]);
     json!({

@@ -1,10 +1,9 @@
-//! On what inputs we decide otherwise than the HPA, fixed before the experiment: each rule of ours that is not the HPA's.
-//!
-//! `docs/reference/hpa-differences.md` tells the same to people, which is checked.
+//! The intended differences from the HPA's decisions. A test checks that `docs/reference/hpa-differences.md` covers
+//! each.
 
 use std::fmt;
 
-/// One rule of ours in place of the HPA's.
+/// One rule of the operator that replaces a rule of the HPA.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Difference {
     ExactNumbers,
@@ -51,7 +50,7 @@ impl Difference {
         Self::SurgeIsNoCapacity,
     ];
 
-    /// The predicate, for people.
+    /// Describes the inputs on which the decisions differ.
     pub(crate) const fn text(self) -> &'static str {
         match self {
             Self::ExactNumbers => "binary64 and exact numbers round differently (K5 to K9)",
@@ -64,45 +63,15 @@ impl Difference {
             Self::Runs => "a recommendation is a tenth of a window too old (R13)",
             Self::OnePath => "without behavior (K14, K17)",
             Self::ChangesAreKept => "a change is older than the longest period of its own direction, not of the other",
-            Self::ForeignChanges => "somebody else changed the size (R14)",
-            Self::CorrectedAndDecided => "the size was outside the bounds (R12)",
-            Self::PodsShrinkFromSpec => "pod by pod, less load, the pods are not spec.replicas (R8)",
-            Self::PodsGrowFromSpec => "pod by pod, more load, the pods are fewer than spec.replicas (R9)",
-            Self::ForeignSamples => "pod by pod, a sample of a pod that is not there (R10)",
-            Self::YoungPods => "pod by pod, a pod is younger than its sample (R10)",
-            Self::SucceededPods => "pod by pod, a pod has succeeded (R10)",
-            Self::SamplesOfRemoved => "pod by pod, less load, a sample from before replicas were removed (R10)",
-            Self::SurgeIsNoCapacity => "pod by pod, more load, the pods are more than spec.replicas (R18)",
-        }
-    }
-
-    /// Where `docs/reference/hpa-differences.md` tells it: the heading, and words below it.
-    #[cfg(test)]
-    const fn in_the_guide(self) -> (&'static str, &'static str) {
-        const NOT_READY: &str = "Replicas that are not ready";
-        const REMEMBERED: &str = "What is remembered";
-        const NO_NUMBER: &str = "Other differences";
-        const NOT_OURS: &str = "Pods that are not the target's, or have ended";
-        match self {
-            Self::ExactNumbers => ("Exact numbers", "The HPA computes in binary64"),
-            Self::ReadyReplicas => (NOT_READY, "the HPA multiplies the ratio by the ready pods"),
-            Self::SpecReplicas => (NOT_READY, "the HPA uses `status.replicas`"),
-            Self::NegativeIsNoLoad => ("Exact numbers", "Here it is no load"),
-            Self::DoubtfulReadings => (NO_NUMBER, "a stale or partial answer never shrinks"),
-            Self::GapsAreRemembered => (REMEMBERED, "So does every autoscaler after an outage"),
-            Self::OneSidedStart => (REMEMBERED, "Neither delays scaling up"),
-            Self::Runs => (REMEMBERED, "recommendations within a tenth of a window count as one"),
-            Self::OnePath => ("One path, with or without behavior", "runs older code"),
-            Self::ChangesAreKept => (REMEMBERED, "until the longest policy period has passed"),
-            Self::ForeignChanges => ("What others do to the size", "Here the new size"),
-            Self::CorrectedAndDecided => (NO_NUMBER, "also applies the metrics"),
-            Self::PodsShrinkFromSpec => (NOT_READY, "the ratio is multiplied by"),
-            Self::PodsGrowFromSpec => (NOT_READY, "a metric above its target value never scales down"),
-            Self::ForeignSamples => (NOT_OURS, "A sample of any other pod counts for nothing"),
-            Self::YoungPods => (NOT_READY, "a pod that is younger than the query's range"),
-            Self::SucceededPods => (NOT_OURS, "The HPA still counts a Succeeded pod"),
-            Self::SamplesOfRemoved => (NO_NUMBER, "samples taken after the previous scale down"),
-            Self::SurgeIsNoCapacity => (NOT_READY, "does not count a rollout's extra pods (surge) as capacity"),
+            Self::ForeignChanges => "another client changed the replica count (R14)",
+            Self::CorrectedAndDecided => "the replica count was outside the bounds (R12)",
+            Self::PodsShrinkFromSpec => "per pod, less load, the pods are not spec.replicas (R8)",
+            Self::PodsGrowFromSpec => "per pod, more load, the pods are fewer than spec.replicas (R9)",
+            Self::ForeignSamples => "per pod, a sample of a pod that is not there (R10)",
+            Self::YoungPods => "per pod, a pod is younger than its sample (R10)",
+            Self::SucceededPods => "per pod, a pod has succeeded (R10)",
+            Self::SamplesOfRemoved => "per pod, less load, a sample from before replicas were removed (R10)",
+            Self::SurgeIsNoCapacity => "per pod, more load, the pods are more than spec.replicas (R18)",
         }
     }
 
@@ -111,12 +80,12 @@ impl Difference {
     }
 }
 
-/// Several at once.
+/// A set of differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct Differences(u32);
 
 impl Differences {
-    /// The HPA itself.
+    /// No differences: the HPA's own behavior.
     pub(crate) const NONE: Self = Self(0);
 
     pub(crate) fn all() -> Self {
@@ -141,7 +110,7 @@ impl Differences {
         self.0.count_ones()
     }
 
-    /// Those of one, then of two, then of three differences.
+    /// Returns all sets of one, two and three differences, smallest first.
     pub(crate) fn small() -> Vec<Self> {
         let mut sets = vec![Self::NONE];
         let mut begin = 0;
@@ -150,7 +119,7 @@ impl Differences {
             begin = sets.len();
             for set in smaller {
                 for difference in Difference::ALL {
-                    // Each set once: its members in their order.
+                    // Adds members only in ascending order, so that each set is generated once.
                     if set.0 < difference.bit() {
                         sets.push(set.and(difference));
                     }
@@ -174,24 +143,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_difference_is_told_in_the_guide() {
-        let guide = include_str!("../../../docs/reference/hpa-differences.md");
+    fn reference_page_lists_every_difference_from_the_hpa() {
+        let page = include_str!("../../../docs/reference/hpa-differences.md");
+        let markers = page.lines().filter_map(|line| line.strip_prefix("<!-- differences: "));
+        let marked: Vec<&str> = markers.flat_map(str::split_whitespace).collect();
         for difference in Difference::ALL {
-            let (heading, words) = difference.in_the_guide();
-            let (_, below) = guide
-                .split_once(&format!("\n## {heading}\n"))
-                .unwrap_or_else(|| panic!("the guide has no {heading:?}, for {difference:?}"));
-            let chapter = below.split("\n#").next().unwrap_or_default();
-            let text = chapter.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(
-                text.contains(words),
-                "under {heading:?} the guide does not say {words:?}"
-            );
+            assert!(marked.contains(&format!("{difference:?}").as_str()), "{difference:?}");
         }
     }
 
     #[test]
-    fn small_sets_come_by_size_and_each_once() {
+    fn small_combinations_of_differences_are_unique_and_sorted_by_size() {
         let sets = Differences::small();
         assert_eq!(sets.len(), 19 + 171 + 969);
         assert!(

@@ -1,13 +1,13 @@
-//! The control plane of the experiment, and on it one target with one `HorizontalPodAutoscaler` for each case.
+//! The control plane of the experiment, with one target and one `HorizontalPodAutoscaler` per case.
 //!
-//! Targets are custom resources: their scale is real, and nobody but the experiment says how many replicas there are.
+//! The targets are custom resources, so they have a real scale subresource and only the test writes their status.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use autoscaler_testkit::metrics_api::{Answer, Asked, Measured, MetricsApi};
+use autoscaler_testkit::metrics_api::{Answer, Measured, MetricRequest, MetricsApi};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::wait::eventually;
 use futures::stream::{self, StreamExt};
@@ -23,12 +23,12 @@ use crate::side_by_side::case::{Case, DOWNSCALE_STABILIZATION, Kind};
 use crate::side_by_side::pods::PodLoad;
 use crate::side_by_side::series::Sample;
 
-/// How long anything may take before the experiment gives up: generous, since the machine may be busy.
+/// The timeout of every wait. It is generous because the machine may be busy.
 pub(crate) const DEADLINE: Duration = Duration::from_mins(2);
 
 const GROUP: &str = "side-by-side.example.com";
 
-/// Only what the HPA reads of a scale, with the answer.
+/// An audit policy that logs only the HPA's reads of a scale subresource, with the response.
 const AUDIT_POLICY: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"], "rules": [
 {"level": "RequestResponse", "verbs": ["get"], "users": ["system:serviceaccount:kube-system:horizontal-pod-autoscaler"],
 "resources": [{"group": "side-by-side.example.com", "resources": ["workloads/scale"]}]}, {"level": "None"}]}"#;
@@ -51,10 +51,10 @@ spec:
       scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas, labelSelectorPath: .status.selector}
 ";
 
-/// So many requests of ours at once.
+/// The number of cases that are created concurrently.
 const CONCURRENCY: usize = 16;
 
-/// The plane with the cases on it.
+/// The control plane and the metrics API that serve the cases.
 pub(crate) struct HpaCluster {
     pub(crate) plane: ControlPlane,
     pub(crate) namespace: String,
@@ -62,8 +62,9 @@ pub(crate) struct HpaCluster {
 }
 
 impl HpaCluster {
-    /// Starts a plane whose HPA controller looks every second and tells what it decides.
-    pub(crate) async fn set(cases: &[Case]) -> Self {
+    /// Starts a control plane whose HPA controller reconciles every second and logs its decisions, and creates the
+    /// cases.
+    pub(crate) async fn start(cases: &[Case]) -> Self {
         let plane = ControlPlane::start(options()).await.unwrap();
         plane.apply(WORKLOADS).await.unwrap();
         let namespace = plane.namespace("twins").await.unwrap();
@@ -79,8 +80,8 @@ impl HpaCluster {
         cluster
     }
 
-    /// How often the HPA has looked so far, without those looks at which it did not read its first metric.
-    pub(crate) fn looks(&self) -> usize {
+    /// Counts the HPA's evaluations so far, except those that did not read the first metric.
+    pub(crate) fn evaluations(&self) -> usize {
         self.metrics.count(|served| served.asked.metric.ends_with("-metric-0"))
     }
 
@@ -89,7 +90,7 @@ impl HpaCluster {
         eventually("a default service account", DEADLINE, || accounts.get("default")).await;
     }
 
-    /// An API in the namespace of the experiment, with a client of the caller's own.
+    /// Returns an API for the experiment's namespace, with a new client.
     pub(crate) fn api<K>(&self) -> Api<K>
     where
         K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope>,
@@ -98,13 +99,13 @@ impl HpaCluster {
         Api::namespaced(self.plane.client_as_admin(), &self.namespace)
     }
 
-    /// The targets.
+    /// Returns the API of the targets.
     pub(crate) fn workloads(&self) -> Api<DynamicObject> {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, "v1", "Workload"));
         Api::namespaced_with(self.plane.client_as_admin(), &self.namespace, &resource)
     }
 
-    /// Everything of one case; the autoscaler last, for it begins at once.
+    /// Creates the objects of one case. The HPA comes last, because it starts to act at once.
     async fn build(&self, case: &Case) {
         let workloads = self.workloads();
         let workload = json!({
@@ -153,28 +154,28 @@ fn options() -> PlaneOptions {
             "--horizontal-pod-autoscaler-downscale-stabilization={DOWNSCALE_STABILIZATION}s"
         ))
         .with_controller_manager_arg("--concurrent-horizontal-pod-autoscaler-syncs=20")
-        // It deletes terminating pods without a node once more, by name only (`gcUnscheduledTerminating` of
-        // `pkg/controller/podgc`), and so now and then the next pod of that name.
+        // The pod garbage collector deletes unscheduled terminating pods again, by name only
+        // (`gcUnscheduledTerminating` in `pkg/controller/podgc`), so it sometimes deletes the next pod of that name.
         .with_controller_manager_arg("--controllers=*,-pod-garbage-collector-controller")
-        // What it proposes and decides is logged at level 4, with the instant; see `record`.
+        // The HPA logs its proposals and decisions with timestamps at level 4. `record` reads them.
         .with_controller_manager_arg("--v=4")
         .with_controller_manager_arg("--logging-format=json")
 }
 
-/// The n-th question about a metric is answered by the n-th sample of its series.
-fn source(cases: &[Case]) -> impl Fn(&Asked) -> Answer + Send + Sync + 'static {
+/// Returns a handler that serves the n-th sample of a series for the n-th request for its metric.
+fn source(cases: &[Case]) -> impl Fn(&MetricRequest) -> Answer + Send + Sync + 'static {
     let series = cases.iter().flat_map(|case| {
         let metrics = 0..case.metrics.len();
         metrics.map(|index| (case.metric(index), (case.clone(), index)))
     });
     let series: BTreeMap<String, (Case, usize)> = series.collect();
-    let asked = Mutex::new(BTreeMap::<String, usize>::new());
-    move |question| {
-        let Some((case, index)) = series.get(&question.metric) else {
+    let counts = Mutex::new(BTreeMap::<String, usize>::new());
+    move |request| {
+        let Some((case, index)) = series.get(&request.metric) else {
             return Answer::Failure(StatusCode::NOT_FOUND);
         };
-        let mut asked = asked.lock().unwrap_or_else(PoisonError::into_inner);
-        let count = asked.entry(question.metric.clone()).or_default();
+        let mut counts = counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let count = counts.entry(request.metric.clone()).or_default();
         let samples = &case.metrics[*index];
         let sample = samples[(*count).min(samples.len() - 1)];
         let loads = case.loads(*count);
@@ -206,7 +207,8 @@ fn quantity(load: i64) -> String {
     format!("{}m", Case::quantity(load))
 }
 
-/// A pod that nobody runs: what it is the experiment says. Where each matters, it can be seen terminating.
+/// Creates a pod that never runs, so the test controls its status. In a `Pods` case, a finalizer keeps it visible while
+/// it terminates.
 pub(crate) async fn create_pod(pods: &Api<Pod>, case: &Case, name: &str) {
     let finalizers = match case.kind {
         Kind::Pods => json!([format!("{GROUP}/held")]),
@@ -239,5 +241,5 @@ where
 }
 
 fn parse<K: DeserializeOwned>(object: Value) -> K {
-    serde_json::from_value(object).expect("the object is written here")
+    serde_json::from_value(object).expect("the test's JSON is valid")
 }

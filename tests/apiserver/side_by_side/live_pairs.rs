@@ -1,8 +1,6 @@
-//! What a user sees: our operator with a real Prometheus beside the HPA controller, on two Deployments with the same
-//! specification and the same load.
+//! Runs the operator with a real Prometheus next to the HPA controller, on two Deployments with the same spec and load.
 //!
-//! While a load changes the two are apart by as much as a scrape and a look, so what is compared is where each has come to
-//! once nothing moves any more.
+//! While the load changes, the two can be a scrape and an evaluation apart. So only their steady states are compared.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,15 +23,16 @@ use crate::test_env::TestEnv;
 const MAX: i64 = 12;
 const PHASES: usize = 6;
 
-/// Sizes have settled when each side has looked so often since the last change of any: longer than any window or period.
-const LOOKS: usize = 8;
+/// The number of evaluations without a change after which the replicas count as settled. It exceeds every window and
+/// period.
+const SETTLED_EVALUATIONS: usize = 8;
 
-/// How long a phase may take: generous, since the machine may be busy.
+/// The timeout of a phase. It is generous because the machine may be busy.
 const PHASE: Duration = Duration::from_mins(3);
 
 const POLL: Duration = Duration::from_millis(250);
 
-/// One specification for two Deployments.
+/// One spec that is applied to two Deployments.
 struct Pair {
     name: &'static str,
     value: bool,
@@ -90,7 +89,7 @@ impl Pair {
         format!("twin_{}", self.name)
     }
 
-    /// The Deployment of one side, `hpa` or `ours`.
+    /// Returns the name of the Deployment of one side, `hpa` or `ours`.
     fn deployment(&self, side: &str) -> String {
         format!("{}-{side}", self.name)
     }
@@ -99,7 +98,7 @@ impl Pair {
         format!("sum({}{{namespace=\"{}\"}})", self.series(), env.namespace)
     }
 
-    /// The load of a phase; a ratio is near the target more often than a total is.
+    /// Picks the load of a phase. Loads for a `value` target stay near the target.
     fn load(&self, random: &mut Random) -> i64 {
         if self.value {
             random.pick(&[40, 60, 95, 105, 150, 220])
@@ -140,7 +139,7 @@ impl Pair {
         })
     }
 
-    /// In percent.
+    /// Returns the tolerance of one direction, in percent.
     fn tolerance(&self, direction: &str) -> i64 {
         let behavior = self.behavior();
         let hundredths = behavior[direction]["tolerance"]
@@ -159,7 +158,7 @@ fn target(name: &str) -> Value {
     json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": name})
 }
 
-/// A plane whose pods become ready and whose HPA controller looks every second.
+/// Returns a control plane whose pods become Ready and whose HPA controller reconciles every second.
 async fn plane() -> &'static ControlPlane {
     static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
     let start = || async {
@@ -173,7 +172,7 @@ async fn plane() -> &'static ControlPlane {
     PLANE.get_or_init(start).await
 }
 
-/// Both sides under way.
+/// The running Deployments of all pairs, and the metrics API that the HPA reads.
 struct LivePairs {
     env: TestEnv,
     metrics: MetricsApi,
@@ -202,7 +201,7 @@ impl LivePairs {
         live
     }
 
-    /// Sizes by Deployment, once all of their pods are ready.
+    /// Returns the replica count of each Deployment, or `None` unless all pods are Ready.
     async fn sizes(&self) -> Option<BTreeMap<String, i32>> {
         let deployments = self.deployments.list(&ListParams::default()).await.unwrap();
         let sizes = deployments.items.into_iter().map(|deployment| {
@@ -213,29 +212,32 @@ impl LivePairs {
         sizes.collect()
     }
 
-    /// How often each side has looked at each load.
-    fn looks(&self) -> Vec<usize> {
+    /// Counts the evaluations of each side of each pair.
+    fn evaluations(&self) -> Vec<usize> {
         let queries = self.env.proxy.queries();
-        let looks = PAIRS.iter().flat_map(|pair| {
+        let evaluations = PAIRS.iter().flat_map(|pair| {
             let (series, query) = (pair.series(), pair.query(&self.env));
             let hpa = self.metrics.count(|served| served.asked.metric == series);
-            let ours = queries.iter().filter(|asked| **asked == query).count();
+            let ours = queries.iter().filter(|sent| **sent == query).count();
             [hpa, ours]
         });
-        looks.collect()
+        evaluations.collect()
     }
 
-    /// The sizes once nothing moves any more.
+    /// Waits for the steady state, and returns the replica counts.
     async fn settled(&self) -> BTreeMap<String, i32> {
         let deadline = Instant::now() + PHASE;
-        let (mut last, mut since) = (None, self.looks());
+        let (mut last, mut since) = (None, self.evaluations());
         loop {
-            assert!(Instant::now() < deadline, "sizes never settled: {last:?}");
+            assert!(Instant::now() < deadline, "the replicas never settled: {last:?}");
             let sizes = self.sizes().await;
-            let looks = self.looks();
+            let evaluations = self.evaluations();
             if sizes.is_none() || sizes != last {
-                (last, since) = (sizes, looks);
-            } else if looks.iter().zip(&since).all(|(now, then)| now - then >= LOOKS)
+                (last, since) = (sizes, evaluations);
+            } else if evaluations
+                .iter()
+                .zip(&since)
+                .all(|(now, then)| now - then >= SETTLED_EVALUATIONS)
                 && let Some(sizes) = sizes
             {
                 return sizes;
@@ -245,7 +247,7 @@ impl LivePairs {
     }
 }
 
-/// Where a pair has come to at the end of a phase.
+/// The replica counts of one pair at the end of a phase.
 pub(crate) struct End {
     pair: &'static Pair,
     phase: usize,
@@ -255,18 +257,18 @@ pub(crate) struct End {
 }
 
 impl End {
-    /// The HPA reckons by `status.replicas` (R7). Where that lags on a busy machine, it may go past a size that is close enough
-    /// to the load, and then both rest.
+    /// Returns whether the two sides disagree. The HPA computes with `status.replicas` (R7). If that lags on a busy
+    /// machine, the HPA can settle at another count that also fits the load, which is not a disagreement.
     pub(crate) fn is_apart(&self) -> bool {
-        self.hpa != self.ours && !(self.rests_at(self.hpa) && self.rests_at(self.ours))
+        self.hpa != self.ours && !(self.is_steady_at(self.hpa) && self.is_steady_at(self.ours))
     }
 
-    /// Whether the load asks for so many replicas, or is within the pair's tolerances of what they are for.
-    fn rests_at(&self, replicas: i32) -> bool {
+    /// Returns whether the load recommends exactly `replicas`, or is within the pair's tolerances at that count.
+    fn is_steady_at(&self, replicas: i32) -> bool {
         let (pair, replicas) = (self.pair, i64::from(replicas));
         let (least, most) = (100 - pair.tolerance("scaleDown"), 100 + pair.tolerance("scaleUp"));
-        let is_asked_for = replicas == ((self.load + 99) / 100).clamp(1, MAX);
-        !pair.value && (is_asked_for || (least * replicas..=most * replicas).contains(&self.load))
+        let is_recommended = replicas == ((self.load + 99) / 100).clamp(1, MAX);
+        !pair.value && (is_recommended || (least * replicas..=most * replicas).contains(&self.load))
     }
 }
 
@@ -302,7 +304,7 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
         for (pair, load) in PAIRS.iter().zip(loads) {
             let load = f64::from(i32::try_from(load).expect("a small load"));
             live.env.exporter.set(&pair.series(), load);
-            // Looks at the old load would pass for rest.
+            // Wait for the scrape, because evaluations of the old load would look like a steady state.
             let scraped = format!("{} == {load}", pair.query(&live.env));
             live.env.prometheus.wait_for(&scraped, |_| true).await;
         }

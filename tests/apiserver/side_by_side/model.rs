@@ -1,9 +1,9 @@
-//! The HPA on a page, with each of our differences as a switch.
+//! A compact model of the HPA, with a switch for each rule in which the operator differs.
 //!
-//! With all switches off it must do what the real controller did, look for look: that is the test of this file. It then
-//! says what the HPA would have done with one rule of ours, which is how a difference is told from a bug. Written after
-//! `pkg/controller/podautoscaler/{horizontal,replica_calculator}.go` of Kubernetes 1.36, and independent of our core:
-//! nothing of it but the parsed policy is used here.
+//! With all switches off, the model must match the real controller in every evaluation. With a switch on, it shows what
+//! the HPA would do under that rule, which separates an intended difference from a bug. The model follows
+//! `pkg/controller/podautoscaler/{horizontal,replica_calculator}.go` of Kubernetes 1.36. It uses nothing from the core
+//! except the parsed policy.
 
 mod limits;
 mod per_pod;
@@ -15,26 +15,26 @@ use jiff::{SignedDuration, Timestamp};
 use crate::side_by_side::case::Case;
 use crate::side_by_side::difference::{Difference, Differences};
 use crate::side_by_side::pods::Pods;
-use crate::side_by_side::record::Look;
+use crate::side_by_side::record::Evaluation;
 
 use limits::Event;
 use proposal::Proposed;
 
-/// One controller that looks after one case.
+/// The modeled controller of one case.
 #[derive(Debug, Clone)]
 pub(crate) struct Model<'a> {
     case: &'a Case,
     policy: &'a Policy,
     differences: Differences,
-    /// Recommendations for growing, and for shrinking; the HPA's are the same.
+    /// The recommendations in the scale-up window. `downs` has those of the scale-down window; the HPA keeps one list.
     ups: Vec<(i64, Timestamp)>,
     downs: Vec<(i64, Timestamp)>,
     events: Vec<Event>,
-    /// What the size was after the last look.
+    /// The replica count after the last evaluation.
     known: Option<i64>,
-    /// When replicas were last removed, or somebody else changed their number.
+    /// The time of the last scale-down or external replica change.
     removed: Option<Timestamp>,
-    /// Since when each metric keeps the size from being lowered.
+    /// For each metric, the time since which it has blocked a scale-down.
     blocking: Vec<Option<Timestamp>>,
 }
 
@@ -57,19 +57,19 @@ impl<'a> Model<'a> {
         self.differences.has(difference)
     }
 
-    /// What the metrics ask for, if they can be read.
-    pub(crate) fn proposal(&self, look: &Look, pods: &Pods) -> Option<i64> {
-        match self.propose(look, pods).0 {
+    /// Returns the replicas that the metrics recommend, or `None` if they cannot be read.
+    pub(crate) fn proposal(&self, evaluation: &Evaluation, pods: &Pods) -> Option<i64> {
+        match self.propose(evaluation, pods).0 {
             Proposed::Count { count, .. } => Some(count.max(0)),
             Proposed::Nothing => None,
         }
     }
 
-    /// The size after a look, and the memory of it. What was really done is told by `look`.
-    pub(crate) fn decide(&mut self, look: &Look, pods: &Pods) -> i64 {
-        let decided = self.look(look, pods);
-        let (from, to) = (i64::from(look.spec), i64::from(look.result));
-        if let Some(at) = look.changed {
+    /// Returns the model's decision, and then records the change that the real HPA made.
+    pub(crate) fn decide(&mut self, evaluation: &Evaluation, pods: &Pods) -> i64 {
+        let decided = self.evaluation(evaluation, pods);
+        let (from, to) = (i64::from(evaluation.spec), i64::from(evaluation.result));
+        if let Some(at) = evaluation.changed {
             if to < from {
                 self.removed = Some(at);
             }
@@ -84,9 +84,9 @@ impl<'a> Model<'a> {
         decided
     }
 
-    fn look(&mut self, look: &Look, pods: &Pods) -> i64 {
-        let spec = i64::from(look.spec);
-        self.begin(spec, look);
+    fn evaluation(&mut self, evaluation: &Evaluation, pods: &Pods) -> i64 {
+        let spec = i64::from(evaluation.spec);
+        self.begin(spec, evaluation);
         let (min, max) = (i64::from(self.case.min), i64::from(self.case.max));
         let base = spec.clamp(min, max);
         if spec == 0 {
@@ -95,26 +95,26 @@ impl<'a> Model<'a> {
         if spec != base && !self.has(Difference::CorrectedAndDecided) {
             return base;
         }
-        let (proposed, blocking) = self.propose(look, pods);
-        let lasts = self.lasts(&blocking, look.at);
+        let (proposed, blocking) = self.propose(evaluation, pods);
+        let lasts = self.lasts(&blocking, evaluation.at);
         match proposed {
             Proposed::Nothing => {
                 if self.has(Difference::GapsAreRemembered) && lasts {
-                    self.downs.push((spec, look.at));
+                    self.downs.push((spec, evaluation.at));
                 } else if self.has(Difference::GapsAreRemembered) && blocking.contains(&true) {
-                    self.go_on(look.at);
+                    self.extend_recommendation(evaluation.at);
                 }
                 base
             }
             Proposed::Count { count, blocked } => {
                 let is_forgiven = blocked && !lasts && count <= spec && self.has(Difference::GapsAreRemembered);
                 let remembered = self.downs.len();
-                let size = self.normalize(count.max(0), blocked, spec, base, look.at);
+                let size = self.normalize(count.max(0), blocked, spec, base, evaluation.at);
                 if is_forgiven {
                     self.downs.truncate(remembered);
-                    self.go_on(look.at);
+                    self.extend_recommendation(evaluation.at);
                 }
-                if count < spec && self.lags(look) {
+                if count < spec && self.lags(evaluation) {
                     size.max(base)
                 } else {
                     size
@@ -123,7 +123,7 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Whether what keeps the size from being lowered has done so for more than two intervals, which are seconds here.
+    /// Returns whether a metric has blocked scale-down for more than two intervals, which is two seconds here.
     fn lasts(&mut self, blocking: &[bool], now: Timestamp) -> bool {
         self.blocking.resize(blocking.len(), None);
         for (since, is_blocking) in self.blocking.iter_mut().zip(blocking) {
@@ -136,29 +136,30 @@ impl<'a> Model<'a> {
             .any(|since| now.duration_since(*since) >= brief)
     }
 
-    /// Brief trouble is no recommendation, and the one before it goes on: with those that fall into one run with it, at most.
-    fn go_on(&mut self, now: Timestamp) {
+    /// Extends the previous recommendation across a brief metric failure. With `Runs`, extends the highest one of its
+    /// run.
+    fn extend_recommendation(&mut self, now: Timestamp) {
         let Some((last, at)) = self.downs.last().copied() else {
             return;
         };
         let run = self.policy.scale_down.window.duration() / 10;
-        let is_of_it = |other: Timestamp| self.has(Difference::Runs) && at.duration_since(other) <= run;
-        let of_it = self.downs.iter().filter(|(_, other)| is_of_it(*other));
-        let highest = of_it.map(|(count, _)| *count).max();
+        let is_in_run = |other: Timestamp| self.has(Difference::Runs) && at.duration_since(other) <= run;
+        let in_run = self.downs.iter().filter(|(_, other)| is_in_run(*other));
+        let highest = in_run.map(|(count, _)| *count).max();
         self.downs.push((highest.unwrap_or(last), now));
     }
 
-    /// The first look, and sizes that nobody here decided.
-    fn begin(&mut self, spec: i64, look: &Look) {
-        let at = look.at;
+    /// Records the initial replica count and external replica changes.
+    fn begin(&mut self, spec: i64, evaluation: &Evaluation) {
+        let at = evaluation.at;
         if self.known.is_some_and(|known| known != spec) {
             self.removed = Some(at);
         }
         match self.known {
             None if self.has(Difference::OneSidedStart) => self.downs.push((spec, at)),
             None => {
-                self.downs.push((spec, look.began));
-                self.ups.push((spec, look.began));
+                self.downs.push((spec, evaluation.began));
+                self.ups.push((spec, evaluation.began));
             }
             Some(known) if known != spec && spec != 0 && self.has(Difference::ForeignChanges) => {
                 self.downs.push((spec, at));
@@ -188,8 +189,8 @@ impl<'a> Model<'a> {
             self.ups.push((wanted, at));
         }
         let limited = match stabilized.cmp(&base) {
-            std::cmp::Ordering::Greater => stabilized.min(self.growth_limit(base, at).max(base)),
-            std::cmp::Ordering::Less => stabilized.max(self.shrink_limit(base, at).min(base)),
+            std::cmp::Ordering::Greater => stabilized.min(self.scale_up_limit(base, at).max(base)),
+            std::cmp::Ordering::Less => stabilized.max(self.scale_down_limit(base, at).min(base)),
             std::cmp::Ordering::Equal => base,
         };
         limited.clamp(min, max)
@@ -201,7 +202,8 @@ impl<'a> Model<'a> {
         live.map(|(count, _)| *count).min()
     }
 
-    /// Without behavior the end of the window counts.
+    /// Returns the highest recommendation in the scale-down window. Without `behavior`, the HPA includes the window's
+    /// end.
     fn highest(&self, now: Timestamp, inclusive: bool) -> Option<i64> {
         let window = self.window(self.policy.scale_down.window.duration());
         let is_live = |age: SignedDuration| age < window || (inclusive && age == window);
@@ -209,7 +211,7 @@ impl<'a> Model<'a> {
         live.map(|(count, _)| *count).max()
     }
 
-    /// At most a tenth is added, less where recommendations do not fall into one run: an end of a range.
+    /// Returns the effective window. `Runs` adds a tenth, which is the upper bound; the core may add less.
     fn window(&self, window: SignedDuration) -> SignedDuration {
         if self.has(Difference::Runs) {
             window * 11 / 10

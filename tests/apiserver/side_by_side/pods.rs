@@ -1,7 +1,7 @@
-//! Cases that are measured pod by pod: what their pods are, and what each is worth at each reading.
+//! The pod states and per-pod loads of `Pods` cases.
 //!
-//! The loads are drawn for every pod that there may ever be, and for one that never is: which pods there are when they are
-//! read is the world's to say (`target_controller`).
+//! Loads are generated for every pod that can exist, and for one that never does. `target_controller` decides which
+//! pods exist when the loads are read.
 
 use std::fmt;
 
@@ -10,10 +10,10 @@ use jiff::SignedDuration;
 use crate::side_by_side::random::Random;
 use crate::side_by_side::series::Sample;
 
-/// What the HPA can see of a pod.
+/// The state of a pod as the HPA sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PodState {
-    /// There is none of that name.
+    /// No pod with this name exists.
     Gone,
     Pending,
     Running,
@@ -23,7 +23,7 @@ pub(crate) enum PodState {
 }
 
 impl PodState {
-    /// `status.phase`. Whoever is terminating ran before.
+    /// Returns `status.phase`. A terminating pod keeps the phase `Running`.
     pub(crate) const fn phase(self) -> &'static str {
         match self {
             Self::Gone | Self::Running | Self::Terminating => "Running",
@@ -33,7 +33,7 @@ impl PodState {
         }
     }
 
-    /// Whether it carries nothing any more. One that has succeeded is an accident, and is not counted as an end.
+    /// Returns whether the pod has ended. `Succeeded` is only injected as a fault, so it does not count.
     pub(crate) const fn is_over(self) -> bool {
         match self {
             Self::Gone | Self::Failed | Self::Terminating => true,
@@ -46,18 +46,18 @@ impl PodState {
 #[derive(Clone, PartialEq, Eq, Default)]
 pub(crate) struct Pods {
     pub(crate) ready: u32,
-    /// By their number; only where each is measured.
+    /// The state of each pod by index. Empty unless the case has a Pods metric.
     pub(crate) states: Vec<PodState>,
 }
 
 impl Pods {
-    /// So many ready ones.
+    /// Returns `ready` Ready pods without individual states.
     pub(crate) const fn ready(ready: u32) -> Self {
         let states = Vec::new();
         Self { ready, states }
     }
 
-    /// These, of which the running ones are ready.
+    /// Returns pods in these states. The running ones are Ready.
     pub(crate) fn each(states: &[PodState]) -> Self {
         let running = states.iter().filter(|state| **state == PodState::Running).count();
         Self {
@@ -74,19 +74,19 @@ impl fmt::Debug for Pods {
     }
 }
 
-/// What one pod is worth at one reading.
+/// The load of one pod at one reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PodLoad {
-    /// The number of the pod.
+    /// The pod's index.
     pub(crate) pod: u32,
-    /// In thousandths of the target.
+    /// The load, in thousandths of the target.
     pub(crate) load: i64,
-    /// It covers a time at which the pod had not started. The HPA does not ask.
+    /// Whether the sample's range begins before the pod started. The HPA does not check this.
     pub(crate) young: bool,
 }
 
 impl PodLoad {
-    /// How long a time it covers: more than a pod's age if it is young.
+    /// Returns the sample's range, which exceeds the pod's age if the sample is young.
     pub(crate) const fn range(&self) -> SignedDuration {
         if self.young {
             SignedDuration::from_hours(2)
@@ -96,18 +96,18 @@ impl PodLoad {
     }
 }
 
-/// How pods of one case come and go.
+/// The way in which the pods of one case start, end and fail.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Habits {
-    /// What becomes of those that are not wanted any more.
+pub(crate) struct PodBehavior {
+    /// The state that surplus pods enter.
     pub(crate) ending: PodState,
-    /// Whether those that begin are pending for a while.
+    /// Whether new pods are Pending for a while.
     pub(crate) slow_start: bool,
-    /// How often something happens to one of them, in percent of the times that it could.
+    /// The probability, in percent, that one pod changes state in an idle period.
     pub(crate) accidents: i64,
 }
 
-impl Habits {
+impl PodBehavior {
     pub(crate) fn draw(random: &mut Random) -> Self {
         Self {
             ending: random.pick(&[PodState::Failed, PodState::Failed, PodState::Terminating]),
@@ -117,53 +117,54 @@ impl Habits {
     }
 }
 
-/// What pods have at a reading besides a load.
+/// The kind of sample that a pod has at a reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Mood {
+enum SampleKind {
     Measured,
     Missing,
     Young,
 }
 
-/// One pod's part in a series.
+/// The generator state of one pod's samples.
 struct Member {
-    /// Thousandths of the mean load.
+    /// The pod's load, in thousandths of the mean load.
     weight: i64,
-    mood: Mood,
-    /// For how many more readings.
+    kind: SampleKind,
+    /// The number of further readings with the current kind of sample.
     readings: i64,
 }
 
-/// The loads of pods 0 to `max` at each sample, whose number is their mean. Pod number `max` is nobody's.
+/// Generates the loads of pods 0 to `max` for each sample, with the sample as their mean. Pod `max` does not belong to
+/// the target.
 pub(crate) fn draw(random: &mut Random, samples: &[Sample], max: u32) -> Vec<Vec<PodLoad>> {
     let skewed = random.percent(50);
     let (missing, young) = (random.pick(&[0, 0, 3, 8]), random.pick(&[0, 0, 0, 6]));
     let foreign = random.percent(20);
     let mut member = |_| Member {
         weight: if skewed { random.between(300, 1700) } else { 1000 },
-        mood: Mood::Measured,
+        kind: SampleKind::Measured,
         readings: 0,
     };
     let mut members: Vec<Member> = (0..=max).map(&mut member).collect();
     if !foreign {
-        let stranger = members.last_mut().expect("there is one");
-        (stranger.mood, stranger.readings) = (Mood::Missing, i64::MAX);
+        let stranger = members.last_mut().expect("the list is not empty");
+        (stranger.kind, stranger.readings) = (SampleKind::Missing, i64::MAX);
     }
     let mut reading = |sample: &Sample| {
         let mean = sample.number().unwrap_or(0);
         let mut loads = Vec::new();
         for (pod, member) in (0..).zip(&mut members) {
-            member.go_on(random, missing, young);
-            let percent = match member.mood {
-                Mood::Missing => continue,
-                Mood::Measured => 100,
-                // Mostly it reads low, for the time before it started counts too.
-                Mood::Young => random.pick(&[10, 40, 80, 100]),
+            member.advance(random, missing, young);
+            let percent = match member.kind {
+                SampleKind::Missing => continue,
+                SampleKind::Measured => 100,
+                // A young pod mostly reads low, because its range includes time before it started.
+                SampleKind::Young => random.pick(&[10, 40, 80, 100]),
             };
             loads.push(PodLoad {
                 pod,
                 load: mean * member.weight / 1000 * percent / 100,
-                young: member.mood == Mood::Young,
+                young: member.kind == SampleKind::Young,
             });
         }
         loads
@@ -172,19 +173,19 @@ pub(crate) fn draw(random: &mut Random, samples: &[Sample], max: u32) -> Vec<Vec
 }
 
 impl Member {
-    fn go_on(&mut self, random: &mut Random, missing: i64, young: i64) {
+    fn advance(&mut self, random: &mut Random, missing: i64, young: i64) {
         if self.readings > 0 {
             self.readings -= 1;
             return;
         }
-        self.mood = match random.between(0, 99) {
-            lot if lot < missing => Mood::Missing,
-            lot if lot < missing + young => Mood::Young,
-            _ => Mood::Measured,
+        self.kind = match random.between(0, 99) {
+            lot if lot < missing => SampleKind::Missing,
+            lot if lot < missing + young => SampleKind::Young,
+            _ => SampleKind::Measured,
         };
-        self.readings = match self.mood {
-            Mood::Measured => 0,
-            Mood::Missing | Mood::Young => random.between(0, 4),
+        self.readings = match self.kind {
+            SampleKind::Measured => 0,
+            SampleKind::Missing | SampleKind::Young => random.between(0, 4),
         };
     }
 }

@@ -1,4 +1,4 @@
-//! Random numbers that a seed decides (`SplitMix64`): the same seed draws the same experiment on every machine.
+//! A seeded random generator (`SplitMix64`), so that a seed gives the same experiment on every machine.
 
 /// A source of random numbers.
 #[derive(Debug, Clone)]
@@ -9,7 +9,7 @@ impl Random {
         Self(seed)
     }
 
-    /// A source for one part of an experiment, so that drawing more of one part does not change the others.
+    /// Returns an independent generator, so that drawing more numbers for one part does not change the others.
     pub(crate) fn fork(&mut self) -> Self {
         Self(self.next())
     }
@@ -21,13 +21,13 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// From `low` to `high`, both included.
+    /// Returns a number from `low` to `high`, inclusive.
     pub(crate) fn between(&mut self, low: i64, high: i64) -> i64 {
         let span = (high - low).unsigned_abs() + 1;
         low + i64::try_from(self.next() % span).expect("a remainder of a small span")
     }
 
-    /// True so many times of a hundred.
+    /// Returns `true` with this probability, in percent.
     pub(crate) fn percent(&mut self, percent: i64) -> bool {
         self.between(0, 99) < percent
     }

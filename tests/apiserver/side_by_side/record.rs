@@ -1,10 +1,10 @@
-//! What the HPA saw and did, one record for each time it looked, from three witnesses with one clock.
+//! Reconstructs every evaluation of the HPA from three logs that share one clock.
 //!
-//! - The audit log has the scale that it read.
-//! - The served metrics API has what it answered.
-//! - The controller's own log has the instant of its proposal (the line comes just before it looks at its windows,
-//!   `normalizeDesiredReplicasWithBehaviors` in `pkg/controller/podautoscaler/horizontal.go`), and that of a change (just
-//!   after it was stored, `storeScaleEvent`).
+//! - The audit log has the scale that the HPA read.
+//! - The test's metrics API has the values that it served.
+//! - The controller's log has the time of each proposal and each change. The proposal is logged just before the windows
+//!   are applied (`normalizeDesiredReplicasWithBehaviors` in `pkg/controller/podautoscaler/horizontal.go`), and the
+//!   change just after it is stored (`storeScaleEvent`).
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,35 +18,35 @@ use crate::side_by_side::pods::{PodLoad, Pods};
 use crate::side_by_side::series::Sample;
 use crate::side_by_side::target_controller::Known;
 
-/// One look of the HPA at one target.
+/// One evaluation of one target by the HPA.
 #[derive(Debug, Clone)]
-pub(crate) struct Look {
-    /// When it read the scale.
+pub(crate) struct Evaluation {
+    /// The time at which the HPA read the scale.
     pub(crate) began: Timestamp,
-    /// When it decided.
+    /// The time at which the HPA decided.
     pub(crate) at: Timestamp,
     /// `spec.replicas` of the scale.
     pub(crate) spec: u32,
     /// `status.replicas` of the scale.
     pub(crate) status: u32,
-    /// The pods; the first are right unless one changed at that moment.
+    /// The pod states that the HPA may have seen. There are several if a pod changed shortly before.
     pub(crate) pods: Vec<Pods>,
-    /// What it was told, in the order of the metrics; if it did not ask, what it would have been told.
+    /// The sample of each metric. If the HPA sent no request, these are the samples that it would have received.
     pub(crate) samples: Vec<Sample>,
-    /// And of each pod, if each is measured.
+    /// The load of each pod, for a Pods metric.
     pub(crate) loads: Vec<PodLoad>,
-    /// Whether it asked.
+    /// Whether the HPA requested any metric.
     pub(crate) asked: bool,
-    /// The count that the metrics ask for, as it logs it. None if they could not be read, or it did not ask.
+    /// The proposal that the HPA logged. `None` if it read no metrics or could not use them.
     pub(crate) proposed: Option<i64>,
-    /// `spec.replicas` afterwards, and since when if that is new.
+    /// `spec.replicas` after the evaluation. If it changed, `changed` has the time.
     pub(crate) result: u32,
     pub(crate) changed: Option<Timestamp>,
 }
 
-/// Something a witness saw.
+/// An entry of one of the three logs.
 #[derive(Debug, Clone, Copy)]
-enum Seen {
+enum LogEntry {
     Read { spec: u32, status: u32 },
     Served { metric: usize },
     Proposed(i64),
@@ -54,60 +54,64 @@ enum Seen {
     Held,
 }
 
-type Testimony = BTreeMap<String, Vec<(Timestamp, Seen)>>;
+type LogEntries = BTreeMap<String, Vec<(Timestamp, LogEntry)>>;
 
-/// How long a pod's change may take to reach the HPA's cache, in milliseconds; generous, since the machine may be busy. Of
-/// what it may have seen in that time its own proposal says what it saw.
+/// The longest time, in milliseconds, until a pod change reaches the HPA's cache. It is generous because the machine
+/// may be busy. Within this time, the HPA's logged proposal shows which state it saw.
 const CACHE: i64 = 1500;
 
-/// The looks at each case, in their order.
-pub(crate) fn collect(cluster: &HpaCluster, cases: &[Case], known: &BTreeMap<String, Vec<Known>>) -> Vec<Vec<Look>> {
-    let mut testimony = Testimony::new();
-    audit(cluster, &mut testimony);
-    served(cluster, &mut testimony);
-    controller_log(cluster, &mut testimony);
-    let looks = cases.iter().map(|case| {
-        let mut seen = testimony.remove(&case.name).unwrap_or_default();
+/// Returns the evaluations of each case, in order.
+pub(crate) fn collect(
+    cluster: &HpaCluster,
+    cases: &[Case],
+    known: &BTreeMap<String, Vec<Known>>,
+) -> Vec<Vec<Evaluation>> {
+    let mut entries = LogEntries::new();
+    audit(cluster, &mut entries);
+    served(cluster, &mut entries);
+    controller_log(cluster, &mut entries);
+    let evaluations = cases.iter().map(|case| {
+        let mut seen = entries.remove(&case.name).unwrap_or_default();
         seen.sort_by_key(|(at, _)| *at);
         let pods = known.get(&case.name).map_or(&[][..], Vec::as_slice);
-        looks(case, pods, &seen)
+        evaluations(case, pods, &seen)
     });
-    looks.collect()
+    evaluations.collect()
 }
 
-fn audit(cluster: &HpaCluster, testimony: &mut Testimony) {
+fn audit(cluster: &HpaCluster, entries: &mut LogEntries) {
     for event in lines(&cluster.plane.audit_log_path()) {
         let scale = &event["responseObject"];
         if scale["kind"] != "Scale" {
             continue;
         }
-        // Zero is left out on the wire.
+        // The API server omits a count of zero.
         let count = |part: &str| u32::try_from(scale[part]["replicas"].as_u64().unwrap_or(0)).unwrap();
         let (spec, status) = (count("spec"), count("status"));
         let at: Timestamp = text(&event["stageTimestamp"]).parse().unwrap();
         let case = text(&event["objectRef"]["name"]).to_owned();
-        testimony
+        entries
             .entry(case)
             .or_default()
-            .push((at, Seen::Read { spec, status }));
+            .push((at, LogEntry::Read { spec, status }));
     }
 }
 
-fn served(cluster: &HpaCluster, testimony: &mut Testimony) {
+fn served(cluster: &HpaCluster, entries: &mut LogEntries) {
     for served in cluster.metrics.served() {
         let Some((case, metric)) = served.asked.metric.split_once("-metric-") else {
             continue;
         };
         let metric = metric.parse().unwrap();
         let at = Timestamp::try_from(served.at).unwrap();
-        testimony
+        entries
             .entry(case.to_owned())
             .or_default()
-            .push((at, Seen::Served { metric }));
+            .push((at, LogEntry::Served { metric }));
     }
 }
 
-fn controller_log(cluster: &HpaCluster, testimony: &mut Testimony) {
+fn controller_log(cluster: &HpaCluster, entries: &mut LogEntries) {
     for line in lines(&cluster.plane.controller_manager.log_path()) {
         let count = line["desiredReplicas"].as_i64();
         let target = || {
@@ -118,19 +122,19 @@ fn controller_log(cluster: &HpaCluster, testimony: &mut Testimony) {
                 .to_owned()
         };
         let (case, seen) = match text(&line["msg"]) {
-            "Proposing desired replicas" => (target(), Seen::Proposed(count.unwrap())),
-            "Decided not to scale" => (target(), Seen::Held),
+            "Proposing desired replicas" => (target(), LogEntry::Proposed(count.unwrap())),
+            "Decided not to scale" => (target(), LogEntry::Held),
             "Successfully rescaled" => {
                 let replicas = u32::try_from(count.unwrap()).unwrap();
-                (text(&line["HPA"]["name"]).to_owned(), Seen::Rescaled(replicas))
+                (text(&line["HPA"]["name"]).to_owned(), LogEntry::Rescaled(replicas))
             }
             _ => continue,
         };
-        testimony.entry(case).or_default().push((instant(&line["ts"]), seen));
+        entries.entry(case).or_default().push((instant(&line["ts"]), seen));
     }
 }
 
-/// Milliseconds with four decimals. A float of that size is good for a quarter of a microsecond.
+/// Parses a log timestamp, which is in milliseconds with four decimals. A float this large is accurate to 0.25 µs.
 fn instant(milliseconds: &Value) -> Timestamp {
     let number = milliseconds.to_string();
     let (whole, fraction) = number.split_once('.').unwrap_or((&number, ""));
@@ -151,13 +155,13 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// What is known of a look that is not over.
+/// An evaluation whose log entries are still being collected.
 #[derive(Debug, Default)]
 struct Open {
     scale: Option<(u32, u32)>,
     served: Vec<usize>,
     proposed: Option<i64>,
-    /// Whether it was told how the look ended, and with which new size if any.
+    /// Whether the HPA has logged the outcome. `rescaled` has the new replica count, if there is one.
     ended: bool,
     rescaled: Option<u32>,
     began: Timestamp,
@@ -166,38 +170,38 @@ struct Open {
 }
 
 impl Open {
-    /// A read in the midst of a look is that of a write which is tried again.
-    const fn is_under_way(&self) -> bool {
+    /// Returns whether the evaluation is in progress. A read of the scale then belongs to a retried write.
+    const fn is_in_progress(&self) -> bool {
         self.scale.is_some() && !self.ended && (self.proposed.is_some() || self.served.is_empty())
     }
 }
 
-/// The last look may be incomplete, and is left out.
-fn looks(case: &Case, pods: &[Known], seen: &[(Timestamp, Seen)]) -> Vec<Look> {
-    let mut looks = Vec::new();
+/// Groups the log entries of one case into evaluations. Omits the last one, which may be incomplete.
+fn evaluations(case: &Case, pods: &[Known], seen: &[(Timestamp, LogEntry)]) -> Vec<Evaluation> {
+    let mut evaluations = Vec::new();
     let mut next = vec![0; case.metrics.len()];
     let mut open = Open::default();
     for (at, seen) in seen {
         match *seen {
-            Seen::Read { .. } if open.is_under_way() => {}
-            Seen::Read { spec, status } => {
-                looks.extend(close(&std::mem::take(&mut open), case, pods, &mut next));
+            LogEntry::Read { .. } if open.is_in_progress() => {}
+            LogEntry::Read { spec, status } => {
+                evaluations.extend(close(&std::mem::take(&mut open), case, pods, &mut next));
                 open.scale = Some((spec, status));
                 (open.began, open.at) = (*at, *at);
             }
-            Seen::Served { metric } => {
+            LogEntry::Served { metric } => {
                 open.served.push(metric);
                 open.at = *at;
             }
-            Seen::Proposed(count) => (open.proposed, open.at) = (Some(count), *at),
-            Seen::Rescaled(count) => (open.ended, open.rescaled, open.changed) = (true, Some(count), Some(*at)),
-            Seen::Held => open.ended = true,
+            LogEntry::Proposed(count) => (open.proposed, open.at) = (Some(count), *at),
+            LogEntry::Rescaled(count) => (open.ended, open.rescaled, open.changed) = (true, Some(count), Some(*at)),
+            LogEntry::Held => open.ended = true,
         }
     }
-    looks
+    evaluations
 }
 
-fn close(open: &Open, case: &Case, pods: &[Known], next: &mut [usize]) -> Option<Look> {
+fn close(open: &Open, case: &Case, pods: &[Known], next: &mut [usize]) -> Option<Evaluation> {
     let (spec, status) = open.scale?;
     let sample = |(samples, next): (&Vec<Sample>, &usize)| samples[(*next).min(samples.len() - 1)];
     let samples = case.metrics.iter().zip(next.iter()).map(sample).collect();
@@ -205,7 +209,7 @@ fn close(open: &Open, case: &Case, pods: &[Known], next: &mut [usize]) -> Option
     for metric in &open.served {
         next[*metric] += 1;
     }
-    Some(Look {
+    Some(Evaluation {
         began: open.began,
         at: open.at,
         spec,
@@ -220,7 +224,7 @@ fn close(open: &Open, case: &Case, pods: &[Known], next: &mut [usize]) -> Option
     })
 }
 
-/// What was surely known of pods at that time, and what may have been.
+/// Returns the last pod state that the HPA's cache certainly had at `at`, followed by those that it may have had.
 fn pods_at(pods: &[Known], at: Timestamp) -> Vec<Pods> {
     let settled = |known: &&Known| at.duration_since(known.answered).as_millis() > i128::from(CACHE);
     let sure = pods.iter().rfind(settled);

@@ -1,9 +1,8 @@
-//! Our core, told what the HPA saw at the instant at which the HPA saw it.
+//! Replays the HPA's inputs to the core, with the HPA's timestamps.
 //!
-//! The core keeps its own recommendations, and is told the changes of size that the HPA made as its own: so it always has
-//! the size that the HPA has, and the same changes to count in its budgets, while its windows are its own work. A
-//! difference of one look therefore does not drag others behind it by the size, only by what the core remembers, which is
-//! what is compared.
+//! The core keeps its own recommendations, but records the HPA's replica changes as its own. So both sides always have
+//! the same replica count and the same rate budgets, and only the stabilization windows are independent. A difference
+//! in one evaluation can then affect later ones only through the core's history, which is part of the comparison.
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::{
@@ -15,13 +14,13 @@ use jiff::{SignedDuration, Timestamp};
 use crate::side_by_side::case::{Case, Kind};
 use crate::side_by_side::hpa_cluster::pod_name;
 use crate::side_by_side::pods::{PodState, Pods};
-use crate::side_by_side::record::Look;
+use crate::side_by_side::record::Evaluation;
 use crate::side_by_side::series::Sample;
 
-/// How long ago pods began.
+/// The age of every pod.
 const AGE: SignedDuration = SignedDuration::from_hours(1);
 
-/// Our side of one case.
+/// The core's state for one case.
 #[derive(Debug)]
 pub(crate) struct Replay<'a> {
     case: &'a Case,
@@ -38,24 +37,24 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// What our core decides; then it is told what was done.
-    pub(crate) fn decide(&mut self, look: &Look, pods: &Pods) -> u32 {
+    /// Returns the core's decision, and then records the change that the HPA made.
+    pub(crate) fn decide(&mut self, evaluation: &Evaluation, pods: &Pods) -> u32 {
         let observation = Observation {
-            replicas: Replicas::new(look.spec),
+            replicas: Replicas::new(evaluation.spec),
             ready: Some(Replicas::new(pods.ready)),
-            pods: (self.case.kind == Kind::Pods).then(|| self.pods(pods, look.at)),
+            pods: (self.case.kind == Kind::Pods).then(|| self.pods(pods, evaluation.at)),
             rollout: None,
-            readings: self.readings(look),
+            readings: self.readings(evaluation),
             clock_skew: None,
             standing: Standing::Acts,
         };
-        let decision = decide(self.policy, &observation, &self.history, look.at);
+        let decision = decide(self.policy, &observation, &self.history, evaluation.at);
         assert!(!decision.needs_probe, "the readings of a replay are probed");
         self.history = decision.history;
-        if let Some(at) = look.changed {
+        if let Some(at) = evaluation.changed {
             let change = Change {
-                from: Replicas::new(look.spec),
-                to: Replicas::new(look.result),
+                from: Replicas::new(evaluation.spec),
+                to: Replicas::new(evaluation.result),
                 at,
                 cause: ChangeCause::Ours,
             };
@@ -64,21 +63,21 @@ impl<'a> Replay<'a> {
         decision.desired.get()
     }
 
-    fn readings(&self, look: &Look) -> Vec<MetricReading> {
-        let metrics = self.policy.metrics.iter().zip(&look.samples);
+    fn readings(&self, evaluation: &Evaluation) -> Vec<MetricReading> {
+        let metrics = self.policy.metrics.iter().zip(&evaluation.samples);
         let readings = metrics.map(|(metric, sample)| MetricReading {
             name: metric.name.clone(),
             reading: reading(*sample),
-            pods: (self.case.kind == Kind::Pods && sample.number().is_some()).then(|| self.samples(look)),
+            pods: (self.case.kind == Kind::Pods && sample.number().is_some()).then(|| self.samples(evaluation)),
         });
         readings.collect()
     }
 
-    fn samples(&self, look: &Look) -> PodSamples {
-        let samples = look.loads.iter().map(|load| {
+    fn samples(&self, evaluation: &Evaluation) -> PodSamples {
+        let samples = evaluation.loads.iter().map(|load| {
             let sample = PodSample {
                 value: amount(load.load),
-                since: look.at - load.range(),
+                since: evaluation.at - load.range(),
             };
             (pod_name(&self.case.name, load.pod), sample)
         });

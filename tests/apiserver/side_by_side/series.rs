@@ -1,30 +1,31 @@
-//! What a metric is worth at each reading: steps, ramps, random walks and noise at the threshold, with gaps in between.
+//! Generates metric series: steps, ramps, random walks and noise around the tolerance, with gaps.
 //!
-//! Loads are thousandths of the metric's target, so that 1000 is one replica of an `averageValue` target, and exactly the
-//! target of a `value` target. The n-th reading is the n-th sample whenever it comes: a slow machine changes nothing.
+//! Loads are thousandths of the metric's target. So 1000 is one replica for an `averageValue` target, and exactly the
+//! target for a `value` target. The n-th reading gets the n-th sample regardless of time, so machine speed does not
+//! matter.
 
 use crate::side_by_side::random::Random;
 
-/// So many samples are drawn; the last one stays.
+/// The number of samples in a series. The last one repeats forever.
 const LENGTH: usize = 600;
 
 /// One reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sample {
-    /// A number.
+    /// A fresh and complete value.
     Whole(i64),
-    /// A number whose newest sample is too old. The HPA does not ask.
+    /// A value whose newest sample is too old. The HPA does not check this.
     Stale(i64),
-    /// A number that covers a part of the load only. The HPA does not ask.
+    /// A value that covers only part of the load. The HPA does not check this.
     Partial(i64),
-    /// An answer without any series.
+    /// A response without series.
     Empty,
-    /// An error.
+    /// An error response.
     Error,
 }
 
 impl Sample {
-    /// The number that the HPA gets, if any.
+    /// Returns the value that the HPA receives, if any.
     pub(crate) const fn number(self) -> Option<i64> {
         match self {
             Self::Whole(number) | Self::Stale(number) | Self::Partial(number) => Some(number),
@@ -33,17 +34,17 @@ impl Sample {
     }
 }
 
-/// How a load moves.
+/// The shape of a load curve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shape {
     Steps,
     Ramps,
     Walk,
-    /// At the ends of the tolerance of a few counts, and a thousandth on either side of them.
+    /// Values at the tolerance limits of a few replica counts, and one thousandth to either side.
     Threshold,
 }
 
-/// What may be wrong with a sample, in percent of the samples.
+/// The percentage of samples with each kind of defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Flaws {
     pub(crate) gaps: i64,
@@ -51,8 +52,8 @@ pub(crate) struct Flaws {
     pub(crate) negative: i64,
 }
 
-/// The samples of one metric, whose load stays between `low` and `high`. `tolerances` are the ends of the tolerance in
-/// thousandths, down and up.
+/// Generates the samples of one metric, with loads from `low` to `high`. `tolerances` are the scale-down and scale-up
+/// tolerance in thousandths.
 pub(crate) fn draw(
     random: &mut Random,
     shape: Shape,
@@ -111,7 +112,7 @@ fn ramps(random: &mut Random, low: i64, high: i64) -> Vec<i64> {
 fn walk(random: &mut Random, low: i64, high: i64) -> Vec<i64> {
     let mut load = random.between(low, high);
     let walked = (0..LENGTH).map(|_| {
-        // A few percent or a doubling; back from the ends.
+        // Move by a few percent or up to a doubling. Restart at a random load when a bound is crossed.
         let stride = random.pick(&[10, 60, 100]);
         load = load * (100 + random.between(-stride / 2, stride)) / 100 + random.between(-50, 50);
         if load > high || load < low {

@@ -1,5 +1,5 @@
-//! What happens to targets besides the HPA: their status and pods follow their size, late for some, and for some somebody
-//! changes the size by hand.
+//! A simulated workload controller. It makes each target's status and pods follow `spec.replicas`, with a lag in some
+//! cases, and it simulates manual scaling in others.
 
 mod pod_set;
 
@@ -23,40 +23,40 @@ use crate::side_by_side::pods::Pods;
 
 use pod_set::PodSet;
 
-/// Between two deliveries of a watch's end and its next beginning.
+/// The delay before a failed watch is retried.
 const RESTART: Duration = Duration::from_millis(100);
 
-/// How long a size stays before anything else happens to pods.
-const REST: Duration = Duration::from_millis(700);
+/// The time without a replica change after which pods advance or fail at random.
+const IDLE_PERIOD: Duration = Duration::from_millis(700);
 
-/// What the pods of a case were from some time on.
+/// A recorded state of the pods of one case.
 #[derive(Debug, Clone)]
 pub(crate) struct Known {
-    /// When the request was sent that made it so.
+    /// The time at which the request that caused this state was sent.
     pub(crate) sent: Timestamp,
-    /// When it was answered.
+    /// The time of the response.
     pub(crate) answered: Timestamp,
     pub(crate) pods: Pods,
 }
 
-/// Everything about pods, by case.
+/// The pod history of every case, by case name.
 pub(crate) type Ledger = Arc<Mutex<BTreeMap<String, Vec<Known>>>>;
 
-/// The part of one case in it.
+/// A handle that appends to the pod history of one case.
 #[derive(Clone)]
-struct Notes {
+struct PodLog {
     ledger: Ledger,
     case: String,
 }
 
-impl Notes {
-    /// What was so before anybody looked.
+impl PodLog {
+    /// Records the initial state.
     fn begin(&self, pods: Pods) {
         let (sent, answered) = (Timestamp::UNIX_EPOCH, Timestamp::UNIX_EPOCH);
         self.push(Known { sent, answered, pods });
     }
 
-    /// What is so now, by a request that was sent then.
+    /// Records the state that results from a request sent at `sent`.
     fn add(&self, sent: Timestamp, pods: Pods) {
         let answered = Timestamp::now();
         self.push(Known { sent, answered, pods });
@@ -68,7 +68,7 @@ impl Notes {
     }
 }
 
-/// Keeps the status and the pods of all targets, until it is dropped.
+/// The tasks that maintain the status and pods of all targets. Dropping it stops them.
 pub(crate) struct TargetController {
     ledger: Ledger,
     _tasks: JoinSet<()>,
@@ -85,28 +85,28 @@ impl TargetController {
             let follower = Follower {
                 workloads: cluster.workloads(),
                 pods: cluster.api(),
-                notes: Notes {
+                pod_log: PodLog {
                     ledger: Arc::clone(&ledger),
                     case: case.name.clone(),
                 },
                 case: case.clone(),
             };
             tasks.spawn(follower.follow(sizes));
-            if let Some(pause) = case.meddling {
-                tasks.spawn(meddle(cluster.workloads(), case.clone(), pause));
+            if let Some(pause) = case.manual_scaling {
+                tasks.spawn(scale_manually(cluster.workloads(), case.clone(), pause));
             }
         }
         tasks.spawn(watch(cluster.workloads(), followers));
         Self { ledger, _tasks: tasks }
     }
 
-    /// What is known about the pods of each case.
+    /// Returns the pod history of every case.
     pub(crate) fn known(&self) -> BTreeMap<String, Vec<Known>> {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-/// Tells each follower about each size of its target.
+/// Sends every change of a target's `spec.replicas` to the target's follower.
 async fn watch(workloads: Api<DynamicObject>, followers: BTreeMap<String, UnboundedSender<(Instant, u32)>>) {
     let mut seen = BTreeMap::new();
     loop {
@@ -125,7 +125,7 @@ async fn watch(workloads: Api<DynamicObject>, followers: BTreeMap<String, Unboun
             if seen.insert(name.clone(), size) != Some(size)
                 && let Some(follower) = followers.get(&name)
             {
-                // The follower of a case ends only with the experiment.
+                // The send fails only when the experiment has ended.
                 let _ = follower.send((Instant::now(), size));
             }
         }
@@ -135,12 +135,12 @@ async fn watch(workloads: Api<DynamicObject>, followers: BTreeMap<String, Unboun
 struct Follower {
     workloads: Api<DynamicObject>,
     pods: Api<Pod>,
-    notes: Notes,
+    pod_log: PodLog,
     case: Case,
 }
 
 impl Follower {
-    /// Gives the target each of its sizes as its status, and as many pods, once its lag is over.
+    /// Applies each replica count to the target's status and pods, after the case's lag.
     async fn follow(self, sizes: UnboundedReceiver<(Instant, u32)>) {
         match self.case.kind {
             Kind::Pods => self.follow_with_each(sizes).await,
@@ -148,34 +148,34 @@ impl Follower {
         }
     }
 
-    /// Only how many are ready matters, if that.
+    /// Follows a case in which at most the number of Ready pods matters.
     async fn follow_with_ready(self, mut sizes: UnboundedReceiver<(Instant, u32)>) {
         let mut ready = self.case.start;
-        self.notes.begin(Pods::ready(ready));
+        self.pod_log.begin(Pods::ready(ready));
         while let Some(size) = sizes.recv().await {
-            let size = self.come_to(size).await;
+            let size = self.update_status(size).await;
             if self.case.kind == Kind::Value {
                 self.make_ready(&mut ready, size.min(self.case.max)).await;
             }
         }
     }
 
-    /// Each of them matters.
+    /// Follows a case in which the state of each pod matters.
     async fn follow_with_each(self, mut sizes: UnboundedReceiver<(Instant, u32)>) {
-        let mut pod_set = PodSet::new(self.pods.clone(), self.notes.clone(), self.case.clone());
+        let mut pod_set = PodSet::new(self.pods.clone(), self.pod_log.clone(), self.case.clone());
         loop {
-            match timeout(REST, sizes.recv()).await {
+            match timeout(IDLE_PERIOD, sizes.recv()).await {
                 Ok(Some(size)) => {
-                    let size = self.come_to(size).await;
+                    let size = self.update_status(size).await;
                     pod_set.follow(size).await;
                 }
                 Ok(None) => return,
-                Err(_) => pod_set.go_on().await,
+                Err(_) => pod_set.advance().await,
             }
         }
     }
 
-    async fn come_to(&self, (since, size): (Instant, u32)) -> u32 {
+    async fn update_status(&self, (since, size): (Instant, u32)) -> u32 {
         sleep_until(since + self.case.lag).await;
         patch_status(&self.workloads, &self.case.name, json!({"status": {"replicas": size}})).await;
         size
@@ -188,13 +188,13 @@ impl Follower {
             let sent = Timestamp::now();
             set_ready(&self.pods, &pod_name(&self.case.name, index), grows).await;
             *ready = if grows { *ready + 1 } else { *ready - 1 };
-            self.notes.add(sent, Pods::ready(*ready));
+            self.pod_log.add(sent, Pods::ready(*ready));
         }
     }
 }
 
-/// Changes the size from time to time: mostly within the bounds, sometimes beyond, sometimes to zero and back.
-async fn meddle(workloads: Api<DynamicObject>, mut case: Case, pause: Duration) {
+/// Simulates manual scaling at intervals: mostly within the bounds, sometimes above them, and sometimes to zero.
+async fn scale_manually(workloads: Api<DynamicObject>, mut case: Case, pause: Duration) {
     let mut zero = false;
     loop {
         sleep(pause).await;

@@ -1,4 +1,5 @@
-//! Each look: did the model do what the HPA did, did we, and if not, by which rule of ours?
+//! Checks each evaluation: whether the model matches the HPA, whether the core does, and if not, which rule explains
+//! it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -10,99 +11,113 @@ use crate::side_by_side::case::{Case, Kind};
 use crate::side_by_side::difference::{Difference, Differences};
 use crate::side_by_side::model::Model;
 use crate::side_by_side::pods::Pods;
-use crate::side_by_side::record::Look;
+use crate::side_by_side::record::Evaluation;
 use crate::side_by_side::replay::Replay;
 
-/// Rows of each kind that are shown when the test fails.
+/// The number of rows that are printed for each kind of failure.
 const SHOWN: usize = 12;
 
-/// What came of all looks.
+/// The results of all evaluations.
 #[derive(Debug, Default)]
 pub(crate) struct Verdict {
-    pub(crate) looks: usize,
+    pub(crate) evaluations: usize,
     pub(crate) changes: usize,
-    /// Looks at metrics of every pod.
+    /// The number of evaluations of Pods metrics.
     pub(crate) pod_by_pod: usize,
     pub(crate) equal: usize,
-    /// By the smallest set of our rules that makes the HPA decide as we did.
+    /// The number of differences, by the smallest set of rules that makes the model decide like the core.
     pub(crate) explained: BTreeMap<Differences, usize>,
-    /// Nothing explains these.
+    /// The differences that no set of rules explains.
     pub(crate) unexplained: Vec<String>,
-    /// All of our rules together do not make our decision of it.
+    /// The evaluations in which the core differs from the model with all rules enabled.
     pub(crate) inexact: Vec<String>,
-    /// The model is not the HPA here.
-    pub(crate) strange: Vec<String>,
-    /// Cases with such a look: what was seen of them is not certain enough to compare by.
+    /// The evaluations in which the model differs from the real HPA.
+    pub(crate) model_mismatches: Vec<String>,
+    /// The number of cases with such an evaluation. Their records are too uncertain to compare.
     pub(crate) left_out: usize,
 }
 
-/// The sides of one case under comparison.
+/// The core and the models that are compared on one case.
 struct Sides<'a> {
-    ours: Replay<'a>,
+    core: Replay<'a>,
     hpa: Model<'a>,
     all: [Model<'a>; 2],
 }
 
 impl Verdict {
-    pub(crate) fn judge(&mut self, case: &Case, looks: &[Look]) {
+    pub(crate) fn check_case(&mut self, case: &Case, evaluations: &[Evaluation]) {
         let policy = case.policy();
         let mut sides = Sides {
-            ours: Replay::new(case, &policy),
+            core: Replay::new(case, &policy),
             hpa: Model::new(case, &policy, Differences::NONE),
             all: range(case, &policy, Differences::all()),
         };
-        let (strange, inexact) = (self.strange.len(), self.inexact.len());
-        let mut seen = Vec::with_capacity(looks.len());
-        for (index, look) in looks.iter().enumerate() {
-            seen.push(self.judge_look(&mut sides, case, index, look));
+        let (model_mismatches, inexact) = (self.model_mismatches.len(), self.inexact.len());
+        let mut seen = Vec::with_capacity(evaluations.len());
+        for (index, evaluation) in evaluations.iter().enumerate() {
+            seen.push(self.check_evaluation(&mut sides, case, index, evaluation));
         }
-        if self.strange.len() > strange {
+        if self.model_mismatches.len() > model_mismatches {
             self.inexact.truncate(inexact);
             self.left_out += 1;
             return;
         }
-        self.explain(case, &policy, looks, &seen);
+        self.explain(case, &policy, evaluations, &seen);
     }
 
-    /// What was decided at one look, with the pods that the HPA saw.
-    fn judge_look(&mut self, sides: &mut Sides<'_>, case: &Case, index: usize, look: &Look) -> (Pods, i64) {
-        self.looks += 1;
-        self.changes += usize::from(look.result != look.spec);
+    /// Checks one evaluation. Returns the pods that the HPA saw and the core's decision.
+    fn check_evaluation(
+        &mut self,
+        sides: &mut Sides<'_>,
+        case: &Case,
+        index: usize,
+        evaluation: &Evaluation,
+    ) -> (Pods, i64) {
+        self.evaluations += 1;
+        self.changes += usize::from(evaluation.result != evaluation.spec);
         self.pod_by_pod += usize::from(case.kind == Kind::Pods);
-        // Where a pod changed at that moment, the HPA's own proposal tells what it saw of it.
-        let proposed = look.proposed.map(|count| count.max(0));
-        let fits = |pods: &&Pods| !look.asked || sides.hpa.proposal(look, pods) == proposed;
-        let pods = look.pods.iter().find(fits);
+        // If a pod has just changed, the HPA's logged proposal shows which state it saw.
+        let proposed = evaluation.proposed.map(|count| count.max(0));
+        let fits = |pods: &&Pods| !evaluation.asked || sides.hpa.proposal(evaluation, pods) == proposed;
+        let pods = evaluation.pods.iter().find(fits);
         if pods.is_none() {
-            self.strange
-                .push(row(case, index, look, "the model proposes otherwise", 0));
+            self.model_mismatches
+                .push(row(case, index, evaluation, "the model's proposal differs", 0));
         }
-        let pods = pods.or(look.pods.first()).cloned().unwrap_or_default();
-        let (hpa, ours) = (i64::from(look.result), i64::from(sides.ours.decide(look, &pods)));
-        let model = sides.hpa.decide(look, &pods);
+        let pods = pods.or(evaluation.pods.first()).cloned().unwrap_or_default();
+        let (hpa, core) = (
+            i64::from(evaluation.result),
+            i64::from(sides.core.decide(evaluation, &pods)),
+        );
+        let model = sides.hpa.decide(evaluation, &pods);
         if model != hpa {
-            self.strange
-                .push(row(case, index, look, &format!("the model decides {model}"), ours));
+            self.model_mismatches.push(row(
+                case,
+                index,
+                evaluation,
+                &format!("the model decides {model}"),
+                core,
+            ));
         }
-        let (low, high) = decided(&mut sides.all, look, &pods);
-        if !(low..=high).contains(&ours) {
-            let what = format!("all of our rules give {low} to {high}");
-            self.inexact.push(row(case, index, look, &what, ours));
+        let (low, high) = decided(&mut sides.all, evaluation, &pods);
+        if !(low..=high).contains(&core) {
+            let what = format!("all rules together give {low} to {high}");
+            self.inexact.push(row(case, index, evaluation, &what, core));
         }
-        self.equal += usize::from(ours == hpa);
-        (pods, ours)
+        self.equal += usize::from(core == hpa);
+        (pods, core)
     }
 
-    /// Finds the smallest set of our rules for each look at which we decided otherwise.
-    fn explain(&mut self, case: &Case, policy: &Policy, looks: &[Look], seen: &[(Pods, i64)]) {
-        let differs = |index: &usize| seen[*index].1 != i64::from(looks[*index].result);
-        let mut open: Vec<usize> = (0..looks.len()).filter(differs).collect();
+    /// Finds the smallest set of rules that explains each evaluation in which the core differs from the HPA.
+    fn explain(&mut self, case: &Case, policy: &Policy, evaluations: &[Evaluation], seen: &[(Pods, i64)]) {
+        let differs = |index: &usize| seen[*index].1 != i64::from(evaluations[*index].result);
+        let mut open: Vec<usize> = (0..evaluations.len()).filter(differs).collect();
         for set in Differences::small() {
             let Some(last) = open.last().copied() else { return };
             let mut models = range(case, policy, set);
-            let ranges = looks.iter().zip(seen).take(last + 1);
+            let ranges = evaluations.iter().zip(seen).take(last + 1);
             let ranges: Vec<_> = ranges
-                .map(|(look, (pods, _))| decided(&mut models, look, pods))
+                .map(|(evaluation, (pods, _))| decided(&mut models, evaluation, pods))
                 .collect();
             let before = open.len();
             open.retain(|index| !(ranges[*index].0..=ranges[*index].1).contains(&seen[*index].1));
@@ -111,12 +126,12 @@ impl Verdict {
             }
         }
         for index in open {
-            let row = row(case, index, &looks[index], "nothing explains it", seen[index].1);
+            let row = row(case, index, &evaluations[index], "nothing explains it", seen[index].1);
             self.unexplained.push(row);
         }
     }
 
-    /// Counts of the causes: each single rule, found or not, then those that took several.
+    /// Returns the count for every single rule, including zeros, followed by the counts for combinations.
     fn causes(&self) -> Vec<(Differences, usize)> {
         let singles = Difference::ALL.into_iter().map(|rule| (Differences::NONE.and(rule), 0));
         let mut causes: BTreeMap<Differences, usize> = singles.collect();
@@ -129,21 +144,21 @@ impl Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (looks, changes) = (self.looks, self.changes);
-        let share = changes * 100 / looks.max(1);
+        let (evaluations, changes) = (self.evaluations, self.changes);
+        let share = changes * 100 / evaluations.max(1);
         writeln!(
             formatter,
-            "{looks:>7} decisions of the HPA, {changes} of them ({share} %) a change of size"
+            "{evaluations:>7} decisions of the HPA, {changes} of them ({share} %) changed the replicas"
         )?;
-        writeln!(formatter, "{:>7} by metrics of every pod", self.pod_by_pod)?;
+        writeln!(formatter, "{:>7} on Pods metrics", self.pod_by_pod)?;
         writeln!(formatter, "{:>7} decided the same", self.equal)?;
         for (set, count) in self.causes() {
             writeln!(formatter, "{count:>7} differ: {set}")?;
         }
         for (what, rows) in [
             ("differ, and nothing explains it", &self.unexplained),
-            ("where our rules together are not our core", &self.inexact),
-            ("where the model is not the HPA", &self.strange),
+            ("where the core differs from the model with all rules", &self.inexact),
+            ("where the model differs from the HPA", &self.model_mismatches),
         ] {
             writeln!(formatter, "{:>7} {what}", rows.len())?;
             for row in rows.iter().take(SHOWN) {
@@ -154,20 +169,20 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// With and without the tenth of a window that runs may add: the ends of a range.
+/// Returns two models that bracket the core: with and without the tenth of a window that runs may add.
 fn range<'a>(case: &'a Case, policy: &'a Policy, set: Differences) -> [Model<'a>; 2] {
     [set, set.without(Difference::Runs)].map(|set| Model::new(case, policy, set))
 }
 
-/// Lowest and highest of the two ends.
-fn decided(models: &mut [Model<'_>; 2], look: &Look, pods: &Pods) -> (i64, i64) {
+/// Returns the lower and the higher decision of the two models.
+fn decided(models: &mut [Model<'_>; 2], evaluation: &Evaluation, pods: &Pods) -> (i64, i64) {
     let [one, other] = models;
-    let (one, other) = (one.decide(look, pods), other.decide(look, pods));
+    let (one, other) = (one.decide(evaluation, pods), other.decide(evaluation, pods));
     (one.min(other), one.max(other))
 }
 
-fn row(case: &Case, index: usize, look: &Look, what: &str, ours: i64) -> String {
-    let Look {
+fn row(case: &Case, index: usize, evaluation: &Evaluation, what: &str, core: i64) -> String {
+    let Evaluation {
         at,
         spec,
         status,
@@ -178,10 +193,10 @@ fn row(case: &Case, index: usize, look: &Look, what: &str, ours: i64) -> String 
         proposed,
         result,
         ..
-    } = look;
+    } = evaluation;
     format!(
-        "        {} look {index} at {at}: {spec} replicas ({status} in status, {pods:?}), {samples:?} of {loads:?} \
-         (asked: {asked}), proposes {proposed:?}, HPA {result}, ours {ours}: {what}",
+        "        {} evaluation {index} at {at}: {spec} replicas ({status} in status, {pods:?}), {samples:?} of {loads:?} \
+         (asked: {asked}), proposes {proposed:?}, HPA {result}, core {core}: {what}",
         case.name
     )
 }

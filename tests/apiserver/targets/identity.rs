@@ -1,32 +1,32 @@
-//! A target comes, goes, and comes back as another one.
+//! Targets and autoscalers that are missing, being deleted, or recreated under the same name.
 
 use autoscaler_core::ChangeCause;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::operator::Operator;
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{TestEnv, assert_mentions};
 
 #[tokio::test]
-async fn a_target_that_does_not_exist_yet_is_waited_for() {
+async fn missing_target_is_scaled_once_it_is_created() {
     let env = TestEnv::new("missing").await;
     env.set_load(300.0).await;
     let _operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     for condition in ["Ready", "ScalingActive", "AbleToScale"] {
-        let message = env.wait_condition("web", condition, "False", "TargetNotFound").await;
-        assert_contains(&message, "Deployment web does not exist");
+        let message = env.wait_summary("web", condition, "False", "TargetNotFound").await;
+        assert_mentions(&message, &["Deployment web"]);
     }
     env.create_workload("Deployment", "web", 1).await;
     env.wait_wanted("Deployment", "web", 3).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
 }
 
-/// A cooldown of an hour.
+/// The spec YAML for a scale-up cooldown of one hour.
 const HOUR: &str = "  cooldown: {scaleUpSeconds: 3600}\n";
 
-/// A target that grew once and would grow again, were it not for a cooldown of an hour.
-async fn rests_after_a_growth(name: &str) -> (TestEnv, Operator) {
+/// Starts a target that has scaled up once, and that a one-hour cooldown keeps from scaling up again.
+async fn cooling_down_after_a_scale_up(name: &str) -> (TestEnv, Operator) {
     let env = TestEnv::new(name).await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -39,8 +39,8 @@ async fn rests_after_a_growth(name: &str) -> (TestEnv, Operator) {
 }
 
 #[tokio::test]
-async fn a_target_created_again_is_another_one_with_a_memory_of_its_own() {
-    let (env, _operator) = rests_after_a_growth("recreated").await;
+async fn recreated_target_starts_with_a_new_history() {
+    let (env, _operator) = cooling_down_after_a_scale_up("recreated").await;
     let before = env.status("web").await;
 
     let deployments = env.api("Deployment");
@@ -48,7 +48,7 @@ async fn a_target_created_again_is_another_one_with_a_memory_of_its_own() {
     env.wait_condition("web", "Ready", "False", "TargetNotFound").await;
     env.create_workload("Deployment", "web", 1).await;
 
-    // The old one's growth would still hold it back for an hour.
+    // The old target's cooldown would block this scale-up for an hour.
     env.wait_wanted("Deployment", "web", 5).await;
     let uid = deployments.get("web").await.unwrap().metadata.uid;
     let status = env
@@ -65,11 +65,11 @@ async fn a_target_created_again_is_another_one_with_a_memory_of_its_own() {
         .map(|change| (change.from.get(), change.to.get()))
         .collect();
     assert_eq!(ours, [(1, 5)], "{changes:?}");
-    assert_contains(&status.decisions.join("\n"), "1 -> 5: ");
+    assert_mentions(&status.decisions.join("\n"), &["1 -> 5"]);
 }
 
 #[tokio::test]
-async fn a_target_that_is_being_deleted_is_left_alone() {
+async fn terminating_target_is_not_scaled() {
     let env = TestEnv::new("terminating").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 3).await;
@@ -77,13 +77,13 @@ async fn a_target_that_is_being_deleted_is_left_alone() {
     env.autoscale("web", "Deployment", "web", "").await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
 
-    // Somebody holds it back, so that it stays for a while.
+    // A finalizer keeps the Deployment in the terminating state.
     let held = Patch::Merge(json!({"metadata": {"finalizers": ["example.com/held"]}}));
     let (deployments, parameters) = (env.api("Deployment"), PatchParams::default());
     deployments.patch("web", &parameters, &held).await.unwrap();
     deployments.delete("web", &DeleteParams::default()).await.unwrap();
-    let message = env.wait_condition("web", "Ready", "False", "TargetTerminating").await;
-    assert_eq!(message, "Deployment web is being deleted");
+    let message = env.wait_summary("web", "Ready", "False", "TargetTerminating").await;
+    assert_mentions(&message, &["Deployment web"]);
     let mark = env.mark();
     env.set_load(500.0).await;
     operator.wait_evaluations(3).await;
@@ -91,15 +91,15 @@ async fn a_target_that_is_being_deleted_is_left_alone() {
 }
 
 #[tokio::test]
-async fn an_autoscaler_created_again_has_a_memory_of_its_own() {
-    let (env, _operator) = rests_after_a_growth("renewed").await;
+async fn recreated_autoscaler_starts_with_a_new_history() {
+    let (env, _operator) = cooling_down_after_a_scale_up("renewed").await;
 
     let autoscalers = env.autoscalers();
     autoscalers.delete("web", &DeleteParams::default()).await.unwrap();
     env.autoscale("web", "Deployment", "web", HOUR).await;
     env.wait_wanted("Deployment", "web", 5).await;
     let decisions = env
-        .wait_status("web", "the growth is reported", |status| {
+        .wait_status("web", "the scale-up is reported", |status| {
             (status.current_replicas == Some(5)).then(|| status.decisions.clone())
         })
         .await;

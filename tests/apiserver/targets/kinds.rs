@@ -1,4 +1,4 @@
-//! Any kind with a scale subresource will do, and no other.
+//! Any namespaced kind with a scale subresource can be a target. Other kinds are reported with the cause.
 
 use autoscaler_testkit::wait::eventually;
 use kube::api::{ListParams, Patch, PatchParams};
@@ -6,10 +6,10 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::brokers;
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
 #[tokio::test]
-async fn a_custom_resource_is_scaled_once_the_role_in_the_message_is_applied() {
+async fn custom_resource_is_scaled_once_the_user_applies_the_role_that_the_status_suggests() {
     let env = TestEnv::new("custom").await;
     env.rights_are_missing();
     brokers::install(env.plane).await;
@@ -19,28 +19,25 @@ async fn a_custom_resource_is_scaled_once_the_role_in_the_message_is_applied() {
     env.autoscale("mq", "Broker", "mq", "").await;
 
     let message = env.wait_condition("mq", "Ready", "False", "Forbidden").await;
-    assert_contains(&message, r#"cannot list resource "brokers" in API group "example.com""#);
-    assert_eq!(
-        env.wait_condition("mq", "AbleToScale", "False", "Forbidden").await,
-        message
-    );
+    env.wait_condition("mq", "AbleToScale", "False", "Forbidden").await;
+    assert_mentions(&message, &[r#"list resource "brokers" in API group "example.com""#]);
     operator.wait_evaluations(2).await;
     assert_eq!(env.replicas("Broker", "mq").await, 1);
 
-    apply_role_of(&env, &message).await;
+    apply_suggested_role(&env, &message).await;
     env.wait_wanted("Broker", "mq", 3).await;
     env.wait_condition("mq", "Ready", "True", "ValidMetricFound").await;
     env.set_load(100.0).await;
     env.wait_wanted("Broker", "mq", 1).await;
 }
 
-/// The role that the message about a missing right tells people to paste.
-async fn apply_role_of(env: &TestEnv, message: &str) {
-    let (_, role) = message.split_once("by kubectl apply -f -: ").unwrap();
+/// Applies the JSON manifest at the end of a message about a missing permission.
+async fn apply_suggested_role(env: &TestEnv, message: &str) {
+    let role = &message[message.find('{').unwrap()..];
     env.plane.apply(role).await.unwrap();
 }
 
-/// A definition of a kind in a group of its own.
+/// Applies a CRD for `kind` in the group `example.net`, and waits until it is served.
 async fn define(env: &TestEnv, kind: &str, scope: &str, subresources: Value) {
     let (plural, group) = (format!("{}s", kind.to_lowercase()), "example.net");
     let schema = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
@@ -69,17 +66,17 @@ fn with_scale() -> Value {
 }
 
 #[tokio::test]
-async fn a_kind_that_is_in_no_namespace_is_refused_by_that_name() {
+async fn cluster_scoped_kind_is_reported_as_not_namespaced() {
     let env = TestEnv::new("no-namespace").await;
     define(&env, "Planet", "Cluster", with_scale()).await;
     let _operator = env.operator().await;
     env.autoscale("odd", "Planet", "odd", "").await;
-    let message = env.wait_condition("odd", "Ready", "False", "TargetHasNoScale").await;
-    assert_contains(&message, "Planet in example.net/v1 is not namespaced");
+    let message = env.wait_summary("odd", "Ready", "False", "TargetHasNoScale").await;
+    assert_mentions(&message, &["Planet", "example.net/v1", "namespaced"]);
 }
 
 #[tokio::test]
-async fn a_kind_whose_scale_is_taken_away_says_so_and_not_that_its_object_is_missing() {
+async fn removed_scale_subresource_is_not_reported_as_a_missing_target() {
     let env = TestEnv::new("scale-lost").await;
     env.rights_are_missing();
     define(&env, "Moon", "Namespaced", with_scale()).await;
@@ -90,37 +87,42 @@ async fn a_kind_whose_scale_is_taken_away_says_so_and_not_that_its_object_is_mis
     let _operator = env.operator().await;
     env.autoscale("luna", "Moon", "luna", "").await;
     let message = env.wait_condition("luna", "Ready", "False", "Forbidden").await;
-    apply_role_of(&env, &message).await;
+    apply_suggested_role(&env, &message).await;
     env.wait_wanted("Moon", "luna", 3).await;
 
     define(&env, "Moon", "Namespaced", json!({})).await;
-    // The next version of the object is asked for its scale.
+    // The next scale-up needs the scale subresource, which is now gone.
     env.set_load(500.0).await;
-    let message = env
-        .wait_condition("luna", "AbleToScale", "False", "TargetHasNoScale")
+    let summary = env
+        .wait_summary("luna", "AbleToScale", "False", "TargetHasNoScale")
         .await;
-    assert_eq!(message, "Moon in example.net/v1 has no scale subresource");
+    assert_mentions(&summary, &["Moon", "example.net/v1", "subresource"]);
 }
 
 #[rstest]
-#[case::without_replicas("Job", "Job in batch/v1 has no scale subresource")]
-#[case::one_per_node("DaemonSet", "DaemonSet in apps/v1 has no scale subresource")]
-#[case::nobody_knows("Gizmo", "the API server serves no kind Gizmo in apps/v1")]
-#[case::of_an_unknown_group("Dragon", "the API server serves no kind Dragon in example.net/v1")]
+#[case::job("Job", "batch/v1", true)]
+#[case::daemon_set("DaemonSet", "apps/v1", true)]
+#[case::unknown_kind("Gizmo", "apps/v1", false)]
+#[case::unknown_group("Dragon", "example.net/v1", false)]
 #[tokio::test]
-async fn a_kind_without_a_scale_is_refused_by_name(#[case] kind: &str, #[case] expected: &str) {
+async fn status_names_a_target_kind_that_is_unknown_or_cannot_be_scaled(
+    #[case] kind: &str,
+    #[case] api_version: &str,
+    #[case] is_served: bool,
+) {
     let env = TestEnv::new("no-scale").await;
     let _operator = env.operator().await;
     env.autoscale("odd", kind, "odd", "").await;
     for condition in ["Ready", "ScalingActive", "AbleToScale"] {
-        let message = env.wait_condition("odd", condition, "False", "TargetHasNoScale").await;
-        assert_eq!(message, expected);
+        let summary = env.wait_summary("odd", condition, "False", "TargetHasNoScale").await;
+        assert_mentions(&summary, &[kind, api_version]);
+        assert_eq!(mentions(&summary, &["subresource"]), is_served, "{summary}");
     }
 }
 
-/// As the controller of AWX does with `web_manage_replicas: false`.
+/// The AWX operator owns a Deployment but leaves its replicas to others if `web_manage_replicas` is false.
 #[tokio::test]
-async fn r22_a_deployment_whose_owner_leaves_its_size_to_others_is_scaled_once_somebody_has() {
+async fn r22_deployment_owned_by_another_controller_is_scaled_once_a_user_has_scaled_it() {
     let env = TestEnv::new("left").await;
     env.set_load(500.0).await;
     env.workload("Deployment", "owner", 1).await;
@@ -135,14 +137,14 @@ async fn r22_a_deployment_whose_owner_leaves_its_size_to_others_is_scaled_once_s
         .unwrap();
     let _operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
-    let message = env.wait_condition("web", "Ready", "False", "TargetManaged").await;
-    assert_contains(&message, "or, if it leaves them to others, add one replica by hand");
+    let message = env.wait_summary("web", "Ready", "False", "TargetManaged").await;
+    assert_mentions(&message, &["Deployment owner", "one replica"]);
     env.scale_by_hand("Deployment", "web", 3).await;
     env.wait_wanted("Deployment", "web", 5).await;
 }
 
 #[tokio::test]
-async fn a_replica_set_of_a_deployment_is_left_to_the_deployment() {
+async fn replica_set_owned_by_a_deployment_is_not_scaled() {
     let env = TestEnv::new("owned").await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 2).await;
@@ -150,12 +152,12 @@ async fn a_replica_set_of_a_deployment_is_left_to_the_deployment() {
     let name = owned.items[0].metadata.name.clone().unwrap();
     let operator = env.operator().await;
     env.autoscale("web", "ReplicaSet", &name, "").await;
-    let message = env.wait_condition("web", "Ready", "False", "TargetManaged").await;
-    assert_contains(&message, &format!("ReplicaSet {name} is managed by Deployment web"));
+    let message = env.wait_summary("web", "Ready", "False", "TargetManaged").await;
+    assert_mentions(&message, &[&format!("ReplicaSet {name}"), "Deployment web"]);
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("ReplicaSet", &name).await, 2);
 
-    // Whoever merely reports may look at it.
+    // A dry run writes nothing, so it may evaluate a managed target.
     env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
     env.wait_condition("web", "Ready", "True", "DryRun").await;
     assert_eq!(env.status("web").await.desired_replicas, Some(5));

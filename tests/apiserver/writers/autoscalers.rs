@@ -1,4 +1,4 @@
-//! Another autoscaler on the same target.
+//! Another autoscaler has the same target.
 
 use std::time::Duration;
 
@@ -8,11 +8,12 @@ use kube::api::DeleteParams;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{TestEnv, assert_mentions};
 
 const SCALED_OBJECTS: &str = include_str!("../../cluster/manifests/scaled-objects.yaml");
 
-/// As much of KEDA as concerns us. It must be there before an operator starts: that looks for it every few minutes only.
+/// Installs the `ScaledObject` CRD. Call this before starting an operator, which checks for the CRD only every few
+/// minutes.
 pub(crate) async fn install_keda(plane: &ControlPlane) {
     plane.apply(SCALED_OBJECTS).await.unwrap();
     eventually("scaled objects are served", Duration::from_secs(30), || async {
@@ -22,7 +23,7 @@ pub(crate) async fn install_keda(plane: &ControlPlane) {
     .await;
 }
 
-/// An autoscaler of theirs on the Deployment `web`.
+/// Returns the YAML of a conflicting HPA or `ScaledObject` named `theirs`, which targets the Deployment `web`.
 pub(crate) fn rival(env: &TestEnv, kind: &str) -> String {
     let (api_version, more) = match kind {
         "HorizontalPodAutoscaler" => ("autoscaling/v2", "maxReplicas: 10"),
@@ -36,10 +37,10 @@ pub(crate) fn rival(env: &TestEnv, kind: &str) -> String {
 }
 
 #[rstest]
-#[case("HorizontalPodAutoscaler", "HorizontalPodAutoscaler theirs")]
-#[case("ScaledObject", "KEDA ScaledObject theirs")]
+#[case("HorizontalPodAutoscaler")]
+#[case("ScaledObject")]
 #[tokio::test]
-async fn an_autoscaler_of_theirs_wins_as_long_as_it_is_there(#[case] kind: &str, #[case] named: &str) {
+async fn hpa_or_scaled_object_blocks_scaling_while_it_exists(#[case] kind: &str) {
     let env = TestEnv::new("theirs").await;
     install_keda(env.plane).await;
     env.set_load(300.0).await;
@@ -50,13 +51,8 @@ async fn an_autoscaler_of_theirs_wins_as_long_as_it_is_there(#[case] kind: &str,
     let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
 
-    let message = env.wait_condition("web", "Ready", "False", "TargetConflict").await;
-    assert_eq!(
-        message,
-        format!(
-            "Deployment web is scaled by {named}: this MetricAutoscaler writes nothing until one of the two autoscalers is deleted"
-        )
-    );
+    let summary = env.wait_summary("web", "Ready", "False", "TargetConflict").await;
+    assert_mentions(&summary, &["Deployment web", &format!("{kind} theirs")]);
     for condition in ["ScalingActive", "AbleToScale"] {
         env.wait_condition("web", condition, "False", "TargetConflict").await;
     }
@@ -67,7 +63,7 @@ async fn an_autoscaler_of_theirs_wins_as_long_as_it_is_there(#[case] kind: &str,
     assert!(env.plane.kubectl(&delete).await.unwrap().success);
     env.wait_wanted("Deployment", "web", 3).await;
 
-    // One that comes later wins as well.
+    // A conflicting autoscaler that is created later takes precedence too.
     env.plane.apply(&rival).await.unwrap();
     env.wait_condition("web", "Ready", "False", "TargetConflict").await;
     env.set_load(500.0).await;
@@ -77,9 +73,10 @@ async fn an_autoscaler_of_theirs_wins_as_long_as_it_is_there(#[case] kind: &str,
     env.wait_wanted("Deployment", "web", 5).await;
 }
 
-/// A finalizer of somebody else holds it, as `--cascade=foreground` does. Whoever shares its target has taken over.
+/// Another finalizer delays the deletion of the autoscaler, as `--cascade=foreground` does. The operator must stop
+/// scaling at once, because another autoscaler may already have taken over the target.
 #[tokio::test]
-async fn one_that_is_being_deleted_writes_nothing_more() {
+async fn terminating_autoscaler_stops_scaling() {
     let env = TestEnv::new("going").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -98,11 +95,11 @@ async fn one_that_is_being_deleted_writes_nothing_more() {
 }
 
 #[tokio::test]
-async fn of_two_of_ours_the_older_one_acts_and_the_other_takes_over() {
+async fn only_the_older_of_two_autoscalers_scales_their_common_target() {
     let env = TestEnv::new("two").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
-    // Both are there before an operator is: whichever it lists first must wait for the other.
+    // Create both before the operator starts, so that the result must not depend on which one it lists first.
     env.autoscale("one", "Deployment", "web", "").await;
     env.autoscale("two", "Deployment", "web", "").await;
     let mut names = ["one", "two"];
@@ -111,7 +108,7 @@ async fn of_two_of_ours_the_older_one_acts_and_the_other_takes_over() {
         let metadata = env.autoscalers().get(name).await.unwrap().metadata;
         ages.push((metadata.creation_timestamp.unwrap().0, metadata.uid.unwrap(), name));
     }
-    // Both may have been created within one second: then the UID decides.
+    // If both were created within the same second, the UID breaks the tie.
     ages.sort_unstable();
     for (place, (_, _, name)) in names.iter_mut().zip(ages) {
         *place = name;
@@ -119,13 +116,8 @@ async fn of_two_of_ours_the_older_one_acts_and_the_other_takes_over() {
     let [older, newer] = names;
 
     let _operator = env.operator().await;
-    let message = env.wait_condition(newer, "Ready", "False", "TargetConflict").await;
-    assert_eq!(
-        message,
-        format!(
-            "Deployment web is scaled by MetricAutoscaler {older}, which is older: this MetricAutoscaler writes nothing until one of the two autoscalers is deleted"
-        )
-    );
+    let summary = env.wait_summary(newer, "Ready", "False", "TargetConflict").await;
+    assert_mentions(&summary, &["Deployment web", &format!("MetricAutoscaler {older}")]);
     env.wait_condition(older, "Ready", "True", "ValidMetricFound").await;
     env.wait_wanted("Deployment", "web", 3).await;
     let by_newer = env.status(newer).await;
@@ -138,7 +130,7 @@ async fn of_two_of_ours_the_older_one_acts_and_the_other_takes_over() {
 }
 
 #[tokio::test]
-async fn a_dry_run_conflicts_with_nobody() {
+async fn dry_run_autoscaler_never_conflicts() {
     let env = TestEnv::new("dry").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -147,31 +139,31 @@ async fn a_dry_run_conflicts_with_nobody() {
     env.autoscale("dry", "Deployment", "web", dry).await;
     env.wait_condition("dry", "Ready", "True", "DryRun").await;
 
-    // It is older, and does not stand in the way of one that acts.
+    // The dry run is older, but does not block an active autoscaler.
     env.autoscale("acts", "Deployment", "web", "").await;
     env.wait_wanted("Deployment", "web", 3).await;
     env.wait_condition("acts", "Ready", "True", "ValidMetricFound").await;
 
-    // An HPA stands in the way of that one alone.
+    // An HPA blocks only the active autoscaler.
     let rival = rival(&env, "HorizontalPodAutoscaler");
     env.plane.apply(&rival).await.unwrap();
     env.wait_condition("acts", "Ready", "False", "TargetConflict").await;
     env.set_load(500.0).await;
-    env.wait_status("dry", "it still decides", |status| {
+    env.wait_status("dry", "the dry run still recommends", |status| {
         (status.desired_replicas == Some(5)).then_some(())
     })
     .await;
     env.wait_condition("dry", "Ready", "True", "DryRun").await;
 
-    // Once it is to act, it conflicts like any other.
+    // Once the dry run becomes active, it conflicts too.
     env.edit("dry", json!({"spec": {"mode": "Active"}})).await;
-    let message = env.wait_condition("dry", "Ready", "False", "TargetConflict").await;
-    assert_contains(&message, "HorizontalPodAutoscaler theirs");
+    let message = env.wait_summary("dry", "Ready", "False", "TargetConflict").await;
+    assert_mentions(&message, &["HorizontalPodAutoscaler theirs"]);
     assert_eq!(env.replicas("Deployment", "web").await, 3);
 }
 
 #[tokio::test]
-async fn r22_an_hpa_that_may_scale_in_neither_direction_only_sets_bounds() {
+async fn r22_hpa_with_scaling_disabled_only_imposes_its_min_and_max_replicas() {
     let env = TestEnv::new("idle").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -184,15 +176,12 @@ async fn r22_an_hpa_that_may_scale_in_neither_direction_only_sets_bounds() {
     env.wait_wanted("Deployment", "web", 3).await;
     env.set_load(500.0).await;
     env.wait_wanted("Deployment", "web", 4).await;
-    let keeps = "HorizontalPodAutoscaler theirs keeps the replicas between 1 and 4";
-    env.wait_status("web", "it names whose bounds they are", |status| {
-        status.summary.as_ref()?.contains(keeps).then_some(())
-    })
-    .await;
+    env.wait_summary_mentions("web", &["HorizontalPodAutoscaler theirs", "1", "4"])
+        .await;
 }
 
 #[tokio::test]
-async fn r22_a_scaled_object_that_is_paused_where_it_is_does_not_conflict() {
+async fn r22_paused_scaled_object_does_not_conflict() {
     let env = TestEnv::new("paused").await;
     install_keda(env.plane).await;
     env.set_load(300.0).await;

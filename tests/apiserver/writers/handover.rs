@@ -1,9 +1,9 @@
-//! How a size is handed over from who applies it to the autoscaler: the steps of `docs/guide/gitops.md`, and why they are
-//! needed.
+//! Removing `replicas` from an applied manifest without a scale-down: the steps of `docs/guide/gitops.md`, and what
+//! happens without them.
 
 use crate::test_env::TestEnv;
 
-/// A Deployment as somebody has it in a repository, with or without its replicas.
+/// Returns a Deployment manifest whose `replicas` line is replaced with `replicas`, which may be empty.
 fn manifest(env: &TestEnv, name: &str, replicas: &str) -> String {
     let manifest = env.workload_manifest("Deployment", name, 3);
     let without = manifest.replacen("  replicas: 3\n", replicas, 1);
@@ -19,9 +19,10 @@ async fn kubectl(env: &TestEnv, arguments: &[&str], input: &str) {
 const SERVER_SIDE: [&str; 5] = ["apply", "--server-side", "--field-manager=flux", "--filename", "-"];
 const CLIENT_SIDE: [&str; 3] = ["apply", "--filename", "-"];
 
-/// Scaling by hand to another number takes the field from the one who applied it, so that leaving it out takes nothing away.
+/// A manual scale to a different count takes the ownership of `spec.replicas` from the tool that applies the manifest.
+/// That tool can then omit the field without resetting it.
 #[tokio::test]
-async fn what_was_applied_by_the_server_is_handed_over_by_scaling_once() {
+async fn omitting_replicas_in_a_server_side_apply_keeps_the_count_after_a_manual_scale() {
     let env = TestEnv::new("handover-server").await;
     let (before, after) = (manifest(&env, "web", "  replicas: 5\n"), manifest(&env, "web", ""));
     env.set_load(600.0).await;
@@ -35,9 +36,9 @@ async fn what_was_applied_by_the_server_is_handed_over_by_scaling_once() {
     assert_eq!(env.replicas("Deployment", "web").await, 6);
 }
 
-/// The annotation of `kubectl apply` is told first that the number is no longer ours.
+/// `set-last-applied` removes `replicas` from the annotation first, so the next apply does not delete the field.
 #[tokio::test]
-async fn what_was_applied_by_the_client_is_handed_over_by_the_annotation() {
+async fn omitting_replicas_in_a_client_side_apply_keeps_the_count_after_set_last_applied() {
     let env = TestEnv::new("handover-client").await;
     let (before, after) = (manifest(&env, "web", "  replicas: 5\n"), manifest(&env, "web", ""));
     kubectl(&env, &CLIENT_SIDE, &before).await;
@@ -46,9 +47,9 @@ async fn what_was_applied_by_the_client_is_handed_over_by_the_annotation() {
     assert_eq!(env.replicas("Deployment", "web").await, 5);
 }
 
-/// Kubernetes puts its default in the place of a number that its only owner leaves out.
+/// Kubernetes resets a field to its default when the only owner omits it.
 #[tokio::test]
-async fn without_these_steps_the_workload_falls_to_one_replica() {
+async fn omitting_replicas_from_an_applied_manifest_normally_resets_the_count_to_one() {
     let env = TestEnv::new("handover-none").await;
     for (name, apply) in [("server", &SERVER_SIDE[..]), ("client", &CLIENT_SIDE[..])] {
         kubectl(&env, apply, &manifest(&env, name, "  replicas: 5\n")).await;

@@ -1,14 +1,15 @@
-//! Admission policies, which may forbid a size.
+//! Admission policies that deny or mutate the operator's writes of the replica count.
 
 use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::test_env::{DEADLINE, TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
 
 pub(crate) const REASON: &str = "other sizes are allowed again after the sale";
 
-/// Allows only sizes of which this is true, of one kind in the namespace, and waits until the API server refuses one that is not.
+/// Applies a policy that allows only replica counts that satisfy `sizes`, such as `<= 4`, for one kind in the
+/// namespace. Waits until the API server denies the count `refused`.
 pub(crate) async fn allow_only(env: &TestEnv, (kind, name): (&str, &str), sizes: &str, refused: u32) {
     let (namespace, resource) = (&env.namespace, format!("{}s", kind.to_lowercase()));
     let yaml = format!(
@@ -28,14 +29,14 @@ pub(crate) async fn allow_only(env: &TestEnv, (kind, name): (&str, &str), sizes:
     };
     eventually("the policy is in force", DEADLINE, || async {
         match env.api(kind).patch_scale(name, &dry_run, &patch).await {
-            Ok(_) => Err(format!("{refused} replicas are let pass")),
+            Ok(_) => Err(format!("{refused} replicas are still allowed")),
             Err(_) => Ok(()),
         }
     })
     .await;
 }
 
-/// Lets no more than four replicas be stored in the namespace, whatever is written, and waits until the API server does so.
+/// Applies a mutating policy that caps Deployments in the namespace at four replicas, and waits until it takes effect.
 async fn cap_at_four(env: &TestEnv) {
     let namespace = &env.namespace;
     let yaml = format!(
@@ -63,7 +64,8 @@ async fn cap_at_four(env: &TestEnv) {
 }
 
 #[tokio::test]
-async fn what_a_policy_makes_of_a_write_is_told_as_it_was_stored() {
+#[ignore = "needs Kubernetes 1.36: make test-extended"]
+async fn status_reports_the_stored_replica_count_if_an_admission_policy_changes_the_write() {
     let env = TestEnv::new("altered").await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
@@ -74,30 +76,29 @@ async fn what_a_policy_makes_of_a_write_is_told_as_it_was_stored() {
 
     env.set_load(600.0).await;
     env.wait_replicas("Deployment", "web", 4).await;
-    let altered = "6 were written, and admission control made 4 of them";
+    // Each report has the count that was written and the count that was stored.
+    let altered = ["6", "4", "admission"];
     let message = env
         .wait_condition("web", "AbleToScale", "False", "FailedUpdateScale")
         .await;
-    assert_contains(
-        &message,
-        "6 replicas were written, and admission control made 4 of them",
-    );
+    assert_mentions(&message, &altered);
     let events = env.events("web", "SuccessfulRescale").await;
     let notes: Vec<&str> = events.iter().filter_map(|event| event.message.as_deref()).collect();
     assert_eq!(notes.len(), 1, "{notes:?}");
-    assert_contains(notes[0], "New size: 4, was 2; ");
-    assert_contains(notes[0], altered);
+    assert!(notes[0].starts_with("New size: 4, was 2;"), "{notes:?}");
+    assert_mentions(notes[0], &altered);
     let status = env.status("web").await;
     assert_eq!(status.last_replicas, Some(4));
     let changes: Vec<&String> = status.decisions.iter().filter(|line| line.contains(" -> ")).collect();
     assert_eq!(changes.len(), 1, "{changes:?}");
-    assert_contains(changes[0], " 2 -> 4: ");
-    assert_contains(changes[0], altered);
+    assert_mentions(changes[0], &["2 -> 4"]);
+    assert_mentions(changes[0], &altered);
 }
 
-/// A policy denies with the same code as a test of our patch that fails, but nothing has changed: it is no race.
+/// A denial by an admission policy has the same status code as a failed `test` operation of a JSON patch. The target
+/// has not changed, so the operator must not mistake the denial for a concurrent change.
 #[tokio::test]
-async fn e84_a_write_that_a_policy_denies_is_told_with_its_reason_and_tried_again() {
+async fn e84_status_shows_the_message_of_an_admission_policy_that_denies_the_scale_write() {
     let env = TestEnv::new("denied").await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;

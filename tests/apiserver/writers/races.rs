@@ -1,4 +1,4 @@
-//! What happens while a write of ours is on its way (R20): behind a door, between our read and the API server's act.
+//! The target changes while the operator's write is in flight (R20). A gate holds the write in the API server.
 
 use autoscaler_testkit::audit::Mark;
 use kube::api::{DeleteParams, Patch, PatchParams};
@@ -6,14 +6,14 @@ use rstest::rstest;
 use serde_json::json;
 
 use crate::brokers;
-use crate::gated::{Door, PATIENT};
+use crate::gated::{GatedEnv, LONG_TIMEOUTS};
 use crate::operator::Operator;
-use crate::test_env::assert_contains;
+use crate::test_env::assert_mentions;
 
-/// A target of 2 replicas whose load asks for 5, and the first write of that, which waits at the door.
-async fn write_on_its_way(kind: &str) -> (Door, Operator, Mark) {
-    let door = Door::closed("race").await;
-    let env = &door.env;
+/// Starts a target of 2 replicas whose load needs 5, and returns once the operator's write is held at the gate.
+async fn hold_first_write(kind: &str) -> (GatedEnv, Operator, Mark) {
+    let gated = GatedEnv::closed("race").await;
+    let env = &gated.env;
     env.set_load(500.0).await;
     if kind == "Broker" {
         brokers::install(env.plane).await;
@@ -27,20 +27,20 @@ async fn write_on_its_way(kind: &str) -> (Door, Operator, Mark) {
         env.workload(kind, "web", 2).await;
     }
     let mark = env.mark();
-    let operator = env.operator_with("operator", &PATIENT).await;
-    // One evaluation: whatever follows, follows from the answer to the write.
+    let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    // Allow only one scheduled evaluation, so that anything further is a reaction to the write's response.
     let spec = env
         .default_spec("")
         .replace("intervalSeconds: 1\n", "intervalSeconds: 3600\n")
         .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 300");
     env.apply_autoscaler("web", kind, "web", &spec).await;
-    door.wait_for_a_write().await;
-    (door, operator, mark)
+    gated.wait_for_a_write().await;
+    (gated, operator, mark)
 }
 
-/// What the API server answered to our writes of the size.
-async fn answers(door: &Door, mark: Mark) -> Vec<u16> {
-    let writes = door.env.scale_writes_since(mark).await;
+/// Returns the status codes of the operator's scale writes since `mark`.
+async fn status_codes(gated: &GatedEnv, mark: Mark) -> Vec<u16> {
+    let writes = gated.env.scale_writes_since(mark).await;
     writes.iter().map(|write| write.code).collect()
 }
 
@@ -49,43 +49,47 @@ async fn answers(door: &Door, mark: Mark) -> Vec<u16> {
 #[case("StatefulSet", 422)]
 #[case("Broker", 409)]
 #[tokio::test]
-async fn r20_a_count_set_by_hand_is_not_overwritten(#[case] kind: &str, #[case] refused: u16) {
-    let (door, _operator, mark) = write_on_its_way(kind).await;
-    let env = &door.env;
+async fn r20_manual_scale_during_a_write_is_not_overwritten(#[case] kind: &str, #[case] refused: u16) {
+    let (gated, _operator, mark) = hold_first_write(kind).await;
+    let env = &gated.env;
     env.scale_by_hand(kind, "web", 8).await;
-    door.open();
+    gated.open();
     let status = env
-        .wait_status("web", "the count set by hand is known", |status| {
+        .wait_status("web", "the manual change is observed", |status| {
             (status.current_replicas == Some(8)).then(|| status.clone())
         })
         .await;
-    assert_contains(&status.decisions.join("\n"), "2 -> 8 by somebody else");
+    assert_mentions(&status.decisions.join("\n"), &["2 -> 8"]);
+    assert_eq!(
+        status.last_scale_time, None,
+        "the change was reported as the operator's own"
+    );
     assert_eq!(status.desired_replicas, Some(8));
     assert_eq!(env.replicas(kind, "web").await, 8);
-    assert_eq!(answers(&door, mark).await, [refused]);
+    assert_eq!(status_codes(&gated, mark).await, [refused]);
 }
 
 #[rstest]
 #[case("Deployment", 422)]
 #[case("Broker", 409)]
 #[tokio::test]
-async fn r20_a_target_created_again_is_decided_on_afresh(#[case] kind: &str, #[case] refused: u16) {
-    let (door, _operator, mark) = write_on_its_way(kind).await;
-    let env = &door.env;
+async fn r20_target_recreated_during_a_write_is_evaluated_again(#[case] kind: &str, #[case] refused: u16) {
+    let (gated, _operator, mark) = hold_first_write(kind).await;
+    let env = &gated.env;
     let before = env.api(kind).get("web").await.unwrap().metadata.uid;
     env.api(kind).delete("web", &DeleteParams::default()).await.unwrap();
-    // The same name, the same count.
+    // Recreate the target with the same name and replica count.
     if kind == "Broker" {
         brokers::create(env, "web", 2).await;
     } else {
         env.create_workload(kind, "web", 2).await;
     }
-    door.open();
+    gated.open();
     env.wait_wanted(kind, "web", 5).await;
     let after = env.api(kind).get("web").await.unwrap().metadata.uid;
     assert_ne!(before, after);
-    assert_eq!(answers(&door, mark).await, [refused, 200]);
-    env.wait_status("web", "memory belongs to the new target", |status| {
+    assert_eq!(status_codes(&gated, mark).await, [refused, 200]);
+    env.wait_status("web", "the status has the new target's UID", |status| {
         (status.target_uid == after).then_some(())
     })
     .await;
@@ -94,18 +98,21 @@ async fn r20_a_target_created_again_is_decided_on_afresh(#[case] kind: &str, #[c
 #[rstest]
 #[case("Deployment", &[200])]
 #[case("StatefulSet", &[200])]
-#[case::whose_uid_the_server_does_not_check("Broker", &[409, 200])]
+#[case::custom_resource_without_uid_check("Broker", &[409, 200])]
 #[tokio::test]
-async fn r20_e96_whoever_writes_something_else_does_not_stop_it(#[case] kind: &str, #[case] expected: &[u16]) {
-    let (door, _operator, mark) = write_on_its_way(kind).await;
-    let env = &door.env;
+async fn r20_e96_concurrent_changes_to_other_fields_do_not_prevent_a_scale_write(
+    #[case] kind: &str,
+    #[case] expected: &[u16],
+) {
+    let (gated, _operator, mark) = hold_first_write(kind).await;
+    let env = &gated.env;
     for number in 0..3 {
         let annotation = json!({"metadata": {"annotations": {"number": number.to_string()}}});
         let parameters = PatchParams::default();
         let patch = Patch::Merge(annotation);
         env.api(kind).patch("web", &parameters, &patch).await.unwrap();
     }
-    door.open();
+    gated.open();
     env.wait_wanted(kind, "web", 5).await;
-    assert_eq!(answers(&door, mark).await, expected);
+    assert_eq!(status_codes(&gated, mark).await, expected);
 }

@@ -1,4 +1,4 @@
-# What the reader of the guide has already. The Prometheus Operator as far as others look at it: its kinds.
+# Objects that the guide assumes to exist. First, the Prometheus Operator's CRDs.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: servicemonitors.monitoring.coreos.com}

@@ -1,4 +1,4 @@
-# KEDA as far as others look at it: its kind.
+# A minimal CRD for KEDA's ScaledObjects.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: scaledobjects.keda.sh}

@@ -1,20 +1,20 @@
-//! Answers of a source: any body with any status is a value or a failure with that status, every value a reading, and the
-//! number that is believed is the one that is written.
+//! Fuzzes the parser of Prometheus responses. Any body with any status must give a value or a failure with that status,
+//! and an accepted number must equal the one in the body.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::{Evidence, Quantity, Reading};
-use autoscaler_promql::answer::{Answer, Value, parse};
+use autoscaler_promql::response::{Answer, Value, parse};
 use autoscaler_promql::{OwnSeries, PodLabels};
 use serde_json::Value as Json;
 
-/// Statuses that are told apart, and some that are not.
+/// HTTP statuses that the parser distinguishes, and some that it does not.
 const STATUSES: [u16; 8] = [200, 204, 302, 400, 401, 422, 429, 503];
 
 /// The pods of the namespace `shop`.
 const PODS: [&str; 4] = ["web-0", "web-1", "web-2", "a-0"];
 
-/// Reads one body: the first byte chooses the status.
+/// Parses one response. The first byte selects the status, and the rest is the body.
 pub fn run(input: &[u8]) {
     let Some((choice, body)) = input.split_first() else {
         return;
@@ -23,16 +23,17 @@ pub fn run(input: &[u8]) {
     match parse(status, body) {
         Err(failure) => assert_eq!(failure.status, Some(status)),
         Ok(answer) => {
-            assert!((200..300).contains(&status), "status {status} was believed");
-            // A name that is no text (half a surrogate) is passed over by our reader, and ends the other.
-            let Some(written) = Written::of(body) else { return };
+            assert!((200..300).contains(&status), "status {status} was accepted");
+            // The parser skips a key that is not valid text (a lone surrogate), but `serde_json::Value` rejects the
+            // body.
+            let Some(written) = Written::parse(body) else { return };
             check_number(&answer, &written);
             check_pods(&answer, &written);
         }
     }
 }
 
-/// The answer, read as one number.
+/// Checks the response as a single value.
 fn check_number(answer: &Answer, written: &Written) {
     let reading = answer.reading(Evidence::Unprobed);
     assert!(
@@ -45,7 +46,7 @@ fn check_number(answer: &Answer, written: &Written) {
     }
 }
 
-/// The same answer, read as one series for each pod.
+/// Checks the response as one series per pod.
 fn check_pods(answer: &Answer, written: &Written) {
     let labels = PodLabels {
         pod: "pod".to_owned(),
@@ -64,45 +65,45 @@ fn check_pods(answer: &Answer, written: &Written) {
     );
     let sum = found.amounts.values().map(|amount| amount.nanos()).sum();
     if let Reading::Fresh { value, .. } | Reading::Partial { value, .. } = found.reading {
-        assert!(!found.amounts.is_empty(), "a sum of nothing was believed");
+        assert!(!found.amounts.is_empty(), "an empty sum was accepted");
         assert_eq!(value, Quantity::from_nanos(sum), "{:?}", found.amounts);
         assert!(
             matches!(answer.value, Value::Vector(_)),
-            "{:?} is of no pods",
+            "{:?} is not a vector",
             answer.value
         );
         if written.is_plain {
-            assert_eq!(found.amounts, written.of_pods());
+            assert_eq!(found.amounts, written.pod_values());
         }
     } else {
         assert!(found.amounts.is_empty(), "{found:?}");
     }
 }
 
-/// What is written in a body, read by another reader of JSON and by nothing of ours.
+/// The samples in a body, parsed independently of the code under test.
 struct Written {
     samples: Vec<Sample>,
-    /// No label stands twice in a series: which of the two counts is nobody's promise.
+    /// Whether no series has a duplicate label. It is unspecified which of two duplicates counts.
     is_plain: bool,
 }
 
 struct Sample {
     pod: Option<String>,
     namespace: Option<String>,
-    /// None is no number: NaN, an infinity.
+    /// The value, or `None` for NaN and infinities.
     number: Option<Quantity>,
 }
 
 impl Written {
-    fn of(body: &[u8]) -> Option<Self> {
+    fn parse(body: &[u8]) -> Option<Self> {
         let text = String::from_utf8_lossy(body);
         let json: Json = serde_json::from_slice(body).ok()?;
         let result = &json["data"]["result"];
         let samples: Vec<Sample> = match json["data"]["resultType"].as_str() {
-            Some("scalar") => vec![Sample::of(result, &Json::Null)],
+            Some("scalar") => vec![Sample::new(result, &Json::Null)],
             Some("vector") => {
                 let series = result.as_array().expect("a vector is a list").iter();
-                series.map(|one| Sample::of(&one["value"], &one["metric"])).collect()
+                series.map(|one| Sample::new(&one["value"], &one["metric"])).collect()
             }
             _ => Vec::new(),
         };
@@ -112,8 +113,8 @@ impl Written {
         Some(Self { samples, is_plain })
     }
 
-    /// The numbers of the pods of `shop`.
-    fn of_pods(&self) -> BTreeMap<String, Quantity> {
+    /// Returns the value of each pod in the namespace `shop`.
+    fn pod_values(&self) -> BTreeMap<String, Quantity> {
         let ours = self
             .samples
             .iter()
@@ -127,7 +128,7 @@ impl Written {
 }
 
 impl Sample {
-    fn of(pair: &Json, labels: &Json) -> Self {
+    fn new(pair: &Json, labels: &Json) -> Self {
         let label = |name: &str| labels[name].as_str().map(str::to_owned);
         let number = pair[1].as_str().and_then(|text| text.parse().ok());
         Self {

@@ -1,5 +1,5 @@
-//! The stored history, which whoever may write status can edit: any text is read or refused, what was read is written
-//! the same way for ever, and whatever is remembered on top of it, it does not outgrow its field in status.
+//! Fuzzes the stored history, which any client with write access to the status can edit. Decoding must not panic,
+//! encoding must be stable, and further changes must not make the history exceed its status field.
 
 use std::sync::LazyLock;
 
@@ -12,10 +12,10 @@ use autoscaler_core::{
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-/// More changes than would fit, were they all kept.
+/// More changes than the status field could hold if all were kept.
 const CHANGES: usize = 400;
 
-/// Reads one text.
+/// Checks one input as a stored history.
 pub fn run(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(input) else { return };
     let Ok(history) = History::decode(text) else { return };
@@ -25,7 +25,7 @@ pub fn run(input: &[u8]) {
     check_growth(&as_long_as_fits(&written));
 }
 
-/// Goes on from a text as an operator does after a start, and remembers much.
+/// Resumes from `text` like a restarted operator, records many changes, and checks the encoded length.
 fn check_growth(text: &str) {
     // Shortly after the times in the corpus.
     let now = Timestamp::from_millisecond(1_795_348_800_000).expect("a time of the year 2026");
@@ -49,7 +49,7 @@ fn check_growth(text: &str) {
     assert!(written.len() <= MAX_HISTORY, "{} bytes of {text:?}", written.len());
 }
 
-/// The words of a history again and again, as many as its field in status takes.
+/// Repeats the entries of a history until they fill the status field.
 fn as_long_as_fits(written: &str) -> String {
     let (version, words) = written.split_once(' ').unwrap_or((written, ""));
     let mut text = version.to_owned();
@@ -60,7 +60,7 @@ fn as_long_as_fits(written: &str) -> String {
     text
 }
 
-/// The longest windows that there are, so that nothing is forgotten for its age.
+/// A policy with the longest allowed windows, so that no entry expires.
 static POLICY: LazyLock<Policy> = LazyLock::new(|| {
     let longest = json!({"stabilizationWindowSeconds": 3600});
     let spec = json!({

@@ -1,12 +1,12 @@
-//! What must hold for any input: one function a parser, which takes bytes and panics where a promise is broken.
+//! Fuzz targets. Each is a function that takes bytes, runs one parser, and panics if an invariant is violated.
 //!
-//! Two runners call them: `tests/corpus.rs` on stable, with every file of `corpus/` and mutations of it, as part of
-//! `make test` (`MUTATIONS=100000 cargo test --package fuzz` tries more); and `libfuzzer/`, guided by coverage, for as long as one likes
-//! (`make fuzz TARGET=quantity`).
+//! There are two runners. `tests/corpus.rs` runs on stable Rust as part of `make test`, with every file in `corpus/`
+//! and mutations of it (`MUTATIONS=100000 cargo test --package fuzz` tries more). `libfuzzer/` is coverage-guided and
+//! runs until it is stopped (`make fuzz TARGET=quantity`).
 //!
-//! An input that breaks a promise goes into `corpus/<target>/` with the mend. Its name says what it is.
+//! When you fix a bug, add its input to `corpus/<target>/` under a descriptive name.
 
-#![expect(clippy::missing_panics_doc, reason = "a panic is how a broken promise is told")]
+#![expect(clippy::missing_panics_doc, reason = "fuzz targets report violations by panicking")]
 
 pub mod answer;
 pub mod duration;
@@ -19,13 +19,13 @@ pub mod query;
 /// One fuzz target.
 #[derive(Debug, Clone, Copy)]
 pub struct Target {
-    /// Its name, and that of its folder in `corpus/`.
+    /// The name of the target and of its directory in `corpus/`.
     pub name: &'static str,
-    /// What is run with each input.
+    /// The function that checks one input.
     pub run: fn(&[u8]),
 }
 
-/// All of them.
+/// All fuzz targets.
 pub const TARGETS: [Target; 7] = [
     Target {
         name: "quantity",

@@ -1,11 +1,11 @@
-//! Objects as the API server sends them: any JSON is an autoscaler or an error that names a field (R23), and what is
-//! accepted becomes a policy whose bounds make sense.
+//! Fuzzes the parser of autoscaler objects. Any JSON must give an autoscaler or an error that names a field (R23), and
+//! an accepted spec must give a policy with valid bounds.
 
 use autoscaler_api::{parse, policy, v1beta1};
 use autoscaler_core::Seconds;
 use kube::core::DynamicObject;
 
-/// Reads one object.
+/// Checks one input as an object of both API versions.
 pub fn run(input: &[u8]) {
     let Ok(object) = serde_json::from_slice::<DynamicObject>(input) else {
         return;

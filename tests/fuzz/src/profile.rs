@@ -1,5 +1,5 @@
-//! Profiles, which an admin writes: any expression and any template is compiled, or refused with its field, and nothing makes
-//! the process panic, abort or stall. What compiles has one digest.
+//! Fuzzes the profile compiler. Any expression and template must compile or be rejected with its field path, without a
+//! panic, abort or hang. A compiled profile must have a stable digest.
 
 use autoscaler_api::MembershipProfileSpec;
 use autoscaler_member_client::Compiled;

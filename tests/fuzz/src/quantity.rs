@@ -1,9 +1,10 @@
-//! Quantities: exact by an independent computation with integers of any size, and floats close and in order.
+//! Fuzzes quantities. Parsing must match an independent big-integer implementation, and conversion from floats must be
+//! accurate and monotonic.
 
 use autoscaler_core::Quantity;
 use num_bigint::BigInt;
 
-/// Checks one text; the first eight bytes also serve as a float.
+/// Checks one input as text, and its first eight bytes as a float.
 pub fn run(input: &[u8]) {
     if let Ok(text) = std::str::from_utf8(input) {
         let parsed = text.parse::<Quantity>().ok().map(Quantity::nanos);
@@ -16,7 +17,7 @@ pub fn run(input: &[u8]) {
 
 fn check_float(value: f64) {
     let Some(quantity) = Quantity::from_f64(value) else {
-        assert!(!value.is_finite(), "{value} was refused");
+        assert!(!value.is_finite(), "{value} was rejected");
         return;
     };
     assert!(value.is_finite(), "{value} became {quantity}");
@@ -38,7 +39,8 @@ fn check_float(value: f64) {
     );
 }
 
-/// The same by the grammar of `resource/quantity.go`, written for clearness and for nothing else. The cap is ours.
+/// Parses a quantity by the grammar of `resource/quantity.go`, favoring clarity over speed. Only the cap at
+/// `Quantity::MAX` is specific to this project.
 fn exact_nanos(text: &str) -> Option<i128> {
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     let end = unsigned
@@ -53,7 +55,7 @@ fn exact_nanos(text: &str) -> Option<i128> {
     let (base, power) = scale(suffix)?;
     let digits: BigInt = digits.parse().expect("decimal digits are a number");
     let decimals = i64::try_from(fraction.len()).expect("an input is no longer than memory");
-    // Beyond any number that an input can hold the power only says on which side of the cap it lies.
+    // An exponent this large outweighs the digits of any input, so clamping it does not change the capped result.
     let power = power.clamp(-100_000, 100_000);
     let ten_power = if base == 10 { power + 9 - decimals } else { 9 - decimals };
     let two_power = if base == 2 { power } else { 0 };
@@ -69,7 +71,7 @@ fn exact_nanos(text: &str) -> Option<i128> {
     Some(if text.starts_with('-') { -magnitude } else { magnitude })
 }
 
-/// Base and power of a suffix.
+/// Returns the base and exponent of a suffix.
 fn scale(suffix: &str) -> Option<(u32, i64)> {
     const SI: [(&str, i64); 10] = [
         ("n", -9),

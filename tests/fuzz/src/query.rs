@@ -1,13 +1,13 @@
-//! Queries: no text stops the process (R5a), and a plan holds nothing that could not be asked.
+//! Fuzzes the query planner. No input may crash the process (R5a), and every selector in a plan must be a valid query.
 
 use autoscaler_promql::QueryPlan;
 use autoscaler_promql::plan::{MAX_LEAVES, MAX_LOOK_BACK};
 use jiff::SignedDuration;
 
-/// Plans one text.
+/// Plans one input as a query.
 pub fn run(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(input) else { return };
-    let Ok(plan) = QueryPlan::of(text) else { return };
+    let Ok(plan) = QueryPlan::new(text) else { return };
     assert!(
         (1..=MAX_LEAVES).contains(&plan.leaves.len()),
         "{text:?} has {} leaves",
@@ -23,9 +23,9 @@ pub fn run(input: &[u8]) {
     }
 }
 
-/// What is put into probes is a selector by itself, and nothing but that.
+/// Checks that the text that goes into probes is exactly one selector.
 fn check_selector(text: &str, selector: &str) {
-    let plan = QueryPlan::of(selector).unwrap_or_else(|error| panic!("{selector:?} of {text:?}: {error}"));
+    let plan = QueryPlan::new(selector).unwrap_or_else(|error| panic!("{selector:?} of {text:?}: {error}"));
     let [leaf] = plan.leaves.as_slice() else {
         panic!("{selector:?} of {text:?} is {} selectors", plan.leaves.len());
     };

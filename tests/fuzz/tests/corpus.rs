@@ -1,6 +1,6 @@
-//! Runs every target with every file of its corpus, and with mutations of each that are the same in every run.
+//! Runs every fuzz target on each file of its corpus, and on deterministic mutations of those files.
 //!
-//! `MUTATIONS=100000 cargo test --package fuzz` tries harder.
+//! `MUTATIONS=100000 cargo test --package fuzz` runs more mutations.
 
 use std::fs;
 use std::path::Path;
@@ -14,10 +14,8 @@ fn main() -> ExitCode {
         .into_iter()
         .flat_map(|target| {
             [
-                Trial::test(format!("{}: what was found before", target.name), move || {
-                    replay(target)
-                }),
-                Trial::test(format!("{}: mutations of it", target.name), move || mutate(target)),
+                Trial::test(format!("{}: corpus", target.name), move || replay(target)),
+                Trial::test(format!("{}: mutations", target.name), move || mutate(target)),
             ]
         })
         .collect();
@@ -45,13 +43,13 @@ fn mutate(target: Target) -> Result<(), Failed> {
     Ok(())
 }
 
-/// A panic is the failure of this input, with its text.
+/// Runs a target on one input, and converts a panic into an error with its message.
 fn attempt(target: Target, input: &[u8]) -> Result<(), String> {
     std::panic::catch_unwind(|| (target.run)(input)).map_err(|panic| {
         panic
             .downcast_ref::<String>()
             .cloned()
-            .unwrap_or_else(|| "a promise was broken".to_owned())
+            .unwrap_or_else(|| "an invariant was violated".to_owned())
     })
 }
 
@@ -70,7 +68,7 @@ fn corpus(target: Target) -> Result<Vec<(String, Vec<u8>)>, Failed> {
     Ok(inputs)
 }
 
-/// One to four small changes: bits, digits, pieces cut out, doubled, or taken from another input.
+/// Applies one to four small changes: flips a bit, inserts a character, or deletes, duplicates or splices a piece.
 fn mutated(seed: &[u8], other: &[u8], random: &mut Random) -> Vec<u8> {
     let mut input = seed.to_vec();
     for _ in 0..=random.below(4) {
@@ -98,7 +96,7 @@ fn mutated(seed: &[u8], other: &[u8], random: &mut Random) -> Vec<u8> {
     input
 }
 
-/// Marsaglia's xorshift, 64 bits: good enough to choose, and the same everywhere.
+/// Marsaglia's 64-bit xorshift generator, which gives the same numbers on every machine.
 struct Random(u64);
 
 impl Random {

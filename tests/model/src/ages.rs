@@ -1,17 +1,17 @@
-//! Time as ages: `now` stands still, and everything stored gets older, so that the states are finite.
+//! Relative time. `now` is constant and each tick ages the stored timestamps, which keeps the state space finite.
 
 use autoscaler_core::membership::{Leave, Operation, Work};
 use jiff::{SignedDuration, Timestamp};
 
 const TICK: SignedDuration = SignedDuration::from_secs(1);
-/// No time of the profile is longer: older is all the same.
+/// The age at which timestamps stop aging. It exceeds every time in the profile.
 const OLDEST: i64 = 6;
 
 pub fn now() -> Timestamp {
     Timestamp::UNIX_EPOCH + SignedDuration::from_secs(1_000)
 }
 
-/// All times one tick earlier.
+/// Returns the operation with all timestamps one tick earlier.
 pub(crate) fn older(operation: &Operation) -> Operation {
     let mut older = operation.clone();
     for at in older.timestamps_mut() {
@@ -20,7 +20,7 @@ pub(crate) fn older(operation: &Operation) -> Operation {
     older
 }
 
-/// Counts that only grow, and that nothing is decided by, are cut off.
+/// Caps the counters that only increase and that no decision depends on, to keep the state space finite.
 pub(crate) fn bounded(mut operation: Operation) -> Operation {
     if let Some(attempt) = &mut operation.attempt {
         attempt.number = attempt.number.min(2);

@@ -1,55 +1,55 @@
-//! What the cluster stands in and is asked for. A scenario changes it; in the model check all but the minimum is the same in
-//! every state, so that there are no more of them for it.
+//! The settings and external conditions of a cluster. Scenarios change them. The model check varies only `minReplicas`,
+//! so the other fields add no states.
 
 use autoscaler_core::membership::{DrainStep, Fact, Gate, GateTime, Profile, Quorum, Sizes, Times, Undo};
 use autoscaler_core::{Replicas, Seconds};
 
 use crate::System;
 
-/// See the module.
-#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
+/// The target's state, the profile's settings and the user's requests.
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Environment {
     /// `spec.ordinals.start`.
     pub first: u8,
-    /// Told apart from a target of the same name that was deleted.
+    /// The target's UID, which changes when the target is recreated.
     pub target: u8,
-    /// It is being deleted.
+    /// Whether the target is being deleted.
     pub is_going: bool,
-    /// No rollout is under way.
+    /// Whether no rollout is in progress.
     pub is_settled: bool,
     /// `minReplicas`.
     pub floor: u8,
     pub sizes: Sizes,
     pub quorum: Quorum,
-    /// The one gate of the profile, which is asked until the commit is intended.
+    /// The state of the profile's only gate, which is checked until the commit.
     pub gate: Fact,
-    /// What the profile reads to see a leave going on: none if it reads nothing.
+    /// The progress of a leave, or `None` if the profile has no progress query.
     pub progress: Option<Progress>,
-    /// Every metric behind the wish is Fresh.
+    /// Whether every metric behind the desired replicas is Fresh.
     pub is_fresh: bool,
-    /// It was decided since the last look.
+    /// Whether the desired replicas were decided since the last membership check.
     pub is_new: bool,
-    /// The number of the next operation, which is in its id.
+    /// The number in the ID of the next operation.
     pub number: u8,
-    /// The operation that a person asked to abort.
+    /// The operation ID in the `abort` annotation.
     pub abort: Option<String>,
-    /// It is the one that ended last.
+    /// Whether the `abort` annotation names the operation that ended last.
     pub is_called_off: bool,
-    /// The node of whoever was removed does not answer, and is not known to be down.
+    /// Whether the node of a removed pod is unreachable but not known to be down.
     pub is_node_cut_off: bool,
 }
 
-/// The profile of a system, edited or not, where nothing else is changed.
+/// Returns the profile of a system in the default environment. A different `edition` stands for an edited profile.
 pub fn profile(system: System, edition: u8) -> Profile {
     Environment::USUAL.profile(system, edition)
 }
 
-/// A number that moves while a member leaves.
+/// The result of the profile's progress query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Progress {
     Known(u8),
-    /// Whoever has it does not answer.
+    /// The member does not respond.
     Unknown,
 }
 
@@ -72,12 +72,12 @@ impl Environment {
         is_node_cut_off: false,
     };
 
-    /// What an operation is called that begins now.
+    /// Returns the ID of the next operation.
     pub fn id(&self) -> String {
         format!("op-{}", self.number)
     }
 
-    /// The profile of this system, edited or not.
+    /// Returns the profile of a system. A different `edition` stands for an edited profile.
     pub(crate) fn profile(&self, system: System, edition: u8) -> Profile {
         let step = |name: &str, commits: bool| DrainStep {
             name: name.to_owned(),
@@ -110,7 +110,7 @@ impl Environment {
         }
     }
 
-    /// One that is open holds nobody.
+    /// Returns the gate unless it is open, because an open gate has no effect.
     pub(crate) fn gates(&self) -> Vec<Gate> {
         let gate = || Gate {
             name: "load".to_owned(),

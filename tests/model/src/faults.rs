@@ -1,4 +1,5 @@
-//! Faults put into the machine on purpose: whoever tries the machine must find every one of them, or it proves nothing.
+//! Deliberately faulty variants of the state machine. The model check must detect each one, which shows that it can
+//! find real bugs.
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
@@ -8,42 +9,36 @@ use jiff::Timestamp;
 
 use crate::{Machine, step};
 
-/// Every fault, by its name.
+/// All faulty variants with their names.
 pub const ALL: [(&str, Machine); 18] = [
     ("lowers_without_proof", lowers_without_proof),
-    ("does_not_ask_the_leaver", does_not_ask_the_leaver),
-    ("takes_any_pod_for_the_member", takes_any_pod_for_the_member),
+    ("assumes_the_leaver_has_stopped", assumes_the_leaver_has_stopped),
+    ("ignores_the_pod_uid", ignores_the_pod_uid),
     ("forgets_while_the_pod_is_there", forgets_while_the_pod_is_there),
+    ("ignores_the_leavers_member_list", ignores_the_leavers_member_list),
     (
-        "believes_survivors_alone_that_nothing_happened",
-        believes_survivors_alone_that_nothing_happened,
+        "trusts_one_check_that_the_commit_failed",
+        trusts_one_check_that_the_commit_failed,
     ),
-    (
-        "believes_one_look_that_nothing_happened",
-        believes_one_look_that_nothing_happened,
-    ),
-    (
-        "does_not_wait_for_what_is_under_way",
-        does_not_wait_for_what_is_under_way,
-    ),
-    ("thinks_a_commit_can_be_taken_back", thinks_a_commit_can_be_taken_back),
+    ("ignores_requests_in_flight", ignores_requests_in_flight),
+    ("aborts_after_the_commit", aborts_after_the_commit),
     ("repeats_the_commit", repeats_the_commit),
-    ("takes_nothing_back", takes_nothing_back),
+    ("aborts_without_undo", aborts_without_undo),
     ("removes_two", removes_two),
     ("adds_two", adds_two),
     ("withdraws_a_member", withdraws_a_member),
+    ("ends_right_after_the_patch", ends_right_after_the_patch),
+    ("never_retries_an_undo", never_retries_an_undo),
+    ("misses_a_rejoined_member", misses_a_rejoined_member),
     (
-        "calls_it_done_once_the_patch_is_through",
-        calls_it_done_once_the_patch_is_through,
+        "keeps_listeners_of_a_staying_member_closed",
+        keeps_listeners_of_a_staying_member_closed,
     ),
-    ("gives_an_undo_up", gives_an_undo_up),
-    ("does_not_see_that_it_serves_again", does_not_see_that_it_serves_again),
-    ("leaves_the_door_of_who_stays_shut", leaves_the_door_of_who_stays_shut),
-    ("does_not_repeat_what_is_undone", does_not_repeat_what_is_undone),
+    ("does_not_repeat_a_reverted_step", does_not_repeat_a_reverted_step),
 ];
 
-/// The machine, told another world than there is.
-fn told(
+/// Runs the real state machine on an observation that `change` has falsified.
+fn step_on_falsified(
     operation: &Operation,
     event: &Event,
     profile: &Profile,
@@ -61,19 +56,19 @@ fn told(
 }
 
 pub fn lowers_without_proof(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    told(operation, event, profile, now, |world| {
+    step_on_falsified(operation, event, profile, now, |world| {
         (world.drained, world.subject.is_stopped) = (Fact::Yes, Fact::Yes);
     })
 }
 
-pub fn does_not_ask_the_leaver(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    told(operation, event, profile, now, |world| {
+pub fn assumes_the_leaver_has_stopped(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
         world.subject.is_stopped = Fact::Yes;
     })
 }
 
-pub fn takes_any_pod_for_the_member(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    told(operation, event, profile, now, |world| {
+pub fn ignores_the_pod_uid(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
         if world.subject.uid.is_some() && matches!(operation.work, Work::Leave(_)) {
             world.subject.uid.clone_from(&operation.member.uid);
         }
@@ -81,20 +76,20 @@ pub fn takes_any_pod_for_the_member(operation: &Operation, event: &Event, profil
 }
 
 pub fn forgets_while_the_pod_is_there(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    told(operation, event, profile, now, |world| {
+    step_on_falsified(operation, event, profile, now, |world| {
         if matches!(operation.work, Work::Leave(Leave::Patched | Leave::Gone)) {
             world.subject.uid = None;
         }
     })
 }
 
-pub fn believes_survivors_alone_that_nothing_happened(
+pub fn ignores_the_leavers_member_list(
     operation: &Operation,
     event: &Event,
     profile: &Profile,
     now: Timestamp,
 ) -> Step {
-    told(operation, event, profile, now, |world| {
+    step_on_falsified(operation, event, profile, now, |world| {
         let everybody: Vec<String> = world.pods.iter().map(|pod| pod.member.clone()).collect();
         for view in &mut world.views {
             if view.ordinal == operation.member.ordinal && view.lists.is_some() {
@@ -104,7 +99,7 @@ pub fn believes_survivors_alone_that_nothing_happened(
     })
 }
 
-pub fn believes_one_look_that_nothing_happened(
+pub fn trusts_one_check_that_the_commit_failed(
     operation: &Operation,
     event: &Event,
     profile: &Profile,
@@ -116,24 +111,14 @@ pub fn believes_one_look_that_nothing_happened(
     step(&hasty, event, profile, now)
 }
 
-pub fn does_not_wait_for_what_is_under_way(
-    operation: &Operation,
-    event: &Event,
-    profile: &Profile,
-    now: Timestamp,
-) -> Step {
+pub fn ignores_requests_in_flight(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     let mut hasty = operation.clone();
     hasty.sent = None;
     step(&hasty, event, profile, now)
 }
 
-/// M1 the other way round.
-pub fn thinks_a_commit_can_be_taken_back(
-    operation: &Operation,
-    event: &Event,
-    profile: &Profile,
-    now: Timestamp,
-) -> Step {
+/// Violates M1 by treating a committed leave as uncommitted.
+pub fn aborts_after_the_commit(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     let mut forgetful = operation.clone();
     if let Work::Leave(Leave::Draining { committed, .. } | Leave::Drained { committed }) = &mut forgetful.work {
         *committed = false;
@@ -149,7 +134,7 @@ pub fn repeats_the_commit(operation: &Operation, event: &Event, profile: &Profil
     step(&eager, event, profile, now)
 }
 
-pub fn takes_nothing_back(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+pub fn aborts_without_undo(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     match operation.work {
         Work::Leave(Leave::Aborting { .. }) => Step {
             operation: operation.clone(),
@@ -190,12 +175,7 @@ pub fn withdraws_a_member(operation: &Operation, event: &Event, profile: &Profil
     }
 }
 
-pub fn calls_it_done_once_the_patch_is_through(
-    operation: &Operation,
-    event: &Event,
-    profile: &Profile,
-    now: Timestamp,
-) -> Step {
+pub fn ends_right_after_the_patch(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     match event {
         Event::Looked(world)
             if operation.work == Work::Leave(Leave::Patched) && world.target.replicas == operation.to =>
@@ -209,7 +189,7 @@ pub fn calls_it_done_once_the_patch_is_through(
     }
 }
 
-pub fn gives_an_undo_up(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+pub fn never_retries_an_undo(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     let next = step(operation, event, profile, now);
     let again = operation.attempt.is_some() && matches!(next.then, Then::Act(Effect::Undo(_)));
     if again {
@@ -221,39 +201,40 @@ pub fn gives_an_undo_up(operation: &Operation, event: &Event, profile: &Profile,
     next
 }
 
-/// A member that has left joins again and serves, and then somebody removes its pod: M10, and not the end of its leave.
-pub fn does_not_see_that_it_serves_again(
-    operation: &Operation,
-    event: &Event,
-    profile: &Profile,
-    now: Timestamp,
-) -> Step {
-    told(operation, event, profile, now, |world| {
+/// Misses that a departed member has rejoined and serves clients. If the user then removes its pod, that is an
+/// undrained removal (M10), not the end of the leave.
+pub fn misses_a_rejoined_member(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
         if matches!(
             operation.work,
             Work::Leave(Leave::Patched | Leave::Gone | Leave::Verifying)
         ) {
-            // Nor what it has left.
+            // Also hide the member's claim.
             (world.subject.is_ready, world.subject.has_stale_claim) = (false, Fact::No);
         }
     })
 }
 
-pub fn leaves_the_door_of_who_stays_shut(
+pub fn keeps_listeners_of_a_staying_member_closed(
     operation: &Operation,
     event: &Event,
     profile: &Profile,
     now: Timestamp,
 ) -> Step {
-    told(operation, event, profile, now, |world| {
+    step_on_falsified(operation, event, profile, now, |world| {
         if operation.work == Work::Leave(Leave::Verifying) {
             world.residue.fill(Fact::No);
         }
     })
 }
 
-pub fn does_not_repeat_what_is_undone(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    told(operation, event, profile, now, |world| {
+pub fn does_not_repeat_a_reverted_step(
+    operation: &Operation,
+    event: &Event,
+    profile: &Profile,
+    now: Timestamp,
+) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
         if matches!(operation.work, Work::Leave(Leave::Drained { .. })) {
             world.done.fill(Fact::Yes);
         }

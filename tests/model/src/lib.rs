@@ -1,19 +1,17 @@
-//! A cluster in memory and all that happens to it: brokers that leave in two phases and are restarted under the same UID,
-//! news that is slow to come round, acts that arrive late or never, people, and leaders that are deposed.
+//! An in-memory model of a clustered StatefulSet, for testing the state machine of membership operations.
 //!
-//! It judges what is done to it: the first wrong is kept in `wrong`.
+//! The model has brokers that leave in two steps and restart under the same UID, slow gossip, late and lost requests,
+//! manual changes by the user, and leader changes. It checks the operator's acts, and keeps the first safety violation
+//! in `Cluster::wrong`.
 
-#![expect(
-    missing_docs,
-    reason = "a field or a happening whose name says it all has no sentence besides"
-)]
+#![expect(missing_docs, reason = "self-explanatory fields and variants have no doc comment")]
 
+mod actions;
 mod ages;
 mod environment;
 pub mod faults;
-mod happenings;
+mod liveness;
 mod operator;
-mod rest;
 pub mod script;
 mod view;
 
@@ -27,87 +25,89 @@ use ages::{bounded, older};
 
 pub use ages::now;
 pub use environment::{Environment, Progress, profile};
+pub use liveness::{Interleavings, reaches_steady_state, undisturbed_rounds};
 pub use operator::step;
-pub use rest::{Interleavings, comes_to_rest, left_alone};
 
-/// Ordinals there may be.
+/// The number of ordinals in the model.
 pub const ORDINALS: usize = 5;
 
-/// Ticks after which news have reached everybody: a time of the profile.
+/// The ticks until gossip has reached every member. It equals the profile's `gossip` time.
 const GOSSIP: u8 = 2;
 
-/// Ticks after which what was sent has arrived, or never does: likewise.
+/// The ticks until a request has arrived or is lost. It equals the profile's `in_flight` time.
 const IN_FLIGHT: u8 = 2;
 
-/// The step that closes the listeners, and the one that makes the member leave.
+/// The index of the drain step that closes the listeners.
 pub const SOFT: usize = 0;
+/// The index of the drain step that makes the member leave.
 pub const HARD: usize = 1;
 
-/// The machine, or one with a fault in it.
+/// The step function of the state machine, or a faulty variant of it.
 pub type Machine = fn(&Operation, &Event, &Profile, Timestamp) -> Step;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Cluster {
     /// `spec.replicas`.
     pub replicas: u8,
-    /// The largest size that anybody wishes for.
+    /// `maxReplicas`.
     pub most: u8,
     pub pods: [Option<Pod>; ORDINALS],
     pub system: System,
     pub storage: Storage,
     pub claims: [Claim; ORDINALS],
-    /// Who belongs to the cluster, as a bit for each ordinal.
+    /// The cluster's members, as one bit per ordinal.
     pub members: u8,
-    /// Whose names are on the list of those that get no data, likewise.
+    /// The members on the cluster's exclude list, which receive no data, as one bit per ordinal.
     pub shut_out: u8,
-    /// So many members were there at rest: what they are shut out by is the business of people. Only where somebody is.
+    /// The member count in the last steady state. The operator leaves exclusions of these members to the user. Only
+    /// used with `System::IsShutOut`.
     pub settled: u8,
-    /// What the controller does with all of its pods: one after the other, or all at once.
+    /// Whether `podManagementPolicy` is `Parallel`.
     pub is_parallel: bool,
-    /// What is wished for.
+    /// The desired replicas.
     pub desired: u8,
-    /// Members that a person allowed to be forgotten, as a bit for each ordinal.
+    /// The members that the user has allowed the operator to forget, as one bit per ordinal.
     pub allowed: u8,
-    /// Why nothing may go on that can still be taken back.
+    /// The reason why uncommitted operations must abort and no new one may begin.
     pub stop: Option<Stop>,
     pub env: Environment,
-    /// 0 or 1: edited or not.
+    /// The edition of the profile, which an edit toggles between 0 and 1.
     pub profile: u8,
-    /// The stored operation, with times as ages.
+    /// The stored operation, with timestamps relative to [`now`].
     pub stored: Option<Operation>,
-    /// So many ticks ago the status was lost, while what was sent before may still arrive.
+    /// The ticks since the status was lost, for as long as earlier requests may still arrive.
     pub wiped: Option<u8>,
     pub epoch: u64,
     pub flights: Vec<Flight>,
-    /// What may still go wrong.
+    /// The disturbances that may still occur.
     pub budget: Budget,
-    /// What the machine waits for, as of the last look.
+    /// The state machine's wait in the last membership check.
     pub waits: Option<Wait>,
-    /// Why no operation has begun, as of the last look.
+    /// The reason why no operation began in the last membership check.
     pub idle: Option<Idle>,
-    /// The first wrong.
+    /// The first safety violation.
     pub wrong: Option<Wrong>,
 }
 
-/// How a member that has been drained leaves the others.
+/// The way in which a drained member leaves its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum System {
-    /// By itself, and its process ends, as a broker of VerneMQ does.
+    /// The member leaves by itself and its process exits, like a VerneMQ broker.
     Leaves,
-    /// It stays, empty, until the others are told to forget it, as a node of RabbitMQ does.
+    /// The member stays, empty, until the others forget it, like a RabbitMQ node.
     IsForgotten,
-    /// The others list its name as that of one that gets no data, and it leaves with its pod, as a node of Elasticsearch does.
+    /// The member is put on an exclude list and leaves when its pod is deleted, like an Elasticsearch node.
     IsShutOut,
 }
 
-/// Where the members keep what they hold.
+/// The place where members keep their data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Storage {
-    /// In the pod: one that is made anew comes back empty.
+    /// In the pod, so a recreated pod starts empty.
     Pod,
-    /// On claims that are deleted with a pod that is too many (`whenScaled: Delete`).
+    /// On claims that are deleted on scale-down (`whenScaled: Delete`).
     Deleted,
-    /// On claims that are kept.
+    /// On claims that are retained.
     Kept,
 }
 
@@ -115,59 +115,61 @@ pub enum Storage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Claim {
     None,
-    /// Of a pod that has not joined yet.
+    /// The claim of a pod that has not joined yet.
     New,
-    /// Of a member: whom it lists, and whether it holds what nobody else has.
+    /// The claim of a member, with its member list and whether it holds the only copy of some data.
     Held {
         view: u8,
         is_in_use: bool,
     },
-    /// Of a member that has left: whoever starts on it is refused.
+    /// The claim of a departed member. The cluster rejects a pod that starts on it.
     Left,
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Pod {
-    /// Told apart from pods of the same ordinal that are still spoken of.
+    /// A number that distinguishes this pod from earlier ones of the same ordinal that are still referenced.
     pub uid: u8,
     pub is_up: bool,
     pub is_ready: bool,
     pub is_terminating: bool,
-    /// The process has lived for a tick: before that it is not Ready.
+    /// Whether the process has run for a tick, which it needs to become Ready.
     pub is_warm: bool,
     pub leaving: Leaving,
-    /// It has left with the data it has: whoever starts on it is refused.
+    /// Whether the pod's data belongs to a departed member, so that the cluster rejects it.
     pub has_left: bool,
-    /// A look has found it serving as a member: it holds what nobody else has. What befalls between two looks nobody can know.
+    /// Whether a membership check has seen the pod serve as a member, so that it holds the only copy of some data.
+    /// Serving between two checks does not count, because the operator cannot observe it.
     pub is_in_use: bool,
-    /// Whom it lists.
+    /// The members that this pod lists, as one bit per ordinal.
     pub view: u8,
-    /// So many ticks it has not heard the news: always less than `GOSSIP`.
+    /// The ticks for which `view` has been outdated. Always less than `GOSSIP`.
     pub lag: u8,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Leaving {
     No,
-    /// Its listeners are closed.
+    /// The member's listeners are closed.
     Soft,
-    /// It hands over what it has, and will be no member soon.
+    /// The member is handing over its data and is about to leave.
     Hard,
 }
 
-/// An act on its way.
+/// A request of the operator that is in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Flight {
     pub effect: Effect,
     pub ordinal: u8,
     pub uid: Option<u8>,
-    /// What was wrong with a removal when it was sent. What becomes of the pod within the two seconds that a proof may be acted on is not
-    /// judged: no API can tie a patch to it, and what it leaves behind is repaired.
+    /// The safety violation of a removal at the time it was sent. Changes to the pod during the two seconds in which a
+    /// proof is valid are not checked, because no API can make the patch conditional on them. The operator repairs
+    /// their consequences.
     pub wrong: Option<Wrong>,
-    /// Whoever sent it waits for it no more.
+    /// Whether the sender has stopped waiting for the response.
     pub is_late: bool,
-    /// The target has changed since it was read.
+    /// Whether the target has changed since the sender read it.
     pub is_stale: bool,
     pub age: u8,
 }
@@ -184,20 +186,20 @@ pub struct Budget {
     pub edit: u8,
     pub pause: u8,
     pub rejoin: u8,
-    /// Claims that a person deletes.
+    /// Claim deletions by the user.
     pub delete: u8,
-    /// Members that a person allows to be forgotten.
+    /// `forget` annotations set by the user.
     pub allow: u8,
-    /// Edits of `minReplicas` or `maxReplicas` that leave less room.
+    /// Edits that narrow `minReplicas` or `maxReplicas`.
     pub bound: u8,
 }
 
 impl Budget {
-    pub const NONE: Self = Self::of(0);
-    /// As much as anybody tells.
-    pub const ANY: Self = Self::of(u8::MAX);
+    pub const NONE: Self = Self::uniform(0);
+    /// A budget that is unlimited in practice.
+    pub const ANY: Self = Self::uniform(u8::MAX);
 
-    const fn of(each: u8) -> Self {
+    const fn uniform(each: u8) -> Self {
         Self {
             late: each,
             takeover: each,
@@ -220,23 +222,23 @@ impl Budget {
 pub enum Action {
     Tick,
     Look,
-    /// An act arrives, and its reply with it.
+    /// A request arrives, and the operator receives the response.
     Deliver(usize),
-    /// It was never sent: the operator crashed before.
+    /// A request is never sent, because the operator crashed first.
     Lose(usize),
-    /// The operator gives up waiting, or crashed: the act may arrive yet.
+    /// The operator times out or crashes, and the request may still arrive.
     Late(usize),
     Takeover,
-    /// The controller of the target makes or deletes one pod.
+    /// The StatefulSet controller creates or deletes one pod.
     Control,
-    /// The process of a pod that is being deleted ends, and the pod with it.
+    /// A terminating pod disappears.
     Vanish(usize),
     Gossip(usize),
-    /// A hard leave comes to its end.
+    /// A hard leave completes.
     Leave(usize),
     Start(usize),
     Join(usize),
-    /// An old version takes a member back that has left with the same data.
+    /// A departed member rejoins with its old data, which old broker versions allow.
     Rejoin(usize),
     Ready(usize),
     Crash(usize),
@@ -246,18 +248,18 @@ pub enum Action {
     Wipe,
     Edit,
     Pause,
-    /// A person deletes the claim of a pod that is gone.
+    /// The user deletes the claim of a pod that is gone.
     Delete(usize),
-    /// A person allows a member to be forgotten that nobody drained.
+    /// The user allows the operator to forget an undrained member.
     Allow(usize),
-    /// A person edits `minReplicas`, and what is wished for follows.
+    /// The user raises `minReplicas`, and the desired replicas follow.
     AtLeast(u8),
-    /// The same with `maxReplicas`.
+    /// The user lowers `maxReplicas`, and the desired replicas follow.
     AtMost(u8),
 }
 
 impl Action {
-    /// Whether it comes by itself, and is no mishap.
+    /// Returns whether the action is normal progress of the cluster, as opposed to a disturbance, a check or a tick.
     pub fn is_natural(self) -> bool {
         matches!(
             self,
@@ -278,8 +280,8 @@ pub fn name(ordinal: u32) -> String {
 }
 
 impl Cluster {
-    /// A cluster of so many members, well and agreed.
-    pub fn of(replicas: u8, desired: u8, budget: Budget) -> Self {
+    /// Returns a healthy cluster of `replicas` members that agree on the member list.
+    pub fn new(replicas: u8, desired: u8, budget: Budget) -> Self {
         let members = (1 << replicas) - 1;
         let pod = |ordinal: usize| {
             (ordinal < usize::from(replicas)).then_some(Pod {
@@ -322,7 +324,7 @@ impl Cluster {
         }
     }
 
-    /// The same with what its members hold on claims.
+    /// Returns the cluster with its data in this kind of storage.
     #[must_use]
     pub fn on(mut self, storage: Storage) -> Self {
         self.storage = storage;
@@ -332,7 +334,7 @@ impl Cluster {
         self
     }
 
-    /// The same with ordinals that begin elsewhere.
+    /// Returns the cluster with its ordinals starting at `first`.
     #[must_use]
     pub fn from_ordinal(mut self, first: u8) -> Self {
         self.env.first = first;
@@ -344,18 +346,18 @@ impl Cluster {
         self
     }
 
-    /// The ordinals of the pods that the target should have.
+    /// Returns the ordinals of the pods that the target should have.
     pub fn ordinals(&self) -> Range<usize> {
         let first = usize::from(self.env.first);
         first..first + usize::from(self.replicas)
     }
 
-    /// The profile as it is now.
+    /// Returns the current profile.
     fn profile(&self) -> Profile {
         self.env.profile(self.system, self.profile)
     }
 
-    /// Its name comes on the list of those that get no data, or is taken off it.
+    /// Adds a member to the exclude list, or removes it.
     pub(crate) fn shut_out(&mut self, at: usize, is_shut_out: bool) {
         let bit = 1 << at;
         self.shut_out = if is_shut_out {
@@ -383,7 +385,7 @@ impl Cluster {
 }
 
 impl Pod {
-    /// What is on its claim.
+    /// Returns the state of this pod's claim.
     fn claim(self, is_member: bool) -> Claim {
         match self {
             Self { has_left: true, .. } => Claim::Left,

@@ -1,4 +1,5 @@
-//! The operator: it looks, stores, and sends acts, which are carried out and judged here.
+//! The modeled operator. It runs membership checks, stores the operation and sends requests. This module also executes
+//! those requests and checks their safety.
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::safety::{Removal, Wrong};
@@ -11,12 +12,12 @@ use jiff::Timestamp;
 use crate::view::uid_text;
 use crate::{Claim, Cluster, Flight, HARD, Leaving, Machine, ORDINALS, Pod, SOFT, System, bounded, name, now};
 
-/// The machine, as the operator asks it.
+/// Runs one step of the real state machine, as the operator calls it.
 pub fn step(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     step_with(operation, event, profile, &outliving(profile), now)
 }
 
-/// Here the others keep whatever does not end with a pod.
+/// Returns the steps whose effect outlives the pod. In this model, the other members store every such effect.
 fn outliving(profile: &Profile) -> Outliving {
     let steps = profile.drain.iter();
     let steps = steps.filter(|step| step.undo.is_some_and(|undo| !undo.ends_with_pod));
@@ -24,7 +25,7 @@ fn outliving(profile: &Profile) -> Outliving {
 }
 
 impl Cluster {
-    /// One look, and what follows from it. Returns the operation that has ended.
+    /// Runs one membership check and acts on it. Returns the operation and its outcome if it has ended.
     pub fn look(&mut self, machine: Machine) -> Option<(Operation, Ended)> {
         let profile = self.profile();
         let world = self.world();
@@ -36,7 +37,7 @@ impl Cluster {
         }
         self.waits = None;
         let Some(stored) = self.stored.clone() else {
-            // While it is to stop, nothing begins, and nothing is taken up either.
+            // While `stop` is set, the operator neither begins nor adopts an operation.
             let adopted = self.adopted(&profile).filter(|_| self.stop.is_none()).map(bounded);
             let begun = adopted.map_or_else(|| begin(&world, &profile, name, &self.env.id(), now()), Ok);
             self.idle = begun.as_ref().err().cloned();
@@ -47,8 +48,8 @@ impl Cluster {
                     outliving(&profile).begun(begun, &world)
                 }
             });
-            let is_at_rest = self.stored.is_none() && self.stop.is_none() && self.wiped.is_none();
-            if self.system == System::IsShutOut && is_at_rest {
+            let is_steady = self.stored.is_none() && self.stop.is_none() && self.wiped.is_none();
+            if self.system == System::IsShutOut && is_steady {
                 let there = self.ordinals().take_while(|at| self.pods[*at].is_some()).count();
                 let there = u8::try_from(there).unwrap_or(u8::MAX);
                 self.settled = self.settled.min(self.replicas).max(there);
@@ -62,7 +63,7 @@ impl Cluster {
             Then::Look => {}
             Then::Wait(wait) => self.waits = Some(wait),
             Then::End(ended) => {
-                self.judge_end(&stored, ended);
+                self.check_end(&stored, ended);
                 self.stored = None;
                 return Some((stored, ended));
             }
@@ -70,7 +71,7 @@ impl Cluster {
         None
     }
 
-    /// What is left of an operation of which no status tells, of the highest pod that has something of it.
+    /// Returns an operation that adopts the leftovers of one whose status was lost, on the highest pod that has any.
     fn adopted(&self, profile: &Profile) -> Option<Operation> {
         let mut ordinals = (0..ORDINALS).rev();
         ordinals.find_map(|at| {
@@ -88,32 +89,32 @@ impl Cluster {
         let at = usize::from(ordinal);
         let pod = self.pods.get(at).copied().flatten();
         if effect == Effect::Forget && pod.is_some() {
-            self.find(Wrong::ForgottenAlive);
+            self.record_violation(Wrong::ForgottenAlive);
         }
         self.flights.push(Flight {
             effect,
             ordinal,
             uid: pod.map(|pod| pod.uid),
-            wrong: self.wrong_with(operation, effect, at),
+            wrong: self.removal_violation(operation, effect, at),
             is_late: false,
             is_stale: false,
             age: 0,
         });
     }
 
-    /// Only the first wrong counts: others follow from it.
-    fn find(&mut self, wrong: Wrong) {
+    /// Records a safety violation. Only the first counts, because later ones follow from it.
+    fn record_violation(&mut self, wrong: Wrong) {
         self.wrong.get_or_insert(wrong);
     }
 
-    /// What is wrong with a removal at the moment at which it is sent.
-    fn wrong_with(&self, operation: &Operation, effect: Effect, at: usize) -> Option<Wrong> {
+    /// Returns the safety violation of a removal that is sent now, if it has one.
+    fn removal_violation(&self, operation: &Operation, effect: Effect, at: usize) -> Option<Wrong> {
         let Effect::Lower { from, to } = effect else {
             return None;
         };
         let pod = self.pods.get(at).copied().flatten();
-        let told = operation.member.uid.as_ref();
-        let is_other = |pod: Pod| told.is_some_and(|uid| *uid != uid_text(at, pod.uid));
+        let drained_uid = operation.member.uid.as_ref();
+        let is_other = |pod: Pod| drained_uid.is_some_and(|uid| *uid != uid_text(at, pod.uid));
         let removal = Removal {
             from,
             to,
@@ -146,7 +147,7 @@ impl Cluster {
             Effect::Lower { from, to } => self.lowered(&flight, from, to),
             Effect::Raise { from, to } => {
                 if to.get() != from.get() + 1 {
-                    self.find(Wrong::SeveralAtOnce);
+                    self.record_violation(Wrong::SeveralAtOnce);
                 }
                 if u32::from(self.replicas) == from.get() && !flight.is_stale {
                     self.set_replicas(u8::try_from(to.get()).unwrap_or(u8::MAX));
@@ -155,7 +156,7 @@ impl Cluster {
             Effect::Forget => self.forgotten(at),
         }
         if !flight.is_late {
-            // Whoever forgets a member is asked whether that is done; of every other act only looks tell.
+            // Only a forget request is confirmed by its response. The result of other acts shows in later checks.
             let reply = if flight.effect == Effect::Forget {
                 Reply::Expected
             } else {
@@ -165,8 +166,8 @@ impl Cluster {
         }
     }
 
-    /// The member understands what was sent last, and does not do it.
-    pub(crate) fn refused(&mut self, machine: Machine) {
+    /// Makes the member reject the last request.
+    pub(crate) fn reject_last_request(&mut self, machine: Machine) {
         self.flights.pop();
         self.replied(Reply::Refused, machine);
     }
@@ -180,14 +181,14 @@ impl Cluster {
 
     pub(crate) fn hard(&mut self, at: usize) {
         if (0..ORDINALS).any(|other| other != at && self.pods[other].is_some_and(|pod| pod.leaving == Leaving::Hard)) {
-            self.find(Wrong::TwoLeave);
+            self.record_violation(Wrong::TwoLeave);
         }
-        let may_be_told_again = self.system == System::IsForgotten;
-        if self.pods[at].is_some_and(|pod| pod.leaving == Leaving::Hard) && !may_be_told_again {
-            self.find(Wrong::ToldTwice);
+        let is_repeatable = self.system == System::IsForgotten;
+        if self.pods[at].is_some_and(|pod| pod.leaving == Leaving::Hard) && !is_repeatable {
+            self.record_violation(Wrong::ToldTwice);
         }
         if self.members & !(1 << at) == 0 {
-            self.find(Wrong::LastMember);
+            self.record_violation(Wrong::LastMember);
         }
         self.with(at, |pod, _| (pod.leaving, pod.is_ready) = (Leaving::Hard, false));
     }
@@ -197,50 +198,50 @@ impl Cluster {
             return;
         }
         if let Some(wrong) = flight.wrong {
-            self.find(wrong);
+            self.record_violation(wrong);
         }
         self.set_replicas(u8::try_from(to.get()).unwrap_or(u8::MAX));
     }
 
     pub(crate) fn forgotten(&mut self, at: usize) {
-        // To forget a member that runs is to ask it to leave softly: its listeners are closed.
+        // For a running member, a forget request is only a soft leave, so the member is not removed.
         if self.pods[at].is_some() {
             return;
         }
         let is_in_use = matches!(self.claims[at], Claim::Held { is_in_use: true, .. });
         if is_in_use && self.is_member(at) && self.allowed & (1 << at) == 0 {
-            self.find(Wrong::ForgottenWithData);
+            self.record_violation(Wrong::ForgottenWithData);
         }
         self.members &= !(1 << at);
     }
 
-    /// What an operation leaves behind when it says it is at its end.
-    pub(crate) fn judge_end(&mut self, operation: &Operation, ended: Ended) {
+    /// Checks the state that an operation leaves behind when it ends.
+    pub(crate) fn check_end(&mut self, operation: &Operation, ended: Ended) {
         let at = usize::try_from(operation.member.ordinal).unwrap_or_default();
         let uid = operation.member.uid.clone();
         let pod = self.pods.get(at).copied().flatten();
         let is_that_pod = pod.is_some_and(|pod| Some(uid_text(at, pod.uid)) == uid);
         let is_leave = matches!(operation.work, Work::Leave(_));
-        // Of one that sent nothing it is what an operation before it left, whose record was lost.
+        // If the operation sent nothing, any residue comes from an earlier operation whose record was lost.
         let residue = operation.reached > 0 && pod.is_some_and(|pod| pod.leaving != Leaving::No && pod.is_up);
         match ended {
-            // Whatever is left goes with it.
+            // Any residue is deleted with the target.
             Ended::Aborted(AbortCause::TargetGoing) => {}
             Ended::Aborted(_) if is_leave && is_that_pod && residue => {
-                self.find(Wrong::Residue);
+                self.record_violation(Wrong::Residue);
             }
             Ended::Aborted(_) if is_leave && is_that_pod && !self.is_member(at) && operation.reached > HARD => {
-                self.find(Wrong::TakenBackTooLate);
+                self.record_violation(Wrong::TakenBackTooLate);
             }
             Ended::Done if is_leave && self.is_member(at) && !self.ordinals().contains(&at) => {
-                self.find(Wrong::StillListed);
+                self.record_violation(Wrong::StillListed);
             }
             Ended::Overtaken if is_leave && is_that_pod && residue && self.ordinals().contains(&at) => {
-                self.find(Wrong::ShutOut);
+                self.record_violation(Wrong::ShutOut);
             }
-            // A person may give it up, and look after the rest.
+            // The user may abandon the operation by deleting the autoscaler, and then handles the rest.
             Ended::Overtaken if !self.is_member(at) && self.stop != Some(Stop::Deleted) => {
-                self.find(Wrong::LeftAlone);
+                self.record_violation(Wrong::LeftAlone);
             }
             Ended::Done | Ended::Aborted(_) | Ended::Withdrawn | Ended::Overtaken => {}
         }

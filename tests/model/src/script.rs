@@ -1,5 +1,5 @@
-//! Scenario files of members: what happens to a cluster in virtual time, and what becomes of it. `script/parser.rs` has the
-//! language.
+//! Membership scenario files: events in virtual time, and the expected state of the cluster. `script/parser.rs`
+//! describes the language.
 //!
 //! ```text
 //! text -> parse -> Scenario -> run -> Mismatches
@@ -20,7 +20,7 @@ pub use runner::run;
 
 use crate::{Action, Progress, Storage, System};
 
-/// One story.
+/// One parsed scenario.
 #[derive(Debug, Clone)]
 pub struct Scenario {
     pub title: String,
@@ -36,28 +36,28 @@ pub enum Entry {
 
 #[derive(Debug, Clone)]
 pub struct Event {
-    /// Counted from 1.
+    /// The line number, counted from 1.
     pub line: usize,
     pub time: Seconds,
     pub happening: ScriptEvent,
-    /// As it is written.
+    /// The statement as it appears in the file.
     pub text: String,
 }
 
-/// What is expected: the sentence that tells the cluster at that time.
+/// An `at` statement: the expected state of the cluster at one time.
 #[derive(Debug, Clone)]
 pub struct At {
-    /// Counted from 1.
+    /// The line number, counted from 1.
     pub line: usize,
     pub time: Seconds,
     pub sentence: String,
-    /// What a user reads of what is under way, or why nothing is.
+    /// A part of the status text about the current operation, or about why there is none.
     pub summary: Option<String>,
-    /// What a user reads of the operation that ended last.
+    /// A part of the status text about the last operation's result.
     pub result: Option<String>,
 }
 
-/// What is as it is from the beginning; bounds and ordinals can be edited.
+/// An initial setting of the cluster. Events can change the bounds and the ordinals later.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Setting {
     Bounds { floor: u8, ceiling: u8 },
@@ -76,8 +76,8 @@ pub enum ScriptEvent {
         desired: u8,
         is_fresh: bool,
     },
-    /// Something of the model that is possible at some times only.
-    Mishap(Action),
+    /// An action of the model that is not possible in every state.
+    Disturbance(Action),
     Autoscaler(Option<Stop>),
     Policy(Setting),
     Gate(Fact),
@@ -92,51 +92,51 @@ pub enum ScriptEvent {
     },
     Hold(Held),
     Release(Held),
-    /// A person puts the name of this member on the list of those that get no data.
+    /// The user puts this member on the exclude list.
     ShutOut(usize),
-    /// What becomes of the act that is sent next.
+    /// The fate of the next request.
     Act(Fate),
     Abort(String),
     Retry(String),
-    /// Nobody looks for so long, and then another one does.
+    /// The operator is down for this long, and then a new leader starts.
     Restart(Seconds),
 }
 
-/// What goes on by itself and does not now, of one pod or of all.
+/// A paused activity, for one pod or for all.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Held {
     pub what: Natural,
     pub ordinal: Option<usize>,
 }
 
-/// What goes on by itself, each second.
+/// An activity that advances every second unless it is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Natural {
-    /// The controller of the StatefulSet makes and deletes pods.
+    /// The StatefulSet controller creates and deletes pods.
     Controller,
-    /// A pod that is being deleted goes.
+    /// A terminating pod disappears.
     Deletion,
-    /// The process of a pod starts, again after it has ended.
+    /// A pod's process starts or restarts.
     Start,
     /// A pod whose process has run for a second becomes Ready.
     Readiness,
     /// A new member joins.
     Join,
-    /// A member hears who belongs to the cluster. Held for longer than the 2 s in which the profile promises it, this can make
-    /// a decision wrong.
+    /// A member receives the current member list by gossip. Holding this for longer than the profile's 2 s can cause a
+    /// wrong decision.
     News,
-    /// A member that was made to leave hands over what it has, and has left.
+    /// A member in a hard leave hands over its data and leaves.
     Leave,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// It was never sent.
+    /// The request is never sent.
     Lost,
-    /// It arrives a second later, and nobody waits for its reply; a patch does not arrive at all.
+    /// The request arrives a second later, after the operator has stopped waiting. A late patch never arrives.
     Late,
-    /// It is done, and its reply is lost.
+    /// The request is executed, and its response is lost.
     Unanswered,
-    /// It is understood, and not done.
+    /// The member rejects the request.
     Refused,
 }

@@ -1,4 +1,4 @@
-//! What is seen of the cluster: by the operator, by the model check, and by people.
+//! Views of the cluster: the operator's observation, the model check's predicates, and the debug output.
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use crate::{Claim, Cluster, Leaving, ORDINALS, Pod, Progress, System, name, now};
 
 impl Cluster {
-    /// One look at everything: about the member of the operation, or else about the place that the next one would have,
-    /// or whoever was taken from it undrained.
+    /// Returns the observation of one membership check. Its subject is the operation's member. Without an operation, it
+    /// is the next free ordinal, with the claim of an undrained member if there is one.
     pub fn world(&self) -> World {
         let world = self.world_about(self.subject());
         match undrained(&world, name) {
@@ -26,12 +26,12 @@ impl Cluster {
         }
     }
 
-    /// Whether a member holds nothing that the others have not.
+    /// Returns whether a member holds no data that the others lack.
     pub(crate) fn is_drained(&self, at: usize) -> bool {
         match self.system {
             System::Leaves => !self.is_member(at),
             System::IsShutOut => !self.pods.get(at).copied().flatten().is_some_and(|pod| pod.is_in_use),
-            // The others know what a member holds whose pod is gone, too.
+            // The other members know what a member holds even if its pod is gone.
             System::IsForgotten => !match self.pods.get(at).copied().flatten() {
                 Some(pod) => pod.is_in_use,
                 None => matches!(self.claims.get(at), Some(Claim::Held { is_in_use: true, .. })),
@@ -39,19 +39,19 @@ impl Cluster {
         }
     }
 
-    /// The ordinals that the target should have no pod of.
+    /// Returns the ordinals at which the target should have no pod.
     pub(crate) fn too_many(&self) -> impl DoubleEndedIterator<Item = usize> {
         let ordinals = self.ordinals();
         (0..ORDINALS).filter(move |at| !ordinals.contains(at))
     }
 
-    /// What members believe that are to come back, by what they hold.
+    /// Returns, during a join, the member lists stored on the claims of members whose pods are missing.
     fn missing(&self, first: usize) -> impl Iterator<Item = View> {
-        let comes = self
+        let is_joining = self
             .stored
             .as_ref()
             .is_some_and(|stored| matches!(stored.work, Work::Join(_)));
-        let away = (first..ORDINALS).filter(move |at| comes && self.pods[*at].is_none() && self.is_member(*at));
+        let away = (first..ORDINALS).filter(move |at| is_joining && self.pods[*at].is_none() && self.is_member(*at));
         away.filter_map(|at| match self.claims.get(at)? {
             Claim::Held { view, is_in_use: true } => Some(View {
                 ordinal: u32_of(at),
@@ -66,7 +66,7 @@ impl Cluster {
         Fact::from(self.claims.get(at).is_some_and(|claim| *claim != Claim::None))
     }
 
-    /// The same, about the pod at this ordinal.
+    /// Returns the observation of one membership check whose subject is the pod at `ordinal`.
     pub(crate) fn world_about(&self, ordinal: usize) -> World {
         let pods = (0..ORDINALS).filter_map(|at| Some((at, self.pods[at]?)));
         let pods: Vec<(usize, Pod)> = pods.collect();
@@ -160,7 +160,7 @@ impl Cluster {
         }
     }
 
-    /// The ordinal that the next look asks about.
+    /// Returns the ordinal of the next check's subject.
     pub(crate) fn subject(&self) -> usize {
         let stored = self.stored.as_ref().map(|operation| operation.member.ordinal);
         stored.map_or(self.ordinals().end, |ordinal| {
@@ -168,23 +168,23 @@ impl Cluster {
         })
     }
 
-    /// Whether nothing is left to do: the size wished for, everybody of one mind, no operation.
-    pub fn is_at_rest(&self) -> bool {
+    /// Returns whether the cluster is steady: it has the desired replicas, all members agree, and no operation is
+    /// stored.
+    pub fn is_steady(&self) -> bool {
         let is_whole =
             (0..ORDINALS).all(|at| self.pods[at].is_some_and(|pod| pod.is_ready) == self.ordinals().contains(&at));
         if self.replicas == 0 {
             return is_whole && (self.stored.is_none() || self.waits == Some(Wait::Stopped));
         }
-        self.stored.is_none() && is_whole && self.replicas == self.desired && self.is_one_mind()
+        self.stored.is_none() && is_whole && self.replicas == self.desired && self.all_agree()
     }
 
-    pub(crate) fn is_one_mind(&self) -> bool {
+    pub(crate) fn all_agree(&self) -> bool {
         self.members == ((1 << self.replicas) - 1) << self.env.first
             && self.pods.iter().flatten().all(|pod| pod.view == self.members)
     }
 
-    /// Whether something is left that only a person can mend: a member that nobody drained, or the claim of one that has
-    /// left where another is to come.
+    /// Returns whether a leftover needs the user: an undrained member, or a stale claim at the next ordinal.
     pub fn has_leftover(&self) -> bool {
         let is_undrained = |at: &usize| self.is_member(*at) && matches!(self.claims[*at], Claim::Held { .. });
         let is_in_the_way = self
@@ -194,7 +194,7 @@ impl Cluster {
         self.too_many().any(|at| is_undrained(&at)) || is_in_the_way
     }
 
-    /// Whether a pod serves without belonging to the cluster, which only a person can mend.
+    /// Returns whether a pod runs outside the cluster after leaving it, which only the user can fix.
     pub fn has_isolated_pod(&self) -> bool {
         (0..ORDINALS).any(|at| self.pods[at].is_some_and(|pod| pod.has_left && pod.is_up) && !self.is_member(at))
     }
@@ -223,7 +223,7 @@ fn names(view: u8) -> Vec<String> {
     listed.map(|at| name(u32_of(at))).collect()
 }
 
-/// One line for each pod, and one for the operation.
+/// Formats the state on one line, with a section for each pod, each request in flight, and the operation.
 impl std::fmt::Display for Cluster {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let stored = self.stored.as_ref();

@@ -1,4 +1,4 @@
-//! The model check finds every fault that is put into the machine on purpose, or it proves nothing.
+//! Shows that the model check is effective: it must detect every deliberately faulty state machine.
 
 use model::{Budget, Cluster, Interleavings, Machine, Storage, System, faults, step};
 use rstest::rstest;
@@ -18,41 +18,44 @@ const LOAD: Budget = Budget {
 };
 const EVICT: Budget = Budget { evict: 1, ..QUIET };
 
-/// Two members that stay until they are forgotten.
+/// Returns a cluster of two members of the kind that must be forgotten after its drain.
 fn forgotten(budget: Budget) -> Cluster {
     Cluster {
         system: System::IsForgotten,
-        ..Cluster::of(2, 1, budget)
+        ..Cluster::new(2, 1, budget)
     }
 }
 
 #[rstest]
-#[case::lowers_without_proof(faults::lowers_without_proof, Cluster::of(2, 1, QUIET))]
-#[case::does_not_ask_the_leaver(faults::does_not_ask_the_leaver, Cluster::of(2, 1, QUIET))]
-#[case::takes_any_pod_for_the_member(faults::takes_any_pod_for_the_member, Cluster::of(2, 1, EVICT))]
-#[case::forgets_while_the_pod_is_there(faults::forgets_while_the_pod_is_there, Cluster::of(2, 1, Budget { rejoin: 1, ..QUIET }))]
-#[case::believes_survivors_alone(faults::believes_survivors_alone_that_nothing_happened, Cluster::of(2, 1, CRASH))]
-#[case::believes_one_look(faults::believes_one_look_that_nothing_happened, Cluster::of(2, 1, LATE))]
-#[case::does_not_wait_for_what_is_under_way(faults::does_not_wait_for_what_is_under_way, Cluster::of(2, 1, LOAD))]
-#[case::thinks_a_commit_can_be_taken_back(faults::thinks_a_commit_can_be_taken_back, Cluster::of(2, 1, LOAD))]
-#[case::repeats_the_commit(faults::repeats_the_commit, Cluster::of(2, 1, LATE))]
-#[case::takes_nothing_back(faults::takes_nothing_back, Cluster::of(2, 1, LOAD))]
-#[case::removes_two(faults::removes_two, Cluster::of(3, 1, QUIET))]
-#[case::adds_two(faults::adds_two, Cluster::of(1, 3, QUIET))]
-#[case::withdraws_a_member(faults::withdraws_a_member, Cluster::of(1, 2, LOAD))]
-#[case::calls_it_done_once_the_patch_is_through(faults::calls_it_done_once_the_patch_is_through, Cluster::of(2, 1, Budget { rejoin: 1, ..QUIET }))]
-#[case::gives_an_undo_up(faults::gives_an_undo_up, Cluster::of(2, 1, LOAD))]
-#[case::does_not_see_that_it_serves_again(faults::does_not_see_that_it_serves_again, Cluster::of(2, 1, Budget { rejoin: 1, ..QUIET }).on(Storage::Kept))]
-#[case::leaves_the_door_of_who_stays_shut(faults::leaves_the_door_of_who_stays_shut, forgotten(Budget { human: 1, ..QUIET }))]
-#[case::does_not_repeat_what_is_undone(faults::does_not_repeat_what_is_undone, forgotten(EVICT))]
-fn a_fault_is_found(#[case] machine: Machine, #[case] start: Cluster) {
-    let model = Interleavings::of(start, machine);
+#[case::lowers_without_proof(faults::lowers_without_proof, Cluster::new(2, 1, QUIET))]
+#[case::assumes_the_leaver_has_stopped(faults::assumes_the_leaver_has_stopped, Cluster::new(2, 1, QUIET))]
+#[case::ignores_the_pod_uid(faults::ignores_the_pod_uid, Cluster::new(2, 1, EVICT))]
+#[case::forgets_while_the_pod_is_there(faults::forgets_while_the_pod_is_there, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }))]
+#[case::ignores_the_leavers_member_list(faults::ignores_the_leavers_member_list, Cluster::new(2, 1, CRASH))]
+#[case::trusts_one_check_that_the_commit_failed(
+    faults::trusts_one_check_that_the_commit_failed,
+    Cluster::new(2, 1, LATE)
+)]
+#[case::ignores_requests_in_flight(faults::ignores_requests_in_flight, Cluster::new(2, 1, LOAD))]
+#[case::aborts_after_the_commit(faults::aborts_after_the_commit, Cluster::new(2, 1, LOAD))]
+#[case::repeats_the_commit(faults::repeats_the_commit, Cluster::new(2, 1, LATE))]
+#[case::aborts_without_undo(faults::aborts_without_undo, Cluster::new(2, 1, LOAD))]
+#[case::removes_two(faults::removes_two, Cluster::new(3, 1, QUIET))]
+#[case::adds_two(faults::adds_two, Cluster::new(1, 3, QUIET))]
+#[case::withdraws_a_member(faults::withdraws_a_member, Cluster::new(1, 2, LOAD))]
+#[case::ends_right_after_the_patch(faults::ends_right_after_the_patch, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }))]
+#[case::never_retries_an_undo(faults::never_retries_an_undo, Cluster::new(2, 1, LOAD))]
+#[case::misses_a_rejoined_member(faults::misses_a_rejoined_member, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }).on(Storage::Kept))]
+#[case::keeps_listeners_of_a_staying_member_closed(faults::keeps_listeners_of_a_staying_member_closed, forgotten(Budget { human: 1, ..QUIET }))]
+#[case::does_not_repeat_a_reverted_step(faults::does_not_repeat_a_reverted_step, forgotten(EVICT))]
+fn model_check_detects_each_deliberate_bug_in_the_state_machine(#[case] machine: Machine, #[case] start: Cluster) {
+    let model = Interleavings::new(start, machine);
     let checker = model.checker().finish_when(HasDiscoveries::Any).spawn_bfs().join();
     let found = checker.discoveries();
     let states = checker.unique_state_count();
     assert!(
         !found.is_empty(),
-        "{states} different states were looked at, and nothing wrong was found in them"
+        "{states} distinct states were explored without finding a violation"
     );
     for (name, path) in found {
         let wrong = path.last_state().wrong;
@@ -61,15 +64,15 @@ fn a_fault_is_found(#[case] machine: Machine, #[case] start: Cluster) {
     }
 }
 
-/// Nobody else's fault: with the machine as it is, nothing is found where the faults were.
+/// The real state machine must pass under the same disturbances that expose the deliberate bugs.
 #[rstest]
 #[case(2, 1, LATE)]
 #[case(2, 1, EVICT)]
 #[case(1, 2, LOAD)]
 #[case(2, 1, Budget { rejoin: 1, ..QUIET })]
-fn nothing_is_found_where_there_is_no_fault(#[case] replicas: u8, #[case] desired: u8, #[case] budget: Budget) {
-    let start = Cluster::of(replicas, desired, budget);
-    let checker = Interleavings::of(start, step).checker().spawn_bfs().join();
+fn model_check_passes_for_the_real_state_machine(#[case] replicas: u8, #[case] desired: u8, #[case] budget: Budget) {
+    let start = Cluster::new(replicas, desired, budget);
+    let checker = Interleavings::new(start, step).checker().spawn_bfs().join();
     let found: Vec<String> = checker
         .discoveries()
         .into_iter()

@@ -1,19 +1,22 @@
-//! Every interleaving of a small cluster with a bounded number of mishaps, looked at one by one.
+//! Exhaustive model checks of small clusters with a bounded number of disturbances.
 
-#![expect(clippy::print_stdout, reason = "how much was looked at is what one wants to know")]
+#![expect(
+    clippy::print_stdout,
+    reason = "the number of explored states is a result of the suite"
+)]
 
-use model::{Budget, Cluster, Interleavings, Storage, System, left_alone, step};
+use model::{Budget, Cluster, Interleavings, Storage, System, step, undisturbed_rounds};
 use stateright::{Checker, Model};
 
-fn explored(start: Cluster) {
-    let told = format!(
-        "{} members, {} wished for, {:?}",
+fn explore(start: Cluster) {
+    let setup = format!(
+        "{} members, {} desired, {:?}",
         start.replicas, start.desired, start.budget
     );
-    let checker = Interleavings::of(start, step).checker().threads(2).spawn_bfs().join();
+    let checker = Interleavings::new(start, step).checker().threads(2).spawn_bfs().join();
     let (states, different) = (checker.state_count(), checker.unique_state_count());
     println!(
-        "{told}: {states} states, {different} of them different, depth {}",
+        "{setup}: {states} states, {different} of them different, depth {}",
         checker.max_depth()
     );
     if let Some((name, path)) = checker.discoveries().into_iter().next() {
@@ -21,24 +24,28 @@ fn explored(start: Cluster) {
         for (state, action) in path.into_vec() {
             println!("{state}\n  {action:?}");
         }
-        println!("and then, left alone:");
-        left_alone(&last, step).skip(1).for_each(|state| println!("{state}"));
+        println!("and then, without disturbances:");
+        undisturbed_rounds(&last, step)
+            .skip(1)
+            .for_each(|state| println!("{state}"));
         panic!("violated: {name}");
     }
-    assert!(checker.is_done(), "every state was to be looked at");
+    assert!(checker.is_done(), "the checker did not explore every state");
 }
 
 #[test]
-fn a_shrink_that_nothing_disturbs() {
-    explored(Cluster::of(3, 1, Budget::NONE));
+#[ignore = "slow: make test-extended"]
+fn undisturbed_scale_down_is_safe() {
+    explore(Cluster::new(3, 1, Budget::NONE));
 }
 
 #[test]
-fn a_growth_that_nothing_disturbs() {
-    explored(Cluster::of(1, 3, Budget::NONE));
+#[ignore = "slow: make test-extended"]
+fn undisturbed_scale_up_is_safe() {
+    explore(Cluster::new(1, 3, Budget::NONE));
 }
 
-/// One mishap after the other, or, for `make model-check`, several in one story.
+/// Returns `long`, which combines several disturbances, for `make model-check`, and `short` otherwise.
 fn budget(short: Budget, long: Budget) -> Budget {
     if is_long() { long } else { short }
 }
@@ -50,18 +57,20 @@ fn is_long() -> bool {
 const NONE: Budget = Budget::NONE;
 
 #[test]
-fn a_shrink_while_brokers_crash_and_are_taken_back() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_brokers_crash_and_rejoin() {
     let short = Budget { rejoin: 1, ..NONE };
     let long = Budget {
         crash: 1,
         late: 1,
         ..short
     };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_leaders_change_and_acts_arrive_late() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_with_leader_changes_and_late_requests() {
     let short = Budget {
         takeover: 1,
         late: 1,
@@ -72,101 +81,114 @@ fn a_shrink_while_leaders_change_and_acts_arrive_late() {
         late: 2,
         ..short
     };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_load_comes_back_and_people_scale() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_load_returns_and_the_user_scales() {
     let short = Budget { flip: 1, ..NONE };
     let long = Budget { human: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_people_scale() {
-    explored(Cluster::of(2, 1, Budget { human: 1, ..NONE }));
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_the_user_scales() {
+    explore(Cluster::new(2, 1, Budget { human: 1, ..NONE }));
 }
 
 #[test]
-fn a_shrink_while_pods_are_evicted() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_pods_are_evicted() {
     let short = Budget { evict: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_growth_while_load_goes_and_people_scale() {
+#[ignore = "slow: make test-extended"]
+fn scale_up_is_safe_when_load_drops_and_the_user_scales() {
     let short = Budget { flip: 1, ..NONE };
     let long = Budget { human: 1, ..short };
-    explored(Cluster::of(2, 3, budget(short, long)));
+    explore(Cluster::new(2, 3, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_the_profile_is_edited() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_the_profile_is_edited() {
     let short = Budget { edit: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_the_bounds_are_edited() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_the_bounds_are_edited() {
     let short = Budget { bound: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_growth_while_the_bounds_are_edited() {
+#[ignore = "slow: make test-extended"]
+fn scale_up_is_safe_when_the_bounds_are_edited() {
     let short = Budget { bound: 1, ..NONE };
     let long = Budget { flip: 1, ..short };
-    explored(Cluster::of(2, 3, budget(short, long)));
+    explore(Cluster::new(2, 3, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_while_it_is_paused() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_the_autoscaler_is_paused() {
     let short = Budget { pause: 1, ..NONE };
     let long = Budget { flip: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
 #[test]
-fn a_shrink_of_pods_that_are_made_all_at_once() {
-    let mut start = Cluster::of(3, 1, Budget::NONE);
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_with_parallel_pod_management() {
+    let mut start = Cluster::new(3, 1, Budget::NONE);
     start.is_parallel = true;
-    explored(start);
+    explore(start);
     let short = Budget { flip: 1, ..NONE };
     let long = Budget { human: 1, ..short };
-    let mut start = Cluster::of(2, 1, budget(short, long));
+    let mut start = Cluster::new(2, 1, budget(short, long));
     start.is_parallel = true;
-    explored(start);
+    explore(start);
 }
 
 #[test]
-fn a_shrink_while_the_status_is_wiped() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_when_the_status_is_lost() {
     let short = Budget {
         wipe: 1,
         late: 1,
         ..NONE
     };
     let long = Budget { crash: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)));
+    explore(Cluster::new(2, 1, budget(short, long)));
 }
 
-/// Members that stay, empty and with their doors shut, until they are forgotten.
+/// In this kind of application, a drained member stays in the cluster until the other members forget it. Meanwhile it
+/// holds no data, and its listeners are closed.
 #[test]
-fn a_shrink_of_members_that_are_forgotten() {
-    let of = |members: u8, budget: Budget| Cluster {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_for_members_that_must_be_forgotten() {
+    let cluster = |members: u8, budget: Budget| Cluster {
         system: System::IsForgotten,
-        ..Cluster::of(members, 1, budget)
+        ..Cluster::new(members, 1, budget)
     };
-    explored(of(3, NONE));
-    explored(of(2, Budget { human: 1, ..NONE }).on(Storage::Deleted));
+    explore(cluster(3, NONE));
+    explore(cluster(2, Budget { human: 1, ..NONE }).on(Storage::Deleted));
 }
 
-/// Members whose names are on a list that outlives their pods.
+/// A member stays on the application's exclude list even after its pod is removed.
 #[test]
-fn a_shrink_of_members_that_are_shut_out() {
-    let mishaps = [
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_for_members_on_an_exclude_list() {
+    let disturbances = [
         (3, Budget { flip: 1, ..NONE }),
         (3, Budget { wipe: 1, ..NONE }),
         (2, Budget { human: 1, ..NONE }),
@@ -179,25 +201,28 @@ fn a_shrink_of_members_that_are_shut_out() {
             },
         ),
     ];
-    for (members, budget) in mishaps {
-        explored(Cluster {
+    for (members, budget) in disturbances {
+        explore(Cluster {
             system: System::IsShutOut,
-            ..Cluster::of(members, members - 1, budget)
+            ..Cluster::new(members, members - 1, budget)
         });
     }
 }
 
 #[test]
-fn a_shrink_that_keeps_claims() {
+#[ignore = "slow: make test-extended"]
+fn scale_down_is_safe_with_retained_pvcs() {
     let short = Budget { human: 1, ..NONE };
     let long = Budget { rejoin: 1, ..short };
-    explored(Cluster::of(2, 1, budget(short, long)).on(Storage::Kept));
+    explore(Cluster::new(2, 1, budget(short, long)).on(Storage::Kept));
 }
 
-/// Two who stay, so that they can be of two minds, and three: each mishap alone, and the two that come with a change of leader together.
+/// When two or three members remain, their member lists can disagree. Each disturbance is tested alone. A late request
+/// is also tested together with a leader change.
 #[test]
-fn a_shrink_of_three_and_of_four_members_with_each_mishap() {
-    let mishaps = [
+#[ignore = "slow: make test-extended"]
+fn scale_down_from_three_or_four_members_is_safe_under_each_disturbance() {
+    let disturbances = [
         Budget { late: 1, ..NONE },
         Budget { takeover: 1, ..NONE },
         Budget { flip: 1, ..NONE },
@@ -207,14 +232,14 @@ fn a_shrink_of_three_and_of_four_members_with_each_mishap() {
         Budget { evict: 1, ..NONE },
         Budget { human: 1, ..NONE },
     ];
-    for budget in mishaps {
-        explored(Cluster::of(3, 2, budget));
-        explored(Cluster::of(4, 3, budget));
+    for budget in disturbances {
+        explore(Cluster::new(3, 2, budget));
+        explore(Cluster::new(4, 3, budget));
     }
     let both = Budget {
         late: 1,
         takeover: 1,
         ..NONE
     };
-    explored(Cluster::of(3, 2, both));
+    explore(Cluster::new(3, 2, both));
 }

@@ -1,4 +1,4 @@
-//! Every scenario file of members below `tests/model/scenarios`, one test for each scenario.
+//! Runs the scenario files in `tests/model/scenarios`, with one test per scenario.
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -1,20 +1,22 @@
-//! Random stories of up to five members in which everything may go wrong that the model knows, several things in one: what is too
-//! much for a check of every interleaving.
+//! Random traces of clusters with up to five members and any combination of disturbances. These are too large for an
+//! exhaustive check.
 
-use model::{Action, Budget, Cluster, Machine, Storage, System, comes_to_rest, faults, left_alone, step};
+use model::{
+    Action, Budget, Cluster, Machine, Storage, System, faults, reaches_steady_state, step, undisturbed_rounds,
+};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngSeed, TestRunner};
 
-/// What happened until the end, each time one of what might have happened.
+/// An initial cluster, and one random number per step that selects one of the possible actions.
 #[derive(Debug, Clone)]
-struct Story {
+struct Trace {
     start: Cluster,
     picks: Vec<u16>,
 }
 
 fn budgets() -> impl Strategy<Value = Budget> {
-    // Each mishap now and then: a story in which everything goes wrong ends before anything goes on.
+    // Allow each disturbance only occasionally, because a trace with all of them makes no progress.
     let now_and_then = || prop_oneof![3 => Just(0_u8), 1 => Just(1), 1 => Just(2)];
     proptest::array::uniform13(now_and_then()).prop_map(|budget| {
         let mut each = budget.into_iter();
@@ -37,40 +39,41 @@ fn budgets() -> impl Strategy<Value = Budget> {
     })
 }
 
-fn stories() -> impl Strategy<Value = Story> {
+fn traces() -> impl Strategy<Value = Trace> {
     let storage = prop_oneof![Just(Storage::Pod), Just(Storage::Deleted), Just(Storage::Kept)];
     let system = prop_oneof![Just(System::Leaves), Just(System::IsForgotten), Just(System::IsShutOut)];
     let start = (1..=5_u8, 1..=5_u8, budgets(), storage, system, any::<bool>());
     (start, proptest::collection::vec(any::<u16>(), 0..250)).prop_map(|(start, picks)| {
         let (members, desired, budget, storage, system, is_parallel) = start;
-        let mut start = Cluster::of(members, desired, budget).on(storage);
+        let mut start = Cluster::new(members, desired, budget).on(storage);
         (start.most, start.is_parallel, start.system) = (5, is_parallel, system);
-        Story { start, picks }
+        Trace { start, picks }
     })
 }
 
-impl Story {
-    /// The last state, and each one before it with what happened in it, until something wrong was done.
-    fn told(&self, machine: Machine) -> (Cluster, Vec<(Cluster, Action)>) {
+impl Trace {
+    /// Replays the trace until it ends or violates safety. Returns the last state, and each earlier state with its
+    /// action.
+    fn replay(&self, machine: Machine) -> (Cluster, Vec<(Cluster, Action)>) {
         let mut cluster = self.start.clone();
-        let mut told = Vec::new();
+        let mut steps = Vec::new();
         for pick in &self.picks {
             let Some(action) = chosen(&cluster, usize::from(*pick)) else {
                 break;
             };
             let next = cluster.after(action, machine);
-            told.push((std::mem::replace(&mut cluster, next), action));
+            steps.push((std::mem::replace(&mut cluster, next), action));
         }
-        (cluster, told)
+        (cluster, steps)
     }
 }
 
-/// Mostly what goes on by itself: a mishap is the more telling the further things have gone.
+/// Selects an action. It prefers normal progress, because disturbances find more bugs late in an operation.
 fn chosen(cluster: &Cluster, pick: usize) -> Option<Action> {
-    let goes_on = |action: &Action| action.is_natural() || matches!(action, Action::Look | Action::Tick);
-    let (usual, mishaps): (Vec<Action>, Vec<Action>) = cluster.actions().into_iter().partition(goes_on);
-    let choice = if pick.is_multiple_of(16) && !mishaps.is_empty() {
-        mishaps
+    let is_progress = |action: &Action| action.is_natural() || matches!(action, Action::Look | Action::Tick);
+    let (usual, disturbances): (Vec<Action>, Vec<Action>) = cluster.actions().into_iter().partition(is_progress);
+    let choice = if pick.is_multiple_of(16) && !disturbances.is_empty() {
+        disturbances
     } else {
         usual
     };
@@ -78,10 +81,10 @@ fn chosen(cluster: &Cluster, pick: usize) -> Option<Action> {
 }
 
 fn goes_wrong(end: &Cluster, machine: Machine) -> bool {
-    end.wrong.is_some() || !comes_to_rest(end, machine)
+    end.wrong.is_some() || !reaches_steady_state(end, machine)
 }
 
-/// A few seconds of them, or, for `make model-check`, some minutes.
+/// Returns `long` for `make model-check`, which takes minutes, and `short` otherwise.
 fn short_or_long<T>(short: T, long: T) -> T {
     if std::env::var_os("MODEL_CHECK").is_some() {
         long
@@ -93,41 +96,46 @@ fn short_or_long<T>(short: T, long: T) -> T {
 proptest! {
     #![proptest_config(ProptestConfig {
         failure_persistence: None,
-        // The short form tells the same stories each time: new ones are looked for by the long one.
+        // The short run is deterministic. Only the long run explores new traces.
         rng_seed: short_or_long(RngSeed::Fixed(1), RngSeed::Random),
         ..ProptestConfig::with_cases(short_or_long(1_000, 100_000))
     })]
     #[test]
-    fn whatever_happens_nothing_wrong_is_done_and_it_comes_to_rest(story in stories()) {
-        let (end, told) = story.told(step);
+    fn every_random_sequence_of_actions_is_safe_and_ends_in_a_steady_state(trace in traces()) {
+        let (end, steps) = trace.replay(step);
         if goes_wrong(&end, step) {
-            for (state, action) in told {
+            for (state, action) in steps {
                 println!("{state}\n  {action:?}");
             }
-            println!("{end}\nand then, left alone:");
-            left_alone(&end, step).skip(1).for_each(|state| println!("{state}"));
-            let wrong = end.wrong.map_or("it does not come to rest".to_owned(), |wrong| wrong.to_string());
+            println!("{end}\nand then, without disturbances:");
+            undisturbed_rounds(&end, step).skip(1).for_each(|state| println!("{state}"));
+            let wrong = end.wrong.map_or("the steady state is not reached".to_owned(), |wrong| wrong.to_string());
             prop_assert!(false, "{wrong}");
         }
     }
 }
 
-/// Found by one story in thousands, if at all: the model check looks for them, and finds each (`faults.rs`).
+/// The faults that only one trace in thousands exposes, if any. The model check in `faults.rs` detects each of them.
 const RARE: [&str; 5] = [
-    "believes_survivors_alone_that_nothing_happened",
-    "believes_one_look_that_nothing_happened",
-    "does_not_wait_for_what_is_under_way",
-    "does_not_repeat_what_is_undone",
-    "leaves_the_door_of_who_stays_shut",
+    "ignores_the_leavers_member_list",
+    "trusts_one_check_that_the_commit_failed",
+    "ignores_requests_in_flight",
+    "does_not_repeat_a_reverted_step",
+    "keeps_listeners_of_a_staying_member_closed",
 ];
 
 #[test]
-fn every_fault_is_found_by_some_story() {
+fn random_sequences_of_actions_expose_every_deliberate_bug_except_the_rare_ones() {
     let mut runner = TestRunner::deterministic();
-    let mut draw = || stories().new_tree(&mut runner).expect("no story is refused").current();
+    let mut draw = || {
+        traces()
+            .new_tree(&mut runner)
+            .expect("the strategy has no filter")
+            .current()
+    };
     for (name, machine) in faults::ALL.into_iter().filter(|(name, _)| !RARE.contains(name)) {
-        let found = (1..=1_000).find(|_| goes_wrong(&draw().told(machine).0, machine));
-        println!("{name}: {found:?} stories");
+        let found = (1..=1_000).find(|_| goes_wrong(&draw().replay(machine).0, machine));
+        println!("{name}: {found:?} traces");
         assert!(found.is_some(), "{name} is not found");
     }
 }

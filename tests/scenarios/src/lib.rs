@@ -1,12 +1,12 @@
-//! Scenario files: what one autoscaler decides in virtual time. `parser.rs` has the language.
+//! Scenario files test the decisions of one autoscaler in virtual time. `parser.rs` describes the language.
 //!
 //! ```text
 //! text -> parse -> Scenario -> run -> Mismatches
 //! ```
 //!
-//! Nothing here reads a clock, and only `suite.rs` reads files. What the operator does around the core (probing, acting,
-//! writing status, starting again) is imitated in `operator.rs`; what Prometheus answers is computed from the series in
-//! `series.rs`. `text.rs`, `suite.rs` and `time.rs` are shared with the scenario files of members (`tests/model`).
+//! No code here reads a clock, and only `suite.rs` reads files. `operator.rs` simulates the operator around the core:
+//! probing, scaling, status writes and restarts. Query results are computed from the series in `series.rs`. The
+//! membership scenarios in `tests/model` share `text.rs`, `suite.rs` and `time.rs`.
 
 mod operator;
 pub mod parser;

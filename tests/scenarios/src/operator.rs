@@ -1,5 +1,5 @@
-//! What the operator does around the core, in its order: observe, decide, probe and decide again, act, write status
-//! (`crates/operator/src/reconcile.rs`). Everything else of it is left to the suites that run it.
+//! Simulates the operator around the core, in the order of `crates/operator/src/reconcile.rs`: observe, decide, probe,
+//! decide again, act, write the status. The suites that run the real operator cover the rest.
 
 use autoscaler_core::decision::Rescale;
 use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};
@@ -19,20 +19,20 @@ use crate::scenario::{Answers, Metric, Mode, Next};
 use crate::time;
 use crate::world::{Status, World};
 
-/// One process of the operator, from its start to its end.
+/// One operator process, from its start until it exits.
 pub(crate) struct Operator {
     form: Form,
     history: History,
     target_uid: Option<u32>,
-    /// The last status has been accepted, or says nothing new.
+    /// Whether the last status write succeeded or was unnecessary.
     pub(crate) flushed: bool,
-    /// How far its clock is ahead.
+    /// The offset of the operator's clock from the scenario's time.
     clock: SignedDuration,
-    /// Since when the source has answered without a gap (R4).
+    /// The time since which the source has responded without a gap (R4).
     answering_since: Option<SignedDuration>,
 }
 
-/// What came of one evaluation.
+/// The result of one evaluation.
 pub(crate) struct Outcome {
     pub(crate) from: Replicas,
     pub(crate) to: Replicas,
@@ -43,7 +43,7 @@ pub(crate) struct Outcome {
 }
 
 impl Operator {
-    /// A process takes the object up with what its status remembers.
+    /// Starts a process, which restores the history from the autoscaler's status.
     pub(crate) fn resume(form: Form, world: &World, continuity: Continuity, now: SignedDuration) -> Self {
         let status = world.object.status.as_ref();
         let stored = status.map_or(Stored::Nothing, |status| Stored::Memory {
@@ -69,7 +69,7 @@ impl Operator {
         }
     }
 
-    /// One evaluation.
+    /// Runs one evaluation and writes the status.
     pub(crate) fn evaluate(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
         let outcome = self.reconcile(world, now);
         self.write_status(world);
@@ -90,12 +90,12 @@ impl Operator {
             self.history = History::default();
         }
         self.target_uid = Some(world.target.uid);
-        if let Some(outcome) = self.stand_back(world, now) {
+        if let Some(outcome) = self.handle_contention(world, now) {
             return outcome;
         }
         let decision = self.decide(world, now);
         self.history = decision.history.clone();
-        if let Some(outcome) = self.stand_back(world, now) {
+        if let Some(outcome) = self.handle_contention(world, now) {
             return outcome;
         }
         if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
@@ -108,11 +108,11 @@ impl Operator {
             self.history.record_change(change, &world.object.spec.policy());
             world.target.resize(to, now);
         }
-        Outcome::of(&decision)
+        Outcome::from_decision(&decision)
     }
 
-    /// Another writer takes our changes back: all that is kept up is the minimum (R22).
-    fn stand_back(&mut self, world: &mut World, now: SignedDuration) -> Option<Outcome> {
+    /// Handles contention: while another writer reverts the operator's changes, only `minReplicas` is enforced (R22).
+    fn handle_contention(&mut self, world: &mut World, now: SignedDuration) -> Option<Outcome> {
         let (policy, at, replicas) = (world.object.spec.policy(), self.clock(now), world.target.replicas);
         if world.object.mode != Mode::Active {
             return None;
@@ -132,7 +132,7 @@ impl Operator {
         Some(outcome)
     }
 
-    /// What its clock says, never behind what is stored (R17).
+    /// Returns the operator's time, which is never earlier than the stored history (R17).
     fn clock(&self, now: SignedDuration) -> Timestamp {
         self.history.not_before(time::timestamp(now + self.clock))
     }
@@ -211,15 +211,15 @@ impl Operator {
     fn read(&mut self, metric: &Metric, world: &World, pods: &[Pod], now: SignedDuration) -> Checked {
         let answers = world.answers(&metric.policy.name);
         if let Answers::Fails(class) = answers {
-            // Where the query is at fault, the source has spoken (`crates/promql/src/health.rs`).
-            let spoke = matches!(
+            // An error caused by the query still shows that the source responds (`crates/promql/src/health.rs`).
+            let has_responded = matches!(
                 class,
                 FailureClass::BadQuery
                     | FailureClass::Execution
                     | FailureClass::AnswerTooLarge
                     | FailureClass::WrongResultType
             );
-            self.answering_since = spoke.then(|| self.answering_since.unwrap_or(now));
+            self.answering_since = has_responded.then(|| self.answering_since.unwrap_or(now));
             return Reading::Failed(Failure::of(class)).into();
         }
         self.answering_since.get_or_insert(now);
@@ -245,8 +245,8 @@ impl Operator {
     }
 }
 
-/// The memory as it comes back from its text. Only where an open run ends is not in it: a start takes that to be now,
-/// which may lengthen a hold, so here each run is told where it ended.
+/// Encodes and decodes the history. The text omits the end of an open run, and a real restart assumes the current time,
+/// which can lengthen a hold. This function restores the true end instead.
 fn through_text(history: &History) -> History {
     let text = history.encode();
     let until = |runs: &Runs| {
@@ -266,7 +266,7 @@ fn through_text(history: &History) -> History {
 }
 
 impl Outcome {
-    fn of(decision: &Decision) -> Self {
+    fn from_decision(decision: &Decision) -> Self {
         let unprobed = decision.needs_probe && decision.metrics().any(|step| step.reading.is_unprobed());
         assert!(!unprobed, "every reading is probed before a change is decided");
         Self {
@@ -276,7 +276,7 @@ impl Outcome {
                 .merged()
                 .map(|(_, wanted)| wanted)
                 .filter(|wanted| *wanted != decision.desired),
-            because: reasons::of(decision),
+            because: reasons::for_decision(decision),
             next: decision
                 .next_change
                 .map_or(Next::Never, |at| Next::At(time::since_zero(at))),
@@ -284,7 +284,7 @@ impl Outcome {
         }
     }
 
-    /// Nothing was decided.
+    /// Returns the outcome of an evaluation that made no decision.
     fn blocked(replicas: Replicas, reason: &str) -> Self {
         Self {
             from: replicas,

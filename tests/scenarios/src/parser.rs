@@ -1,45 +1,46 @@
-//! From text to scenarios. Strict: what this language does not know is refused, with its line.
+//! The parser of scenario files. It is strict, and rejects unknown input with its line number.
 //!
-//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few words: write
-//! `?`, and the error message lists them. `tests/scenarios/README.md` has an example, and the order of statements.
+//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few
+//! words: write `?`, and the error message lists them. `tests/scenarios/README.md` has an example, and the order of
+//! statements.
 //!
 //! ```text
-//! policy                                          # what is left out has the default of the custom resource
+//! policy                                          # omitted settings have the defaults of the CRD
 //!     bounds MIN MAX                              # required, as is one metric
 //!     interval TIME
-//!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME] [perPod]
-//!         [dataChecks ?]                          # on the same line
+//!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME]
+//!         [perPod] [dataChecks ?]                 # on the same line
 //!     scaleUp|scaleDown [window TIME] [tolerance N] [select ?] [pods|percent N per TIME]...
 //!     cooldown [up TIME] [down TIME]
 //!     fallback after TIME minReplicas N
 //! load TIME                                       # the time between two samples
 //!     NAME{LABEL="VALUE"} SAMPLE...               # as promtool writes them: 5  5x3  0+10x3  _  _x3  stale
-//! event TIME replicas N                           # somebody sets spec.replicas
-//! event TIME recreated N                          # another target takes the place of this one
+//! event TIME replicas N                           # the user sets spec.replicas
+//! event TIME recreated N                          # the target is deleted and recreated with N replicas
 //! event TIME ready N|unknown|at-once|after TIME   # how many replicas are ready, or when new ones become ready
 //! event TIME rollout N of N [until TIME]          # updated replicas, all replicas, and when it counts as stuck
-//! event TIME rollout unobserved|over              # its controller has not seen the newest spec, or the rollout has ended
+//! event TIME rollout unobserved|over              # the newest spec is not observed yet, or the rollout has ended
 //! event TIME pods ? web-0...                      # the state of these pods
-//! event TIME source answers|warns|? [for NAME]    # how Prometheus answers, for one metric or for all
+//! event TIME source answers|warns|? [for NAME]    # how Prometheus responds, for one metric or for all
 //! event TIME skew [-]TIME                         # between the clocks of the operator and the API server
 //! event TIME clock [-]TIME                        # how far ahead the clock of the next operator is
 //! event TIME mode|status ?                        # the mode; whether the API server accepts a status
 //! event TIME policy SETTING                       # replaces a setting; all but interval
 //! event TIME restart graceful|crash for TIME      # how the operator ends, and how long no other one runs
 //! at TIME N [-> N] [wants N] because WORD... [next TIME|never]
-//!     summary "TEXT"
+//!     summary [not] "TEXT"                        # the summary contains TEXT; " ... " in it matches any text
 //! ```
 //!
-//! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy` and `mode`, and at the end of a
-//!   `restart`. An `at` at another time is an error.
+//! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy` and `mode`, and at the end
+//!   of a `restart`. An `at` at another time is an error.
 //! - **Queries** are a selector, its `rate`, or the `sum` of either.
 //! - **The target** is the StatefulSet `web` in the namespace `default`, with one pod for each replica. A metric with
 //!   `perPod` reads series such as `load{namespace="default",pod="web-0"}`. Pods that exist at 0s are a day old.
-//! - **Counts**: `4` stays at four, `4 -> 6` changes it. `wants` is the largest proposal before any limit, if that is
-//!   another count. `next` is the time at which a change that is held back may come.
-//! - **`because`** has all words that apply, in the order of the decision. `reasons.rs` says what
-//!   each means. With several metrics, prefix the metric's name: `load:above-target`. `crates/core/src/reading.rs`
-//!   explains the states of a reading and their reasons.
+//! - **Counts**: `4` means that the replicas stay at four, and `4 -> 6` that they change. `wants` is the largest
+//!   proposal before any limit, if it differs. `next` is the earliest time of a change that is held back.
+//! - **`because`** lists all reasons that apply, in the order of the decision. `reasons.rs` explains each. With several
+//!   metrics, prefix the metric's name: `load:above-target`. `crates/core/src/reading.rs` explains the states of a
+//!   reading and their reasons.
 
 mod policy;
 mod promql;
@@ -53,7 +54,7 @@ use crate::text::{self, Found, Kind, Mark, ParseError, Statement, Written, mispl
 
 const VERBS: [&str; 5] = ["scenario", "policy", "load", "event", "at"];
 
-/// Reads all scenarios of a file, in their order.
+/// Parses all scenarios of a file, in order.
 pub fn parse(text: &str) -> Result<Vec<Scenario>, ParseError> {
     text::scenarios(text, &VERBS)?.into_iter().map(scenario).collect()
 }
@@ -76,7 +77,7 @@ fn scenario(written: Written<'_>) -> Result<Scenario, ParseError> {
         series,
         timeline: text::timeline(line, parts, |part| entry(line, part))?,
     };
-    names_of_sources(&scenario)?;
+    check_metric_names(&scenario)?;
     Ok(scenario)
 }
 
@@ -108,8 +109,8 @@ fn entry(title: usize, part: Statement<'_>) -> Result<(Mark, Entry), ParseError>
     }
 }
 
-/// A source fails for a metric that there is.
-fn names_of_sources(scenario: &Scenario) -> Result<(), ParseError> {
+/// Checks that every `source ... for NAME` event names a metric of the policy.
+fn check_metric_names(scenario: &Scenario) -> Result<(), ParseError> {
     let mut spec = scenario.spec.clone();
     for entry in &scenario.timeline {
         let Entry::Event(Event { line, happening, .. }) = entry else {

@@ -1,4 +1,4 @@
-//! The pods of the target, as far as a metric of every pod looks at them.
+//! The target's pods, with the details that `perPod` metrics need.
 
 use std::collections::BTreeMap;
 
@@ -10,29 +10,29 @@ use crate::probe::STATEFUL_SET;
 use crate::scenario::PodState;
 use crate::time;
 
-/// What is there at zero has run for so long.
+/// The age of the pods that exist at time zero.
 const LONG: SignedDuration = SignedDuration::from_hours(24);
 
-/// By their numbers.
+/// The target's pods, by ordinal.
 #[derive(Default)]
 pub(crate) struct Pods(BTreeMap<u32, Seen>);
 
-/// What is seen of one.
+/// The state of one pod.
 struct Seen {
     state: PodState,
-    /// Since when it runs, or will.
+    /// The pod's start time, which may be in the future.
     started: SignedDuration,
 }
 
 impl Pods {
-    /// One for each replica.
+    /// Creates one running pod per replica.
     pub(crate) fn new(replicas: Replicas, now: SignedDuration) -> Self {
         let mut pods = Self::default();
         pods.resize(Replicas::ZERO, replicas, now);
         pods
     }
 
-    /// The highest numbers come and go. New ones start at that time.
+    /// Adds or removes the pods with the highest ordinals. New pods start at `starts`.
     pub(crate) fn resize(&mut self, from: Replicas, to: Replicas, starts: SignedDuration) {
         for removed in to.get()..from.get() {
             self.0.remove(&removed);
@@ -44,13 +44,13 @@ impl Pods {
         }
     }
 
-    /// Those that have not started yet will at another time.
+    /// Moves the start of all pods that have not started yet to `starts`.
     pub(crate) fn start(&mut self, now: SignedDuration, starts: SignedDuration) {
         let late = self.0.values_mut().filter(|pod| pod.started > now);
         late.for_each(|pod| pod.started = starts);
     }
 
-    /// From now on so much is seen of these.
+    /// Sets the state of the pods with these ordinals.
     pub(crate) fn show(&mut self, ordinals: &[u32], state: PodState, now: SignedDuration) {
         for ordinal in ordinals {
             let before = self.0.remove(ordinal);
@@ -65,7 +65,7 @@ impl Pods {
         }
     }
 
-    /// For the core.
+    /// Returns the pods as the core sees them at `now`.
     pub(crate) fn at(&self, now: SignedDuration) -> Vec<Pod> {
         self.0.iter().map(|(ordinal, pod)| pod.at(*ordinal, now)).collect()
     }

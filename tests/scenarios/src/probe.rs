@@ -1,4 +1,4 @@
-//! Answers the probes of the operator's data checks from the series of a scenario.
+//! Computes the results of the operator's data check probes from the series of a scenario.
 //!
 //! `tests/scenarios_against_prometheus/main.rs` checks that a real Prometheus leads the checks to the same results.
 
@@ -9,16 +9,16 @@ use autoscaler_core::{Failure, Reading};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use autoscaler_promql::checks::{self, HISTORY, Store};
 use autoscaler_promql::plan::Correction;
-use autoscaler_promql::{Checked, Leaf, OfPods, ProbeContext};
+use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::scenario::Metric;
 use crate::series::{LOOKBACK_DELTA, Labels, Selector, Series};
 
-/// Where the target of every scenario is.
+/// The namespace of every scenario's target.
 pub const NAMESPACE: &str = "default";
-/// What it is called. Its pods are `web-0`, `web-1` and so on.
+/// The name of every scenario's target. Its pods are `web-0`, `web-1` and so on.
 pub const STATEFUL_SET: &str = "web";
 
 const NOW: SignedDuration = SignedDuration::ZERO;
@@ -26,13 +26,13 @@ const NOW: SignedDuration = SignedDuration::ZERO;
 /// The probes of one metric at one time.
 #[derive(Debug, Clone, Copy)]
 pub struct Probes<'a> {
-    /// The metric.
+    /// The metric that is probed.
     pub metric: &'a Metric,
     /// All series of the scenario.
     pub series: &'a [Series],
-    /// The time.
+    /// The time of the evaluation.
     pub at: SignedDuration,
-    /// For how long the source has responded without a gap.
+    /// The time for which the source has responded without a gap.
     pub responded_for: Option<SignedDuration>,
 }
 
@@ -65,7 +65,7 @@ impl<'a> Probes<'a> {
         at_once(checked)
     }
 
-    fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> OfPods {
+    fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> QueryResult {
         if self.metric.per_pod {
             self.metric.query.read_pods(series, at, pods)
         } else {
@@ -117,7 +117,7 @@ impl<'a> Probes<'a> {
             suppliers_before: suppliers(at - self.metric.look_back()),
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
             pods_left_out: 0,
-            // Only a message uses it.
+            // Only a status message uses this field.
             lacks_up: false,
             down: &had & &self.down(at),
         }
@@ -240,11 +240,11 @@ impl<'a> Store for Probes<'a> {
     }
 
     async fn last_sample(&self, _: &Self::Scope, _: &ScrapeTarget) -> Option<Timestamp> {
-        // Only a message uses the time.
+        // Only a status message uses the time.
         None
     }
 
-    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure> {
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {
         let (adjustment, ago) = (correction.selectors[0], correction.ago);
         let at = self.at - adjustment.delay - ago;
         let pods = self.series.iter().filter_map(|series| own_pod(&series.labels));
@@ -269,7 +269,7 @@ impl<'a> Store for Probes<'a> {
     }
 
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {
-        let up = Selector::of_metric("up");
+        let up = Selector::for_metric("up");
         let has_up = |at| up.instant(self.series, at).next().is_some();
         Ok(has_up(self.at) && has_up(self.at - look_back))
     }

@@ -60,7 +60,7 @@ fn untidy() -> impl Strategy<Value = Setup> {
     (tidy(), any::<[bool; 4]>()).prop_map(|(setup, [idle, rare, replaced, failed])| {
         let is_total = setup.supplier != Supplier::PerPod;
         Setup {
-            // A pod that pushes no series cannot be told from a broken one: a known limit.
+            // A pod that pushes no series looks like a broken one, which is a known limit.
             busy_pods: (idle && setup.supplier == Supplier::Pods && !setup.is_pushed).then_some(2),
             has_rare_series: rare && is_total,
             replaced_every: (replaced && is_total && setup.supplier != Supplier::Exporters(1)).then_some(minutes(8)),
@@ -70,7 +70,8 @@ fn untidy() -> impl Strategy<Value = Setup> {
     })
 }
 
-/// Returns how long after a step in load the target has the replicas that the new load needs, if that is within an hour.
+/// Returns how long after a step in load the target has the replicas that the new load needs, if that is within an
+/// hour.
 fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Option<SignedDuration> {
     let mut world = Monitored::new(setup, before, minutes(30), is_checked);
     world.run(minutes(11)).for_each(drop);
@@ -88,7 +89,8 @@ fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Opt
 
 /// Returns how much later than the unchecked autoscaler the target may reach its new replica count.
 fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
-    // A series that has just ended looks alive for two scrapes (R2a). Counting it twice gets the unchecked autoscaler there early.
+    // A series that has just ended looks alive for two scrapes (R2a). Counting it twice gets the unchecked autoscaler
+    // there early.
     let series_end = setup.replaced_every.is_some() || setup.has_rare_series && setup.is_pushed;
     let wait = match (is_scale_up, series_end) {
         (true, true) if setup.range.is_none() => setup.delay + setup.scrape * 3,
@@ -96,7 +98,11 @@ fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
         (false, true) => setup.delay + setup.scrape * 2 + WINDOW,
         (false, false) => setup.delay + setup.scrape * 2,
     };
-    wait + INTERVAL * 2
+    // A scale-down ends the series of the removed pods. If they were pushed, Prometheus extrapolates their rates, so the
+    // total reads a few percent high for one range. That can keep the last surplus replica for another window.
+    let ends_pushed_series = !is_scale_up && setup.is_pushed && setup.supplier == Supplier::Pods;
+    let extrapolation = setup.range.filter(|_| ends_pushed_series).map(|range| range + WINDOW);
+    wait + extrapolation.unwrap_or_default() + INTERVAL * 2
 }
 
 /// Generates a setup with a loss that leaves evidence in it.
@@ -111,7 +117,7 @@ fn lossy() -> impl Strategy<Value = (Setup, Loss)> {
         for count in [1, 2, 8] {
             match (setup.supplier, setup.is_pushed) {
                 (Supplier::Exporters(_), false) => losses.push(Loss::Down(count)),
-                // An exporter that stops pushing cannot be told from one that has ended: a known limit.
+                // An exporter that stops pushing looks like one that has ended, which is a known limit.
                 (Supplier::Exporters(_), true) => {}
                 (Supplier::Pods | Supplier::PerPod, true) => losses.push(Loss::Unscraped(count)),
                 (Supplier::Pods | Supplier::PerPod, false) => {
@@ -127,7 +133,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn r2_r14_liveness_the_target_follows_its_load_on_healthy_data(
+    fn r2_r14_data_checks_delay_scaling_only_by_a_bounded_time_if_the_data_is_healthy(
         setup in untidy(),
         step in select(vec![(2, 6), (3, 4), (1, 7), (6, 2), (4, 3), (7, 1)]),
     ) {
@@ -142,7 +148,7 @@ proptest! {
     }
 
     #[test]
-    fn r2_safety_lost_data_alone_causes_no_scale_down(
+    fn r2_lost_data_alone_never_causes_a_scale_down(
         (setup, loss) in lossy(),
         needed in 2..=7_u32,
         length in prop_oneof![8 => 1..=20_i64, 1 => 21..=300_i64],
@@ -159,9 +165,10 @@ proptest! {
     }
 }
 
-/// Shows that the safety property can fail: the generated losses do lower the query's result.
+/// Shows that the generated data losses do lower the query's result. Otherwise, the property test of lost data could
+/// never fail.
 #[test]
-fn r2_without_the_checks_a_loss_scales_the_target_down() {
+fn r2_lost_data_causes_a_scale_down_if_data_checks_are_disabled() {
     let setup = Setup::default();
     for loss in [Loss::Down(2), Loss::CrashLoop(2), Loss::Unscraped(2)] {
         let mut world = Monitored::new(&setup, 6, minutes(30), false);

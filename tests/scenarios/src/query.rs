@@ -1,40 +1,40 @@
-//! The queries of a scenario, evaluated as Prometheus would: a selector, its rate, or the sum of either.
+//! Evaluates the queries of a scenario as Prometheus would: a selector, its rate, or the sum of either.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
-use autoscaler_promql::OfPods;
+use autoscaler_promql::QueryResult;
 use jiff::SignedDuration;
 
 use crate::probe::NAMESPACE;
 use crate::series::{LOOKBACK_DELTA, Labels, NAME, Selector, Series};
 
-/// What a metric asks.
+/// The parsed query of a metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Query {
-    /// As it is written, which is PromQL.
+    /// The PromQL text.
     pub text: String,
     /// Whether the series are summed.
     pub sum: bool,
-    /// The series.
+    /// The selector of the series.
     pub selector: Selector,
-    /// The range of `rate`, if it is one.
+    /// The range of `rate`, if the query uses it.
     pub range: Option<SignedDuration>,
 }
 
 impl Query {
-    /// How far back the query looks by itself. What cannot be planned is taken to look back as far as an instant
-    /// selector.
+    /// Returns the query's own lookback. A query that cannot be planned gets that of an instant selector.
     pub fn look_back(&self) -> SignedDuration {
         self.range.filter(|_| self.is_probeable()).unwrap_or(LOOKBACK_DELTA)
     }
 
-    /// Whether age and coverage can be asked for: a selector that names no metric may stand for anything.
+    /// Returns whether age and coverage can be probed. A selector without a metric name could match anything, so it
+    /// cannot.
     pub fn is_probeable(&self) -> bool {
         self.selector.matchers.contains_key(NAME)
     }
 
-    /// The reading before any probe (R4).
+    /// Returns the reading before any probe (R4).
     pub fn read(&self, series: &[Series], at: SignedDuration) -> Reading {
         let values = self.values(series, at);
         let evidence = self.evidence();
@@ -50,15 +50,15 @@ impl Query {
         }
     }
 
-    /// The same where each pod has a series (R10): the sum of these pods, and what each tells.
-    pub fn read_pods(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> OfPods {
-        let told = self.answers(series, at);
+    /// Returns the reading of a `perPod` query (R10): the value of each of `pods`, and their sum.
+    pub fn read_pods(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> QueryResult {
+        let results = self.series_values(series, at);
         let label = |labels: &'_ Labels, name: &str| labels.get(name).cloned();
-        let named: Vec<_> = told
+        let named: Vec<_> = results
             .iter()
             .filter_map(|(labels, value)| Some((label(labels, "namespace")?, label(labels, "pod")?, *value)))
             .collect();
-        if named.is_empty() && !told.is_empty() {
+        if named.is_empty() && !results.is_empty() {
             return Reading::Failed(Failure::of(FailureClass::WrongResultType)).into();
         }
         let mut values: BTreeMap<String, Vec<f64>> = BTreeMap::new();
@@ -85,12 +85,12 @@ impl Query {
                 evidence: self.evidence(),
             },
         };
-        OfPods { reading, amounts }
+        QueryResult { reading, amounts }
     }
 
-    /// Whether any series answers.
+    /// Returns whether the query's result has any series.
     pub(crate) fn finds_any(&self, series: &[Series], at: SignedDuration) -> bool {
-        !self.answers(series, at).is_empty()
+        !self.series_values(series, at).is_empty()
     }
 
     fn evidence(&self) -> Evidence {
@@ -101,8 +101,8 @@ impl Query {
         }
     }
 
-    /// What each series tells.
-    fn answers<'a>(&'a self, series: &'a [Series], at: SignedDuration) -> Vec<(&'a Labels, f64)> {
+    /// Returns the labels and value of each series in the result, before summing.
+    fn series_values<'a>(&'a self, series: &'a [Series], at: SignedDuration) -> Vec<(&'a Labels, f64)> {
         match self.range {
             None => {
                 let samples = self.selector.instant(series, at);
@@ -118,7 +118,11 @@ impl Query {
     }
 
     fn values(&self, series: &[Series], at: SignedDuration) -> Vec<f64> {
-        let values: Vec<f64> = self.answers(series, at).into_iter().map(|(_, value)| value).collect();
+        let values: Vec<f64> = self
+            .series_values(series, at)
+            .into_iter()
+            .map(|(_, value)| value)
+            .collect();
         if self.sum && !values.is_empty() {
             return vec![values.iter().sum()];
         }
@@ -126,8 +130,8 @@ impl Query {
     }
 }
 
-/// `rate()`: the increase, extrapolated to the ends of the range, per second (`promql/functions.go`,
-/// `extrapolatedRate`).
+/// Computes `rate()`: the increase per second, extrapolated to the ends of the range (`extrapolatedRate` in
+/// `promql/functions.go`).
 fn rate(series: &Series, at: SignedDuration, range: SignedDuration) -> Option<f64> {
     let points = series.range(at, range);
     let [(first, first_value), .., (last, _)] = points.as_slice() else {
@@ -135,12 +139,12 @@ fn rate(series: &Series, at: SignedDuration, range: SignedDuration) -> Option<f6
     };
     let increase = points.windows(2).fold(0.0, |sum, pair| {
         let (before, after) = (pair[0].1, pair[1].1);
-        // A counter that falls has begun anew at zero.
+        // A counter that decreases was reset to zero.
         sum + after - if after < before { 0.0 } else { before }
     });
     let sampled = (*last - *first).as_secs_f64();
     let average = sampled / f64::from(u32::try_from(points.len() - 1).unwrap_or(u32::MAX));
-    // A series that begins or ends within the range is stretched by half a step; else to the end of the range.
+    // Extrapolate by half a step if the series begins or ends within the range, and otherwise to the range's end.
     let stretch = |gap: SignedDuration| {
         let gap = gap.as_secs_f64();
         if gap >= average * 1.1 { average / 2.0 } else { gap }
@@ -160,7 +164,7 @@ mod tests {
     use super::*;
     use crate::parser::parse;
 
-    /// The reading of a query over one series at a time, through the language.
+    /// Returns the reading of a query over one series, both written in the scenario language.
     fn reading(query: &str, series: &str, at: i64) -> Reading {
         let text = format!(
             "scenario x\npolicy\n bounds 1 2\n metric m value 1 of {query}\nload 15s\n {series}\nevent 0s replicas 1\n\
@@ -179,30 +183,30 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_reaches_to_the_ends_of_its_range() {
-        // Fifteen seconds apart, 100 a second, the whole minute covered.
+    fn rate_is_extrapolated_to_the_ends_of_its_range() {
+        // The samples are 15 seconds apart, rise by 100 per second, and cover the whole minute.
         assert_eq!(value("rate(m[1m])", "m 0+1500x20", 300), "100");
     }
 
     #[test]
-    fn a_young_series_reads_low() {
+    fn rate_is_too_low_for_a_series_younger_than_the_range() {
         assert_eq!(value("rate(m[5m])", "m 0+1500x20", 30), "10");
     }
 
     #[test]
-    fn a_counter_that_falls_has_begun_anew() {
-        // 4500 in the minute since, and half a step more, over two minutes.
+    fn rate_treats_a_decrease_as_a_counter_reset() {
+        // The increase is 4500 in the minute after the reset, plus half a step, divided by two minutes.
         assert_eq!(value("rate(m[2m])", "m 9000 0+1500x3", 60), "42.188");
     }
 
     #[test]
-    fn one_sample_has_no_rate() {
+    fn rate_needs_more_than_one_sample() {
         let missing = Reading::Missing { source_proven: false };
         assert_eq!(reading("rate(m[15s])", "m 0+1500x20", 60), missing);
     }
 
     #[test]
-    fn a_sum_of_nothing_is_nothing_and_of_nan_is_nan() {
+    fn sum_of_no_series_is_missing_and_sum_of_nan_is_nan() {
         assert_eq!(reading("sum(n)", "m 1", 0), Reading::Missing { source_proven: false });
         assert_eq!(
             reading("sum(m)", "m NaN", 0),

@@ -1,28 +1,28 @@
-//! The words that `because` is made of: the trail of a decision without its numbers.
+//! The vocabulary of `because`, which is the trail of a decision without its numbers.
 
 use autoscaler_core::decision::{Asked, Basis, MetricStep, Part};
 use autoscaler_core::{Cause, Decision, Direction, FailureClass, LimitCause, PartialCause, Reading, Rollout, Trail};
 
 /// The autoscaler is paused.
 pub const PAUSED: &str = "paused";
-/// Another writer takes our changes back.
+/// Another writer reverts the operator's changes.
 pub const CONTENDED: &str = "contended";
-/// A count outside the bounds is corrected.
+/// A replica count outside the bounds is corrected.
 pub const CORRECTED: &str = "corrected";
-/// No metric takes part, and nothing stands in the way.
+/// Every metric is ignored, and none blocks the decision.
 const NOTHING_ASKED: &str = "nothing-asked";
 
-/// Every word with what it says of the decision, those of one meaning together.
+/// All reasons with their explanations. Related reasons share a row.
 pub const WORDS: [(&[&str], &str); 32] = [
     (&[PAUSED], "the mode is Paused: nothing is measured"),
     (
         &[CONTENDED],
-        "another writer has undone our changes twice: nothing is written (R22)",
+        "another writer has undone the operator's changes twice: nothing is written (R22)",
     ),
     (&["disabled"], "spec.replicas is 0, which pauses autoscaling (R12)"),
     (
         &["foreign-change"],
-        "somebody else changed the count since the last evaluation (R14)",
+        "another writer changed the replicas since the last evaluation (R14)",
     ),
     (
         &["stale", "missing", "not-a-number", "too-many-series"],
@@ -62,7 +62,7 @@ pub const WORDS: [(&[&str], &str); 32] = [
     ),
     (
         &["counts-as-zero"],
-        "whenMissing or whenNaN is Zero, and the source can be believed (R4)",
+        "whenMissing or whenNaN is Zero, and the source is trusted (R4)",
     ),
     (&["ignored"], "whenMissing is Ignore (R4)"),
     (&[NOTHING_ASKED], "every metric is ignored"),
@@ -81,15 +81,15 @@ pub const WORDS: [(&[&str], &str); 32] = [
     (&["unread"], "no metric can be read"),
     (&["fallback"], "fallback.minReplicas applies (R11)"),
     (&["not-fresh"], "a metric that is not Fresh forbids scaling down (R11)"),
-    (&[CORRECTED], "the present count was outside the bounds (R12)"),
-    (&["max", "min"], "this bound stops what is wanted"),
+    (&[CORRECTED], "the replica count was outside the bounds (R12)"),
+    (&["max", "min"], "this bound limits the desired replicas"),
     (
         &["scale-up-window", "scale-down-window"],
         "this stabilization window holds (R13)",
     ),
     (
         &["scale-up-window-uncertain", "scale-down-window-uncertain"],
-        "the same, because memory was lost (R16)",
+        "this stabilization window holds because the history was lost (R16)",
     ),
     (
         &["scale-up-policies", "scale-down-policies"],
@@ -107,12 +107,15 @@ pub const WORDS: [(&[&str], &str); 32] = [
         &["generation-lags"],
         "the target's controller has not seen its newest generation (R18)",
     ),
-    (&["rollout"], "a rollout is under way (R18)"),
-    (&["clock-skew"], "the clocks of operator and API server are apart (R17)"),
+    (&["rollout"], "a rollout is in progress (R18)"),
+    (
+        &["clock-skew"],
+        "the clocks of the operator and the API server differ (R17)",
+    ),
     (&["data-gap"], "a metric that cannot be probed had a gap (R2)"),
     (
         &["data-gap-uncertain"],
-        "the same is possible: memory was lost (R16), or the source was away",
+        "such a gap is possible: the history was lost (R16), or the source was down",
     ),
     (
         &["awaits-samples"],
@@ -120,8 +123,8 @@ pub const WORDS: [(&[&str], &str); 32] = [
     ),
 ];
 
-/// The words of a decision, in its order. In a policy of several metrics those of a metric carry its name.
-pub fn of(decision: &Decision) -> Vec<String> {
+/// Returns the reasons of a decision, in order. With several metrics, a metric's reasons have its name as a prefix.
+pub fn for_decision(decision: &Decision) -> Vec<String> {
     let several = decision.metrics().count() > 1;
     let named = |metric: &str, word: &str| {
         if several {
@@ -142,9 +145,13 @@ pub fn of(decision: &Decision) -> Vec<String> {
     for metric in metrics {
         let causes: Vec<_> = decision
             .findings(&metric.metric)
-            .filter_map(|it| of_cause(&it.cause))
+            .filter_map(|it| cause_word(&it.cause))
             .collect();
-        words.extend(of_metric(metric).chain(causes).map(|word| named(&metric.metric, word)));
+        words.extend(
+            metric_words(metric)
+                .chain(causes)
+                .map(|word| named(&metric.metric, word)),
+        );
     }
     match asked {
         Asked::Nothing => words.push(NOTHING_ASKED.to_owned()),
@@ -154,7 +161,7 @@ pub fn of(decision: &Decision) -> Vec<String> {
             words.extend(
                 winner
                     .proposal
-                    .map(|proposal| named(&winner.metric, of_basis(proposal.basis))),
+                    .map(|proposal| named(&winner.metric, basis_word(proposal.basis))),
             );
         }
         Asked::Unread { .. } => {
@@ -168,14 +175,14 @@ pub fn of(decision: &Decision) -> Vec<String> {
     words.extend(limits.iter().map(|limit| match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. }
         | LimitCause::DataGap { metric, .. }
-        | LimitCause::AwaitsSamples { metric } => named(metric, of_limit(&limit.cause)),
-        cause => of_limit(cause).to_owned(),
+        | LimitCause::AwaitsSamples { metric } => named(metric, limit_word(&limit.cause)),
+        cause => limit_word(cause).to_owned(),
     }));
     words
 }
 
-/// What is odd about one metric.
-fn of_metric(step: &MetricStep) -> impl Iterator<Item = &'static str> {
+/// Returns the reasons for a metric that is not Fresh or does not count normally.
+fn metric_words(step: &MetricStep) -> impl Iterator<Item = &'static str> {
     let state = match &step.reading {
         Reading::Fresh { .. } => None,
         Reading::Stale { .. } => Some("stale"),
@@ -184,7 +191,7 @@ fn of_metric(step: &MetricStep) -> impl Iterator<Item = &'static str> {
         Reading::TooMany { .. } => Some("too-many-series"),
         // Every other cause has a finding.
         Reading::Partial { cause, .. } => matches!(cause, PartialCause::Warning { .. }).then_some("warning"),
-        Reading::Failed(failure) => Some(of_failure(failure.class)),
+        Reading::Failed(failure) => Some(failure_word(failure.class)),
     };
     let part = match step.part {
         Part::Counts | Part::BlocksShrink { .. } => None,
@@ -194,8 +201,8 @@ fn of_metric(step: &MetricStep) -> impl Iterator<Item = &'static str> {
     state.into_iter().chain(part)
 }
 
-/// Returns the word of a finding, unless the state of the reading says as much.
-fn of_cause(cause: &Cause) -> Option<&'static str> {
+/// Returns the reason for a finding, unless the state of the reading already covers it.
+fn cause_word(cause: &Cause) -> Option<&'static str> {
     match cause {
         Cause::TargetDown { .. } => Some("targets-down"),
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
@@ -207,8 +214,8 @@ fn of_cause(cause: &Cause) -> Option<&'static str> {
     }
 }
 
-/// The word of a failure, which is also how a scenario calls for it.
-pub fn of_failure(class: FailureClass) -> &'static str {
+/// Returns the reason for a failure class. The same word injects the failure in a `source` event.
+pub fn failure_word(class: FailureClass) -> &'static str {
     match class {
         FailureClass::SourceNotConfigured => "source-not-configured",
         FailureClass::Unreachable => "unreachable",
@@ -227,7 +234,7 @@ pub fn of_failure(class: FailureClass) -> &'static str {
     }
 }
 
-fn of_basis(basis: Basis) -> &'static str {
+fn basis_word(basis: Basis) -> &'static str {
     match basis {
         Basis::WithinTolerance => "within-tolerance",
         Basis::AboveTarget => "above-target",
@@ -236,7 +243,7 @@ fn of_basis(basis: Basis) -> &'static str {
     }
 }
 
-fn of_limit(cause: &LimitCause) -> &'static str {
+fn limit_word(cause: &LimitCause) -> &'static str {
     match cause {
         LimitCause::MetricNotFresh { .. } => "not-fresh",
         LimitCause::Window {

@@ -1,4 +1,4 @@
-//! Runs a scenario and compares what is decided with what is expected.
+//! Runs a scenario, and compares each decision with its `at` statement.
 
 use std::fmt;
 
@@ -7,16 +7,16 @@ use jiff::SignedDuration;
 
 use crate::operator::{Operator, Outcome};
 use crate::scenario::{At, Entry, Event, Next, Scenario, TimelineEvent};
-use crate::time;
 use crate::world::World;
+use crate::{text, time};
 
-/// How a scenario is run.
+/// The way in which a scenario is run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// In one go.
+    /// The operator keeps its state in memory.
     Uninterrupted,
-    /// With what is remembered written to text and read back after every evaluation, or look: nothing that is decided must rest on
-    /// anything that is not stored (R13, M9).
+    /// The operator's state is encoded and decoded after every evaluation or membership check. This shows that
+    /// decisions depend only on stored state (R13, M9).
     ThroughText,
 }
 
@@ -25,20 +25,20 @@ pub enum Form {
 pub struct Mismatch {
     /// The line of the `at`.
     pub line: usize,
-    /// How it was run.
+    /// The form in which the scenario ran.
     pub form: Form,
-    /// As written.
+    /// The expectation, as written in the file.
     pub expected: String,
-    /// In the same words.
+    /// The actual result, in the same syntax.
     pub found: String,
 }
 
-/// Begins with the line, to be written behind the name of the file.
+/// Starts with the line number, so that the caller can prefix the file name.
 impl fmt::Display for Mismatch {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let form = match self.form {
             Form::Uninterrupted => "",
-            Form::ThroughText => " (with what is remembered stored and read back each time)",
+            Form::ThroughText => " (with the state encoded and decoded after each step)",
         };
         write!(
             formatter,
@@ -48,7 +48,7 @@ impl fmt::Display for Mismatch {
     }
 }
 
-/// Runs a scenario. No mismatch is a success.
+/// Runs a scenario, and returns its mismatches. An empty list means that it passed.
 pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
     let mut run = Run {
         world: World::new(scenario),
@@ -73,9 +73,9 @@ struct Run {
     operator: Operator,
     form: Form,
     interval: SignedDuration,
-    /// When the next evaluation is due.
+    /// The time of the next evaluation.
     due: SignedDuration,
-    /// The operator is down, and starts when the next evaluation is due.
+    /// The continuity with which the operator starts at the next evaluation, if it is down.
     starts: Option<Continuity>,
 }
 
@@ -93,7 +93,7 @@ impl Run {
                     Continuity::Broken
                 });
             }
-            // The spec was edited: evaluated at once.
+            // An edit of the spec triggers an evaluation at once.
             TimelineEvent::Policy(_) | TimelineEvent::Mode(_) if self.starts.is_none() => self.due = event.time,
             TimelineEvent::Policy(_)
             | TimelineEvent::Mode(_)
@@ -127,31 +127,31 @@ impl Run {
         Some(Mismatch {
             line: at.line,
             form: self.form,
-            expected: sentence(at.time, &expected(at)),
+            expected: expected(at),
             found,
         })
     }
 
-    /// All evaluations before a time.
+    /// Runs all evaluations before `end`.
     fn evaluate_until(&mut self, end: SignedDuration) {
         while self.due < end {
             self.evaluate();
         }
     }
 
-    /// The evaluation that is due. The next is due at the next multiple of the interval.
+    /// Runs the evaluation that is due, and schedules the next at the next multiple of the interval.
     fn evaluate(&mut self) -> Outcome {
         let now = self.due;
         if let Some(continuity) = self.starts.take() {
             self.operator = Operator::resume(self.form, &self.world, continuity, now);
         }
-        let beats = now.as_secs() / self.interval.as_secs() + 1;
-        self.due = SignedDuration::from_secs(beats * self.interval.as_secs());
+        let ticks = now.as_secs() / self.interval.as_secs() + 1;
+        self.due = SignedDuration::from_secs(ticks * self.interval.as_secs());
         self.operator.evaluate(&mut self.world, now)
     }
 }
 
-/// What is not written about `next` and `summary` is not compared.
+/// Returns whether the outcome matches. `next` and `summary` are optional, and `summary` may match a part of the text.
 fn is_met(at: &At, outcome: &Outcome) -> bool {
     let Outcome {
         from,
@@ -164,21 +164,30 @@ fn is_met(at: &At, outcome: &Outcome) -> bool {
     (at.from, at.to, at.wants) == (*from, *to, *wants)
         && at.because == *because
         && at.next.is_none_or(|expected| expected == *next)
-        && (at.summary.is_none() || at.summary == *summary)
+        && at.summary.as_ref().is_none_or(|check| {
+            let is_met = |summary: &String| text::contains_parts(summary, &check.pattern) != check.is_negated;
+            summary.as_ref().is_some_and(is_met)
+        })
 }
 
-fn expected(at: &At) -> Outcome {
-    Outcome {
+/// Formats the expectation of an `at`.
+fn expected(at: &At) -> String {
+    let outcome = Outcome {
         from: at.from,
         to: at.to,
         wants: at.wants,
         because: at.because.clone(),
         next: at.next.unwrap_or(Next::Never),
-        summary: at.summary.clone(),
-    }
+        summary: None,
+    };
+    let summary = at.summary.as_ref().map(|check| {
+        let not = if check.is_negated { " not" } else { "" };
+        format!(" summary{not} {:?}", check.pattern)
+    });
+    sentence(at.time, &outcome) + &summary.unwrap_or_default()
 }
 
-/// An outcome as an `at` would say it.
+/// Formats an outcome as an `at` statement.
 fn sentence(time: SignedDuration, outcome: &Outcome) -> String {
     let mut words = vec![format!("at {} {}", time::text(time), outcome.from)];
     if outcome.to != outcome.from {
@@ -199,7 +208,7 @@ mod tests {
     use super::*;
     use crate::parse;
 
-    /// What is said of `ats` about three replicas with a load of 300, and 500 from the third sample on.
+    /// Returns the mismatches of `ats` for three replicas with a load of 300 that rises to 500 at the third sample.
     fn mismatches(ats: &str) -> Vec<String> {
         let text = format!(
             "scenario x\npolicy\n bounds 1 10\n metric load averageValue 100 of sum(load)\nload 15s\n load 300x1 500x9\n\
@@ -211,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_met_is_not_told() {
+    fn runner_reports_no_mismatch_if_all_expectations_are_met() {
         assert_eq!(
             mismatches("at 15s 3 because within-tolerance\nat 30s 3 -> 5 because above-target"),
             [""; 0]
@@ -219,9 +228,13 @@ mod tests {
     }
 
     #[test]
-    fn every_part_that_is_not_met_is_told_with_its_line() {
-        let found = "\n     found: at 30s 3 -> 5 because above-target next never summary \"scaling up from 3 to 5: metric load: \
-                     166.667 per replica, target 100, asks for 5\"";
+    fn runner_reports_a_mismatch_if_any_part_of_an_expectation_is_wrong() {
+        // The wording of the summary is not under test here.
+        let mismatches = |ats: &str| -> Vec<String> {
+            let cut = |text: &String| text.rsplit_once(" summary ").unwrap().0.to_owned();
+            mismatches(ats).iter().map(cut).collect()
+        };
+        let found = "\n     found: at 30s 3 -> 5 because above-target next never";
         for wrong in [
             "3 because above-target",
             "3 -> 4 because above-target",
@@ -236,26 +249,36 @@ mod tests {
         let next = format!("8\n  expected: at 30s 3 -> 5 because above-target next 1m{found}");
         assert_eq!(mismatches("at 30s 3 -> 5 because above-target next 1m"), [next]);
         let summary =
-            format!("8\n  expected: at 30s 3 -> 5 because above-target next never summary \"scaling up\"{found}");
+            format!("8\n  expected: at 30s 3 -> 5 because above-target next never summary \"other metric\"{found}");
         assert_eq!(
-            mismatches("at 30s 3 -> 5 because above-target\n summary \"scaling up\""),
+            mismatches("at 30s 3 -> 5 because above-target\n summary \"other metric\""),
             [summary]
         );
     }
 
     #[test]
-    fn an_at_off_the_beat_is_told_with_the_next_evaluation() {
-        let told = "8\n  expected: at 20s 3 because within-tolerance next never\n     found: no evaluation at 20s; the next \
-                    is at 30s";
-        assert_eq!(mismatches("at 20s 3 because within-tolerance"), [told]);
+    fn expected_summary_fragments_must_appear_in_order_unless_negated() {
+        let is_met =
+            |check: &str| mismatches(&format!("at 30s 3 -> 5 because above-target\n summary {check}")).is_empty();
+        assert!(is_met("\"166.667 ... 100\""));
+        assert!(!is_met("\"166.667 ... 166.667\""));
+        assert!(is_met("not \"other metric\""));
+        assert!(!is_met("not \"166.667\""));
     }
 
     #[test]
-    fn while_the_operator_is_down_there_is_no_evaluation() {
-        let told = "9\n  expected: at 15s 3 because within-tolerance next never\n     found: no evaluation at 15s; the next \
+    fn expectation_at_a_time_without_an_evaluation_is_reported_as_a_mismatch() {
+        let report = "8\n  expected: at 20s 3 because within-tolerance next never\n     found: no evaluation at 20s; the next \
+                    is at 30s";
+        assert_eq!(mismatches("at 20s 3 because within-tolerance"), [report]);
+    }
+
+    #[test]
+    fn no_evaluation_runs_while_the_operator_is_down() {
+        let report = "9\n  expected: at 15s 3 because within-tolerance next never\n     found: no evaluation at 15s; the next \
                     is at 42s";
         let ats =
             "event 12s restart crash for 30s\nat 15s 3 because within-tolerance\nat 42s 3 -> 5 because above-target";
-        assert_eq!(mismatches(ats), [told]);
+        assert_eq!(mismatches(ats), [report]);
     }
 }

@@ -1,4 +1,4 @@
-//! What a scenario says, parsed once into types that cannot be wrong.
+//! The parsed and validated form of a scenario.
 
 use autoscaler_core::{
     Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Replicas, ScalingRules, Seconds, Target,
@@ -14,22 +14,22 @@ use crate::series::Series;
 /// One scenario.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Scenario {
-    /// A sentence.
+    /// The title, which is also the test's name.
     pub title: String,
-    /// Where it begins, counted from 1.
+    /// The line of the title, counted from 1.
     pub line: usize,
-    /// What a user asked for.
+    /// The spec of the autoscaler.
     pub spec: Spec,
-    /// What Prometheus holds.
+    /// The series in Prometheus.
     pub series: Vec<Series>,
-    /// What happens and what is expected, in the order of time.
+    /// The events and expectations, ordered by time.
     pub timeline: Vec<Entry>,
 }
 
 /// The spec of the autoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Spec {
-    /// Lowest and highest count.
+    /// `minReplicas` and `maxReplicas`.
     pub bounds: Bounds,
     /// Time between evaluations.
     pub interval: Seconds,
@@ -39,24 +39,24 @@ pub struct Spec {
     pub scale_up: ScalingRules,
     /// `behavior.scaleDown`.
     pub scale_down: ScalingRules,
-    /// Rest after a change.
+    /// The cooldowns after a change.
     pub cooldown: Cooldown,
-    /// The floor of an outage.
+    /// The minimum replicas during a metric outage.
     pub fallback: Option<Fallback>,
 }
 
 /// One metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Metric {
-    /// For the core.
+    /// The metric as the core receives it.
     pub policy: MetricPolicy,
-    /// What it asks.
+    /// The query, for the scenario's own evaluation.
     pub query: Query,
     /// The same query as the operator plans it.
     pub planned: PlannedQuery,
-    /// The user's word on the look-back.
+    /// The `lookBack` setting, if given.
     pub look_back: Option<SignedDuration>,
-    /// The largest age of a sample.
+    /// The maximum age of a sample.
     pub max_sample_age: SignedDuration,
     /// Whether the query has one series for each pod.
     pub per_pod: bool,
@@ -71,7 +71,7 @@ pub enum Setting {
     Bounds(Bounds),
     /// `interval`.
     Interval(Seconds),
-    /// `metric`: replaces the one of the same name, or is one more.
+    /// `metric`, which replaces the metric of the same name or adds a new one.
     Metric(Box<Metric>),
     /// `scaleUp`.
     ScaleUp(ScalingRules),
@@ -83,7 +83,7 @@ pub enum Setting {
     Fallback(Fallback),
 }
 
-/// Something that happens, or something that is expected.
+/// One statement of the timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entry {
     /// `event`.
@@ -92,162 +92,171 @@ pub enum Entry {
     At(At),
 }
 
-/// Something that happens.
+/// An `event` statement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// Where it stands.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// When.
+    /// The time of the event.
     pub time: SignedDuration,
-    /// What.
+    /// The kind and arguments of the event.
     pub happening: TimelineEvent,
 }
 
-/// What may happen.
+/// The kinds of event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TimelineEvent {
-    /// Somebody sets `spec.replicas`.
+    /// The user or another controller sets `spec.replicas`.
     Replicas(Replicas),
-    /// Another target under the same name.
+    /// The target is deleted and recreated with this replica count.
     Recreated(Replicas),
-    /// From now on replicas become ready like this.
+    /// The way in which replicas become Ready changes.
     Ready(Readiness),
-    /// A rollout begins, goes on or is over.
+    /// A rollout begins or advances, or ends (`None`).
     Rollout(Option<RolloutSeen>),
-    /// So much is seen of some pods, by their numbers.
+    /// Some pods change their state.
     Pods {
-        /// What.
+        /// The new state.
         state: PodState,
-        /// Of which.
+        /// The ordinals of the pods.
         ordinals: Vec<u32>,
     },
-    /// From now on the source answers like this, for one metric or all.
+    /// The source changes how it responds, for one metric or all.
     Source {
-        /// How.
+        /// The new kind of response.
         answers: Answers,
-        /// For which metric; none for all.
+        /// The affected metric, or `None` for all.
         metric: Option<String>,
     },
-    /// The clocks of operator and API server are so far apart.
+    /// The clocks of the operator and the API server differ by this much.
     Skew(SignedDuration),
-    /// The clock of the node where the operator starts next is so far ahead.
+    /// The clock of the next operator to start is ahead by this much.
     Clock(SignedDuration),
     /// The mode is edited.
     Mode(Mode),
     /// A setting of the policy is edited.
     Policy(Setting),
-    /// Whether the API server accepts writes of status from now on.
+    /// The API server starts or stops accepting status writes.
     Status {
-        /// Whether it does.
+        /// Whether status writes succeed.
         accepted: bool,
     },
-    /// The operator ends and starts again.
+    /// The operator stops and starts again.
     Restart {
-        /// It gives the lease up on purpose, with everything written.
+        /// Whether the operator writes its status and releases the Lease before it stops.
         graceful: bool,
-        /// How long nobody decides.
+        /// The time for which no operator runs.
         down: SignedDuration,
     },
 }
 
-/// How replicas become ready.
+/// The way in which replicas become Ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Readiness {
-    /// How long after they were asked for.
+    /// New replicas become Ready after this delay.
     After(SignedDuration),
-    /// So many are, whatever is asked for.
+    /// This many replicas are Ready, regardless of `spec.replicas`.
     Fixed(Replicas),
-    /// The kind of target does not tell.
+    /// The target's kind does not report readiness.
     Unknown,
 }
 
-/// What is seen of a rollout.
+/// The observed state of a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RolloutSeen {
     /// The target's controller has not seen its newest generation.
     Unobserved,
     /// Some replicas are updated.
     Updating {
-        /// How many.
+        /// The number of updated replicas.
         updated: Replicas,
-        /// Of how many.
+        /// The total number of replicas.
         replicas: Replicas,
-        /// When it counts as stuck.
+        /// The time at which the rollout counts as stuck.
         until: Option<SignedDuration>,
     },
 }
 
-/// What is seen of a pod.
+/// The observed state of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodState {
-    /// It has not started.
+    /// The pod has not started.
     Pending,
-    /// It starts now.
+    /// The pod starts at the time of the event.
     Running,
-    /// It is being deleted.
+    /// The pod is being deleted.
     Terminating,
-    /// It has ended badly.
+    /// The pod has the phase `Failed`.
     Failed,
-    /// It has ended well.
+    /// The pod has the phase `Succeeded`.
     Succeeded,
-    /// It is no more.
+    /// The pod no longer exists.
     Gone,
 }
 
-/// How the source answers.
+/// The way in which the source responds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answers {
-    /// From the series.
+    /// The source returns the result from the series.
     Well,
-    /// From the series, with a warning.
+    /// The source returns the result from the series, with a warning.
     WithWarning,
-    /// Not.
+    /// The query fails with this class of error.
     Fails(FailureClass),
 }
 
 /// The mode of the autoscaler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// Decides and scales.
+    /// The autoscaler decides and scales.
     Active,
-    /// Decides and reports.
+    /// The autoscaler decides and reports, but does not scale.
     DryRun,
-    /// Neither.
+    /// The autoscaler neither decides nor scales.
     Paused,
 }
 
-/// What is expected of one evaluation.
+/// An `at` statement: the expected outcome of one evaluation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct At {
-    /// Where it stands.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// When.
+    /// The time of the evaluation.
     pub time: SignedDuration,
-    /// The count found.
+    /// The replica count before the evaluation.
     pub from: Replicas,
-    /// The count decided.
+    /// The replica count that is decided.
     pub to: Replicas,
-    /// The count before any limit, if another.
+    /// The proposal before any limit, if it differs from `to`.
     pub wants: Option<Replicas>,
-    /// The words of [`crate::reasons`].
+    /// The reasons, from [`crate::reasons`].
     pub because: Vec<String>,
-    /// When the change that is held back may come, if that is asserted.
+    /// The expected time of a change that is held back, if the statement gives one.
     pub next: Option<Next>,
-    /// The sentence, if that is asserted.
-    pub summary: Option<String>,
+    /// The check of the summary, if the statement has one.
+    pub summary: Option<SummaryCheck>,
 }
 
-/// When the change that is held back may come.
+/// A `summary` line below an `at`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SummaryCheck {
+    /// The pattern for [`crate::text::contains_parts`].
+    pub pattern: String,
+    /// Whether the summary must not contain the pattern.
+    pub is_negated: bool,
+}
+
+/// The earliest time of a change that is held back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
-    /// Then.
+    /// The change is allowed at this time.
     At(SignedDuration),
-    /// No time is fixed.
+    /// No change is held back, or its time is unknown.
     Never,
 }
 
 impl Metric {
-    /// How far back it looks: as the user says, else as the query does.
+    /// Returns the `lookBack` setting, or else the query's own lookback.
     pub fn look_back(&self) -> SignedDuration {
         self.look_back.unwrap_or_else(|| self.query.look_back())
     }
@@ -262,7 +271,7 @@ impl Metric {
             per_pod: self.per_pod.then(PodLabels::default),
             can_estimate: policy.target.map(Target::kind) == Some(TargetKind::AverageValue),
             namespace: NAMESPACE.to_owned(),
-            pod_names: Some(PodNames::of_stateful_set(STATEFUL_SET)),
+            pod_names: Some(PodNames::for_stateful_set(STATEFUL_SET)),
             workload,
             ..ProbeContext::new(self.max_sample_age)
         }
@@ -270,7 +279,7 @@ impl Metric {
 }
 
 impl Spec {
-    /// The same with one setting replaced.
+    /// Replaces one setting.
     pub fn set(&mut self, setting: Setting) {
         match setting {
             Setting::Bounds(bounds) => self.bounds = bounds,
@@ -292,7 +301,7 @@ impl Spec {
         }
     }
 
-    /// What the core is given.
+    /// Returns the policy for the core.
     pub(crate) fn policy(&self) -> Policy {
         Policy {
             bounds: self.bounds,

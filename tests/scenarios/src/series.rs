@@ -1,64 +1,63 @@
-//! The series of a scenario, and what Prometheus would select of them at a time.
+//! The series of a scenario, and Prometheus's rules for selecting their samples.
 //!
-//! An instant selector takes the newest sample within the lookback-delta, unless that is a stale marker; intervals are
-//! open at their old end (`promql/engine.go` since version 3).
+//! An instant selector takes the newest sample within the lookback delta, unless that is a staleness marker. Intervals
+//! exclude their start (`promql/engine.go` since version 3).
 
 use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
-/// How far an instant selector looks back: Prometheus' default `--query.lookback-delta`.
+/// The lookback of an instant selector: the default of Prometheus's `--query.lookback-delta`.
 pub const LOOKBACK_DELTA: SignedDuration = SignedDuration::from_mins(5);
 
 /// The label that holds the name of a metric.
 pub const NAME: &str = "__name__";
 
-/// Labels of a series, its name among them.
+/// The labels of a series, including its name.
 pub type Labels = BTreeMap<String, String>;
 
-/// What a series holds at one time.
+/// One point of a series.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Point {
     /// A number, NaN and the infinities included.
     Value(f64),
-    /// The series ends here.
+    /// A staleness marker, which ends the series.
     Stale,
 }
 
 /// One series.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Series {
-    /// Its labels.
+    /// The labels, including the name.
     pub labels: Labels,
-    /// Its points, oldest first, by time since zero.
+    /// The points with their time since zero, oldest first.
     pub points: Vec<(SignedDuration, Point)>,
 }
 
-/// Some series, by their labels.
+/// A selector of series by label equality.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selector {
-    /// All must be equal. Without [`NAME`] among them it may stand for several metrics.
+    /// The labels that a series must have. Without [`NAME`], the selector can match several metrics.
     pub matchers: Labels,
 }
 
 /// A sample of a series at the time of a query.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sample<'a> {
-    /// Of which series.
+    /// The labels of the sample's series.
     pub(crate) labels: &'a Labels,
-    /// When it was taken.
+    /// The sample's timestamp.
     pub(crate) at: SignedDuration,
-    /// The number.
     pub(crate) value: f64,
 }
 
 impl Series {
-    /// The numbers in `(at - range, at]`.
+    /// Returns the samples in `(at - range, at]`.
     pub(crate) fn range(&self, at: SignedDuration, range: SignedDuration) -> Vec<(SignedDuration, f64)> {
         self.samples(at, range).collect()
     }
 
-    /// Returns whether there is a number in `(at - range, at]`.
+    /// Returns whether there is a sample in `(at - range, at]`.
     pub(crate) fn has_sample(&self, at: SignedDuration, range: SignedDuration) -> bool {
         self.samples(at, range).next().is_some()
     }
@@ -72,7 +71,7 @@ impl Series {
         })
     }
 
-    /// The newest number at a time, if the series has not ended.
+    /// Returns the newest sample at a time, unless the series has ended.
     pub(crate) fn instant(&self, at: SignedDuration) -> Option<Sample<'_>> {
         let newer = self.points.partition_point(|(time, _)| *time <= at);
         let (time, point) = self.points[..newer].last()?;
@@ -88,14 +87,14 @@ impl Series {
 }
 
 impl Selector {
-    /// All series of a metric.
-    pub(crate) fn of_metric(name: &str) -> Self {
+    /// Returns a selector for all series of a metric.
+    pub(crate) fn for_metric(name: &str) -> Self {
         Self {
             matchers: Labels::from([(NAME.to_owned(), name.to_owned())]),
         }
     }
 
-    /// The series that it selects, at any time.
+    /// Returns the matching series, regardless of time.
     pub(crate) fn all<'a>(&'a self, series: &'a [Series]) -> impl Iterator<Item = &'a Series> {
         series.iter().filter(|series| {
             let has = |(label, value): (&String, &String)| series.labels.get(label) == Some(value);
@@ -103,7 +102,7 @@ impl Selector {
         })
     }
 
-    /// What an instant selector selects.
+    /// Returns the samples that an instant selector gives at a time.
     pub(crate) fn instant<'a>(&'a self, series: &'a [Series], at: SignedDuration) -> impl Iterator<Item = Sample<'a>> {
         self.all(series).filter_map(move |series| series.instant(at))
     }
@@ -125,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instant_selector_looks_back_five_minutes_and_not_a_second_longer() {
+    fn instant_selector_looks_back_less_than_five_minutes() {
         let series = series(&[(0, Point::Value(7.0))]);
         let value = |at| series.instant(seconds(at)).map(|sample| sample.value);
         assert_eq!(
@@ -135,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_marker_ends_a_series_until_its_next_sample() {
+    fn staleness_marker_ends_a_series_until_its_next_sample() {
         let series = series(&[(0, Point::Value(7.0)), (15, Point::Stale), (60, Point::Value(8.0))]);
         let value = |at| series.instant(seconds(at)).map(|sample| sample.value);
         assert_eq!(
@@ -145,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_open_at_its_old_end_and_passes_over_stale_markers() {
+    fn range_excludes_its_start_and_skips_staleness_markers() {
         let series = series(&[(0, Point::Value(1.0)), (30, Point::Stale), (60, Point::Value(2.0))]);
         assert_eq!(series.range(seconds(60), seconds(60)), [(seconds(60), 2.0)]);
         assert_eq!(series.range(seconds(60), seconds(61)).len(), 2);

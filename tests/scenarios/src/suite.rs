@@ -1,4 +1,4 @@
-//! Scenario files as tests, one for each scenario.
+//! A test harness that runs each scenario of each file as one test.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -8,18 +8,18 @@ use libtest_mimic::{Arguments, Failed, Trial};
 
 use crate::{Form, Mismatch, ParseError};
 
-/// One language of scenario files.
+/// The parser and runner of one scenario language.
 #[derive(Debug)]
 pub struct Language<Scenario> {
-    /// Reads a file.
+    /// The function that parses a file.
     pub parse: fn(&str) -> Result<Vec<Scenario>, ParseError>,
-    /// What a test is called.
+    /// The function that returns a scenario's test name.
     pub title: fn(&Scenario) -> &str,
-    /// Runs one.
+    /// The function that runs a scenario.
     pub run: fn(&Scenario, Form) -> Vec<Mismatch>,
 }
 
-/// Runs every file below a directory, whose path from the root of the repository is `shown`.
+/// Runs every scenario file below `directory`. `shown` is the directory's path in the repository, for messages.
 pub fn main<Scenario: Send + 'static>(
     directory: &Path,
     shown: &'static str,
@@ -29,7 +29,7 @@ pub fn main<Scenario: Send + 'static>(
     libtest_mimic::run(&arguments, trials(directory, shown, language)).exit_code()
 }
 
-/// One trial for each scenario, and one for each file that cannot be read.
+/// Returns one trial per scenario, and a failing trial for each file that cannot be read or parsed.
 fn trials<Scenario: Send + 'static>(
     directory: &Path,
     shown: &'static str,
@@ -57,7 +57,7 @@ fn trials<Scenario: Send + 'static>(
     files.into_iter().flat_map(of_file).collect()
 }
 
-/// Run twice: a decision must not rest on what is not stored.
+/// Returns a trial that runs the scenario in both forms, because decisions must depend only on stored state.
 fn trial<Scenario: Send + 'static>(
     file: &str,
     shown: &'static str,
@@ -71,12 +71,12 @@ fn trial<Scenario: Send + 'static>(
         if mismatches.is_empty() {
             return Ok(());
         }
-        let told = mismatches.iter().map(|mismatch| format!("{shown}/{file}:{mismatch}"));
-        Err(Failed::from(told.collect::<Vec<_>>().join("\n")))
+        let lines = mismatches.iter().map(|mismatch| format!("{shown}/{file}:{mismatch}"));
+        Err(Failed::from(lines.collect::<Vec<_>>().join("\n")))
     })
 }
 
-/// All `*.scale` below a directory, in a stable order.
+/// Returns all `*.scale` files below a directory, sorted.
 fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {

@@ -1,5 +1,5 @@
-//! What every language of scenario files has in common: statements of one line, which begin with a verb and may have
-//! indented lines below them; words; and one form of error, with the line, what was found, and what was expected.
+//! The syntax that both scenario languages share. A statement is one line that starts with a verb, and may have
+//! indented lines below it. Every parse error has a line number, the expected text and the found text.
 
 mod line;
 
@@ -11,26 +11,26 @@ pub use line::{Line, Words, whole};
 
 use crate::time;
 
-/// A text that is no scenario file.
+/// A syntax error in a scenario file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: expected {expected}, found {found}")]
 pub struct ParseError {
-    /// Where, counted from 1.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// What should have been there.
+    /// A description of the valid input.
     pub expected: String,
-    /// What was there.
+    /// The actual input.
     pub found: Found,
 }
 
-/// What was found in place of what was expected.
+/// The input at the position of a parse error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
-    /// A text.
+    /// This text.
     Text(String),
-    /// Nothing more in this line.
+    /// The end of the line.
     EndOfLine,
-    /// Nothing more in the scenario.
+    /// The end of the scenario.
     EndOfScenario,
 }
 
@@ -45,7 +45,7 @@ impl fmt::Display for Found {
 }
 
 impl ParseError {
-    /// What was found in place of what was expected, and where.
+    /// Creates an error for this line.
     pub fn new(line: usize, expected: impl Into<String>, found: Found) -> Self {
         Self {
             line,
@@ -55,29 +55,29 @@ impl ParseError {
     }
 }
 
-/// A verb with its line, and the indented lines below it.
+/// One statement, with the indented lines below it.
 #[derive(Debug)]
 pub struct Statement<'a> {
     /// The first word of the line.
     pub verb: &'a str,
-    /// The others.
+    /// The remaining words of the line.
     pub words: Words<'a>,
     /// The indented lines.
     pub block: Vec<Line<'a>>,
 }
 
-/// One scenario as it is written.
+/// One scenario, split into statements but not yet parsed.
 #[derive(Debug)]
 pub struct Written<'a> {
-    /// The line of its title, counted from 1.
+    /// The line of the title, counted from 1.
     pub line: usize,
-    /// Its title.
+    /// The title.
     pub title: String,
-    /// All that stands below it.
+    /// The statements below the title.
     pub parts: Vec<Statement<'a>>,
 }
 
-/// The scenarios of a file, in their order. `verbs` are those of the language, `scenario` among them.
+/// Splits a file into scenarios. `verbs` are the verbs of the language, including `scenario`.
 pub fn scenarios<'a>(text: &'a str, verbs: &[&str]) -> Result<Vec<Written<'a>>, ParseError> {
     let mut scenarios: Vec<Written<'_>> = Vec::new();
     for statement in statements(text, verbs)? {
@@ -99,19 +99,19 @@ pub fn scenarios<'a>(text: &'a str, verbs: &[&str]) -> Result<Vec<Written<'a>>, 
 fn statements<'a>(text: &'a str, verbs: &[&str]) -> Result<Vec<Statement<'a>>, ParseError> {
     let mut statements: Vec<Statement<'_>> = Vec::new();
     for (index, text) in text.lines().enumerate() {
-        let Some(line) = Line::of(index + 1, text)? else {
+        let Some(line) = Line::split(index + 1, text)? else {
             continue;
         };
         match (line.indented, statements.last_mut()) {
             (true, Some(statement)) => statement.block.push(line),
-            (true, None) => return Err(line.words().refuse("a verb at the beginning of the line")),
+            (true, None) => return Err(line.words().unexpected("a verb at the beginning of the line")),
             (false, _) => {
                 let mut words = line.words();
                 let verb = words.next("a verb")?;
                 if !verbs.contains(&verb) {
                     let (last, others) = verbs.split_last().unwrap_or((&"", &[]));
                     let expected = format!("one of the verbs {} and {last}", others.join(", "));
-                    return Err(line.words().refuse(&expected));
+                    return Err(line.words().unexpected(&expected));
                 }
                 let block = Vec::new();
                 statements.push(Statement { verb, words, block });
@@ -128,7 +128,7 @@ fn title(statement: &Statement<'_>) -> Result<(usize, String), ParseError> {
         return Err(ParseError::new(line, "a scenario before anything else", found));
     }
     if let Some(indented) = statement.block.first() {
-        return Err(indented.words().refuse("no indented line below a scenario"));
+        return Err(indented.words().unexpected("no indented line below a scenario"));
     }
     match statement.words.rest() {
         "" => Err(ParseError::new(line, "a title, which is a sentence", Found::EndOfLine)),
@@ -136,7 +136,15 @@ fn title(statement: &Statement<'_>) -> Result<(usize, String), ParseError> {
     }
 }
 
-/// A statement that is not the one that is due, or none.
+/// Returns whether `text` contains the parts of `pattern` in order. The parts are separated by ` ... `.
+pub fn contains_parts(text: &str, pattern: &str) -> bool {
+    let mut parts = pattern.split(" ... ");
+    parts
+        .try_fold(text, |rest, part| Some(rest.split_once(part)?.1))
+        .is_some()
+}
+
+/// Returns the error for an unexpected statement, or for a missing one if `part` is `None`.
 pub fn misplaced(line: usize, expected: &str, part: Option<Statement<'_>>) -> ParseError {
     match part {
         Some(part) => ParseError::new(part.words.line, expected, Found::Text(part.verb.to_owned())),
@@ -144,21 +152,21 @@ pub fn misplaced(line: usize, expected: &str, part: Option<Statement<'_>>) -> Pa
     }
 }
 
-/// Where an entry of a timeline stands.
+/// The position and kind of a timeline entry, for checking their order.
 #[derive(Debug, Clone, Copy)]
 pub struct Mark {
-    /// Its line, counted from 1.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// Its time.
+    /// The entry's time.
     pub time: SignedDuration,
-    /// What it is.
+    /// The entry's kind.
     pub kind: Kind,
 }
 
-/// What an entry of a timeline is.
+/// The kind of a timeline entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// An event that sets the replicas: with one of these a timeline begins.
+    /// An event that sets the replicas. Every timeline begins with one.
     Replicas,
     /// Any other event.
     Event,
@@ -166,7 +174,7 @@ pub enum Kind {
     At,
 }
 
-/// Reads what happens and what is expected. The first is the count of replicas, the last an `at`, and times never go back.
+/// Parses a timeline. It must begin by setting the replicas, end with an `at`, and be ordered by time.
 pub fn timeline<'a, Entry>(
     title: usize,
     parts: impl IntoIterator<Item = Statement<'a>>,
@@ -190,7 +198,7 @@ pub fn timeline<'a, Entry>(
     }
 }
 
-/// What happens at the time of an `at` stands before it.
+/// Checks the order of two consecutive entries. At equal times, events must come before the `at`.
 fn in_order(before: Option<Mark>, mark: Mark) -> Result<(), ParseError> {
     let Mark { line, time, kind } = mark;
     let expected = match before {

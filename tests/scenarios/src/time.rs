@@ -1,29 +1,29 @@
-//! Virtual time: a length of time since zero, written as Prometheus writes durations.
+//! Virtual time: a duration since the start of a scenario, in the notation of Prometheus.
 
 use jiff::{SignedDuration, Timestamp};
 
-/// Zero of virtual time, in milliseconds since 1970: the beginning of 2026. A midnight, because Prometheus aligns the
-/// steps of subqueries with the clock.
+/// The start of virtual time in Unix milliseconds, which is the beginning of 2026. It is a midnight because Prometheus
+/// aligns subquery steps with the clock.
 const ZERO: i64 = 1_767_225_600_000;
 
-/// No time in a scenario lies beyond this, so that no arithmetic on times overflows.
+/// The latest time in a scenario. The limit keeps time arithmetic from overflowing.
 pub const LONGEST: SignedDuration = SignedDuration::from_hours(366 * 24);
 
 /// The units of a duration, largest first.
 const UNITS: [(&str, i64); 4] = [("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
 
-/// The point in time so long after zero.
+/// Converts a virtual time to a timestamp.
 pub fn timestamp(since_zero: SignedDuration) -> Timestamp {
     let milliseconds = i64::try_from(since_zero.as_millis()).unwrap_or(i64::MAX);
     Timestamp::from_millisecond(milliseconds.saturating_add(ZERO)).unwrap_or(Timestamp::MAX)
 }
 
-/// How long after zero a point in time lies.
+/// Converts a timestamp to a virtual time.
 pub fn since_zero(at: Timestamp) -> SignedDuration {
     at.duration_since(timestamp(SignedDuration::ZERO))
 }
 
-/// Reads `0s`, `90s`, `1m30s`, `1h`, `500ms`: units from large to small, each at most once.
+/// Parses a duration such as `0s`, `90s`, `1m30s`, `1h` or `500ms`. Units go from large to small, each at most once.
 pub fn parse(text: &str) -> Option<SignedDuration> {
     let mut rest = text;
     let mut milliseconds: i64 = 0;
@@ -42,7 +42,7 @@ pub fn parse(text: &str) -> Option<SignedDuration> {
     (!text.is_empty() && duration <= LONGEST).then_some(duration)
 }
 
-/// The duration as it is written in a scenario.
+/// Formats a duration in the notation of scenarios.
 pub fn text(duration: SignedDuration) -> String {
     let mut left = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
     if left == 0 {
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_read_and_written_as_prometheus_does() {
+    fn durations_are_parsed_and_formatted_like_in_prometheus() {
         for (written, seconds) in [("0s", 0), ("90s", 90), ("1m30s", 90), ("1h", 3600), ("1h0m1s", 3601)] {
             assert_eq!(parse(written), Some(SignedDuration::from_secs(seconds)), "{written}");
         }
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_duration_is_refused() {
+    fn invalid_duration_is_rejected() {
         for text in [
             "",
             "5",

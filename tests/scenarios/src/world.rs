@@ -1,4 +1,4 @@
-//! What there is around the operator: the target, the source, and the object with its status.
+//! The simulated environment of the operator: the target, the source, and the autoscaler object with its status.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +10,23 @@ use crate::scenario::{Answers, Event, Mode, Readiness, RolloutSeen, Scenario, Sp
 use crate::series::Series;
 use crate::time;
 
-/// The world at the present time.
+/// The current state of the environment.
 pub(crate) struct World {
-    /// What Prometheus holds, of all times.
+    /// The series in Prometheus, including future samples.
     pub(crate) series: Vec<Series>,
-    /// The autoscaler as the API server has it.
+    /// The autoscaler object in the API server.
     pub(crate) object: Object,
-    /// What it scales.
+    /// The scaled workload.
     pub(crate) target: Target,
-    /// How far the clocks of operator and API server are apart.
+    /// The difference between the clocks of the operator and the API server.
     pub(crate) skew: SignedDuration,
-    /// How far the clock of the node where the operator starts next is ahead.
+    /// The clock offset of the next operator to start.
     pub(crate) clock: SignedDuration,
     source: Answers,
     source_of: BTreeMap<String, Answers>,
 }
 
-/// The autoscaler as the API server has it.
+/// The autoscaler object in the API server.
 pub(crate) struct Object {
     pub(crate) spec: Spec,
     pub(crate) mode: Mode,
@@ -34,7 +34,7 @@ pub(crate) struct Object {
     pub(crate) accepts_status: bool,
 }
 
-/// The memory in the status.
+/// The state that the operator stores in the status.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     pub(crate) history: String,
@@ -44,15 +44,15 @@ pub(crate) struct Status {
     pub(crate) target_uid: u32,
 }
 
-/// What is scaled.
+/// The scaled workload.
 pub(crate) struct Target {
     pub(crate) uid: u32,
     pub(crate) replicas: Replicas,
     readiness: Readiness,
-    /// How many became or become ready when, in the order of their ordinals.
+    /// The replicas in batches, each with its size and the time at which it is Ready, ordered by ordinal.
     batches: Vec<(Replicas, SignedDuration)>,
     rollout: Option<RolloutSeen>,
-    /// The number of its pod template.
+    /// The revision of the pod template.
     pub(crate) template: u32,
     pub(crate) pods: Pods,
 }
@@ -75,7 +75,7 @@ impl World {
         }
     }
 
-    /// Something happens. What happens to the operator itself is not for the world.
+    /// Applies an event. The runner handles restarts of the operator.
     pub(crate) fn happen(&mut self, event: &Event) {
         let now = event.time;
         match &event.happening {
@@ -101,14 +101,14 @@ impl World {
         }
     }
 
-    /// How the source answers for a metric.
+    /// Returns how the source responds to a metric's query.
     pub(crate) fn answers(&self, metric: &str) -> Answers {
         self.source_of.get(metric).copied().unwrap_or(self.source)
     }
 }
 
 impl Target {
-    /// It has been there for a while: all its replicas are ready.
+    /// Creates a target whose replicas are all Ready.
     fn new(replicas: Replicas, now: SignedDuration, uid: u32) -> Self {
         Self {
             uid,
@@ -121,7 +121,7 @@ impl Target {
         }
     }
 
-    /// `spec.replicas` is written. The highest ordinals go first.
+    /// Sets `spec.replicas`. A scale-down removes the highest ordinals.
     pub(crate) fn resize(&mut self, to: Replicas, now: SignedDuration) {
         let (added, mut left) = (to.get().saturating_sub(self.replicas.get()), to.get());
         for (size, _) in &mut self.batches {
@@ -137,14 +137,14 @@ impl Target {
         self.replicas = to;
     }
 
-    /// This is seen of a rollout. One begins with another pod template.
+    /// Sets the state of the rollout. A new rollout changes the pod template.
     fn roll(&mut self, seen: Option<RolloutSeen>) {
         let is_updating = |seen: &Option<RolloutSeen>| matches!(seen, Some(RolloutSeen::Updating { .. }));
         self.template += u32::from(is_updating(&seen) && !is_updating(&self.rollout));
         self.rollout = seen;
     }
 
-    /// From now on replicas become ready like this, those under way too.
+    /// Sets how replicas become Ready, including those that are already starting.
     fn become_ready(&mut self, readiness: Readiness, now: SignedDuration) {
         if let Readiness::After(delay) = readiness {
             let late = self.batches.iter_mut().filter(|(_, ready)| *ready > now);
@@ -154,7 +154,7 @@ impl Target {
         self.readiness = readiness;
     }
 
-    /// Ready replicas, if the kind tells.
+    /// Returns the Ready replicas, or `None` if the target's kind does not report them.
     pub(crate) fn ready(&self, now: SignedDuration) -> Option<Replicas> {
         match self.readiness {
             Readiness::Unknown => None,
@@ -166,7 +166,7 @@ impl Target {
         }
     }
 
-    /// The rollout, in the core's terms.
+    /// Returns the rollout as the core sees it.
     pub(crate) fn rollout(&self) -> Option<Rollout> {
         self.rollout.map(|seen| match seen {
             RolloutSeen::Unobserved => Rollout::GenerationLags,

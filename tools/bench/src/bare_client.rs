@@ -1,4 +1,4 @@
-//! How fast the API server takes changes of size from somebody who does nothing else: curl, with the contender's token.
+//! Measures the baseline: how fast the API server accepts scale patches from plain curl with the contender's token.
 
 use std::fs;
 use std::time::Instant;
@@ -11,7 +11,8 @@ use crate::cluster::{Cluster, Service};
 
 const IN_FLIGHT: [u32; 3] = [4, 16, 64];
 
-/// The seconds for one change of each service, with as many in flight as is fastest. All have `replicas` now.
+/// Returns the seconds needed to scale every service once, at the fastest concurrency level. Every service must
+/// currently have `replicas` replicas.
 pub(crate) async fn fastest(cluster: &Cluster, replicas: u32) -> Result<f64> {
     let server = cluster.plane.api_server_address();
     let line = |service: &Service| format!("url = https://{server}{}\noutput = /dev/null\n", service.path("scale"));
@@ -56,7 +57,7 @@ pub(crate) async fn fastest(cluster: &Cluster, replicas: u32) -> Result<f64> {
         .arg("--config")
         .arg(&requests);
         let began = Instant::now();
-        ensure!(curl.status().await?.success(), "a change of the bare client has failed");
+        ensure!(curl.status().await?.success(), "a scale patch sent by curl failed");
         let seconds = began.elapsed().as_secs_f64();
         println!("  a bare client with {in_flight} in flight: {seconds:.1} s");
         fastest = fastest.min(seconds);

@@ -1,4 +1,4 @@
-//! What every contender finds: a control plane without controllers, Deployments without pods, and their load.
+//! The environment for every contender: a control plane without controllers, Deployments without pods, and their load.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use autoscaler_testkit::exporter::{Exporter, Shape};
-use autoscaler_testkit::http::{answer, client_of_a_process};
+use autoscaler_testkit::http::{answer, pooled_client};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::eventually;
@@ -17,16 +17,16 @@ use serde_json::{Value, json};
 
 use crate::contender::Contender;
 
-/// The load that one replica carries.
+/// The target load per replica.
 pub(crate) const PER_REPLICA: u32 = 100;
 
 const PER_NAMESPACE: u32 = 100;
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The operator's namespace and service account. Other contenders use them too.
+/// The name of the operator's namespace and service account. The other contenders use them too.
 pub(crate) const OPERATOR: &str = "metric-autoscaler";
 
-/// One Deployment.
+/// One Deployment that the benchmark scales.
 #[derive(Debug)]
 pub(crate) struct Service {
     pub(crate) namespace: String,
@@ -53,18 +53,19 @@ pub(crate) struct Cluster {
     pub(crate) prometheus: Prometheus,
     pub(crate) exporter: Arc<Exporter>,
     pub(crate) services: Vec<Service>,
-    /// Of the contender.
+    /// The contender's service account token.
     pub(crate) token: String,
     pub(crate) contender: Contender,
 }
 
 impl Cluster {
-    /// Each service has one replica, and the load for it.
+    /// Starts a cluster with `size` services, each with one replica and the load for one replica.
     pub(crate) async fn start(contender: Contender, size: u32) -> Result<Self> {
         let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("audit-policy.yaml");
         let options = PlaneOptions::default()
             .with_api_server_arg(format!("--audit-policy-file={}", policy.display()))
-            // It wants one although it publishes none, and finds none where there is only loopback.
+            // The API server requires an advertise address although it publishes none, and cannot detect one on a
+            // loopback-only network.
             .with_api_server_arg("--advertise-address=192.0.2.1")
             .with_controller_manager_arg("--controllers=clusterrole-aggregation");
         let plane = Box::pin(ControlPlane::start(options)).await?;
@@ -83,7 +84,7 @@ impl Cluster {
             contender,
         };
         cluster.create_deployments().await?;
-        if contender.asks_prometheus() {
+        if contender.queries_prometheus() {
             cluster.prometheus.add_target("load", cluster.exporter.address(), &[])?;
         }
         cluster.step_to(1).await;
@@ -115,7 +116,7 @@ impl Cluster {
             )
         };
         self.send(Method::POST, self.services.iter().map(deployment)).await?;
-        // Nobody else will say it: at whatever size, all replicas are there.
+        // No Deployment controller runs, so write a status that shows all replicas as Ready at any replica count.
         let status = json!({"status": {"observedGeneration": 1_000, "replicas": 10, "readyReplicas": 10, "updatedReplicas": 10}});
         let statuses = self
             .services
@@ -160,35 +161,36 @@ impl Cluster {
         }
     }
 
-    /// Gives each service the load for so many replicas. Returns when the contender can know.
+    /// Sets each service's load to what `replicas` replicas carry. Returns once the contender can read the new load.
     pub(crate) async fn step_to(&self, replicas: u32) {
         let load = f64::from(replicas * PER_REPLICA);
         self.set_load(&Shape::Constant(load));
-        if let Some(Service { namespace, name }) = self.services.first().filter(|_| self.contender.asks_prometheus()) {
+        if let Some(Service { namespace, name }) = self.services.first().filter(|_| self.contender.queries_prometheus())
+        {
             let query = format!("{} == {load}", Service::series(namespace, name));
             self.prometheus.wait_for(&query, |_| true).await;
         }
     }
 
-    /// How many queries Prometheus has answered.
+    /// Returns the number of instant queries that Prometheus has served.
     pub(crate) async fn queries(&self) -> Result<f64> {
-        let request = client_of_a_process().get(format!("{}/metrics", self.prometheus.url()));
+        let request = pooled_client().get(format!("{}/metrics", self.prometheus.url()));
         let text = answer(request).await.map_err(anyhow::Error::msg)?;
         let series = r#"prometheus_http_requests_total{code="200",handler="/api/v1/query"} "#;
         let (_, rest) = text
             .split_once(series)
-            .context("Prometheus does not count its queries")?;
+            .context("Prometheus exposes no counter of its queries")?;
         Ok(rest.lines().next().unwrap_or_default().parse()?)
     }
 }
 
-/// The definitions and rights that `config/` ships; for another contender, all rights. Returns its token.
+/// Installs the CRD and RBAC from `config/`, plus cluster-admin for the HPA and KEDA. Returns the contender's token.
 async fn install(plane: &ControlPlane, contender: Contender) -> Result<String> {
     plane.run(&["create", "namespace", OPERATOR]).await?;
     for part in ["config/crd", "config/rbac", "config/priority"] {
         plane.run(&["apply", "-k", part]).await?;
     }
-    if !contender.is_ours() {
+    if !contender.is_this_operator() {
         let account = format!("--serviceaccount={OPERATOR}:{OPERATOR}");
         plane
             .run(&[

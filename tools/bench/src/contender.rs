@@ -1,4 +1,4 @@
-//! Who is measured, with how many autoscalers, and what one of them looks like. Pure.
+//! The autoscalers under test (contenders), their fleet sizes and their manifests. No I/O.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -8,21 +8,21 @@ use crate::cluster::{PER_REPLICA, Service};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Contender {
-    /// Ours, each with a query of its own.
+    /// This operator, with a separate query for each autoscaler.
     #[default]
     Plain,
-    /// Ours, all with one query and `prometheus.series`.
+    /// This operator, with one shared query and `prometheus.series`.
     Series,
-    /// The HPA controller as it comes.
+    /// The HPA controller with its default settings.
     Hpa,
-    /// The same with a rate limit that it never reaches.
+    /// The HPA controller with an API rate limit that it never reaches.
     HpaRaised,
-    /// KEDA, and the HPA controller that it needs, as they come.
+    /// KEDA and the HPA controller that it needs, with default settings.
     Keda,
 }
 
 impl Contender {
-    /// All that `make bench` measures.
+    /// Returns every contender and fleet size that `make bench` measures.
     pub(crate) fn runs() -> impl Iterator<Item = (Self, u32)> {
         let runs_of = |contender: &'static Self| contender.sizes().iter().map(|size| (*contender, *size));
         Self::value_variants().iter().flat_map(runs_of)
@@ -47,16 +47,16 @@ impl Contender {
         }
     }
 
-    pub(crate) const fn is_ours(self) -> bool {
+    pub(crate) const fn is_this_operator(self) -> bool {
         matches!(self, Self::Plain | Self::Series)
     }
 
-    /// Else the double of the metrics API knows the load.
-    pub(crate) const fn asks_prometheus(self) -> bool {
+    /// Returns whether the contender queries Prometheus. Otherwise it reads the load from the simulated metrics API.
+    pub(crate) const fn queries_prometheus(self) -> bool {
         !matches!(self, Self::Hpa | Self::HpaRaised)
     }
 
-    /// The autoscaler of a service, with defaults wherever there are any, and the path where it is created.
+    /// Returns the API path for creating a service's autoscaler, and a manifest that uses defaults wherever possible.
     pub(crate) fn autoscaler(self, Service { namespace, name }: &Service, prometheus: &str) -> (String, Value) {
         let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": name});
         let query = format!(r#"sum(load{{namespace="{namespace}",service="{name}"}})"#);

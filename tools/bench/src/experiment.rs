@@ -1,4 +1,5 @@
-//! One run: a cold start, rest, a step of all, and a load that moves. Of ours also a change of leader, and new lists.
+//! One benchmark run: a cold start, the steady state, a load step on all services, and a fluctuating load. For this
+//! operator it also measures a leader change and a relist.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,37 +15,38 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::bare_client;
 use crate::cluster::{Cluster, OPERATOR, PER_REPLICA};
 use crate::contender::Contender;
-use crate::figures::{CpuSeconds, Figures, Rest, Step, Time};
+use crate::figures::{CpuSeconds, Figures, SteadyState, Step, Time};
 use crate::requests::Requests;
 use crate::running::{self, Adapter};
 use crate::usage::Usage;
 
-/// That of all contenders.
+/// The evaluation interval of all contenders.
 const INTERVAL: Duration = Duration::from_secs(15);
 
-/// From one replica.
+/// The replica count that the load step calls for. Services start with one replica.
 const STEP_TO: u32 = 3;
 
-/// How long ours and KEDA are waited for.
+/// The timeout for each phase of this operator and of KEDA.
 const DEADLINE: Duration = Duration::from_mins(6);
 
-/// How long the HPA is, after a start and after a step. It may need many minutes, at an even pace: the rest is extrapolated.
+/// How long to wait for the HPA's first pass. It can take many minutes at an even pace, so the rest is extrapolated.
 const FIRST_PASS: Duration = Duration::from_secs(75);
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long to wait for the HPA after a load step before extrapolating.
+const HPA_STEP_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// So many autoscalers must fit the shipped memory limit, new lists included.
+/// The number of autoscalers that must fit in the shipped memory limit, including during a relist.
 const LARGEST: u32 = 10_000;
 
-/// Objects in one page of the operator's lists.
+/// The page size of the operator's list requests.
 const PAGE: u32 = 100;
 
 pub(crate) async fn run(contender: Contender, size: u32, operator: &Path) -> Result<Figures> {
     let cluster = Box::pin(Cluster::start(contender, size)).await?;
     let experiment = Experiment { cluster, size };
-    let figures = if contender.is_ours() {
-        Box::pin(experiment.of_ours(operator)).await?
+    let figures = if contender.is_this_operator() {
+        Box::pin(experiment.measure_operator(operator)).await?
     } else {
-        Box::pin(experiment.of_the_hpa()).await?
+        Box::pin(experiment.measure_hpa()).await?
     };
     Ok(Figures {
         contender,
@@ -59,7 +61,7 @@ struct Experiment {
 }
 
 impl Experiment {
-    async fn of_ours(&self, program: &Path) -> Result<Figures> {
+    async fn measure_operator(&self, program: &Path) -> Result<Figures> {
         let (cluster, mut figures) = (&self.cluster, Figures::default());
         cluster.create_autoscalers().await?;
         let (started, mut requests) = (Timestamp::now(), self.requests()?);
@@ -69,80 +71,85 @@ impl Experiment {
         let statuses = requests
             .writes(["metricautoscalers", "status"], self.size, DEADLINE)
             .await?;
-        figures.cold_start = Time::of_rank(self.size, started, &statuses)?;
-        timeout(DEADLINE, requests.calm(|_| true)).await??;
+        figures.cold_start = Time::at_rank(self.size, started, &statuses)?;
+        timeout(DEADLINE, requests.wait_until_quiet(|_| true)).await??;
 
-        // The next leader lists autoscalers that have a status, and all that follows is measured of it.
+        // The second leader starts from autoscalers that already have a status. All later figures are measured on it.
         let second = running::operator(cluster, program, "second")?;
-        let peak = Usage::of(&[first.process.pid()])?.peak_mebibytes;
+        let peak = Usage::read(&[first.process.pid()])?.peak_mebibytes;
         let began = replace(&first, Signal::TERM, &second).await?;
         figures.handover = Some(began.elapsed().as_secs_f64());
         self.all_decided(&second).await;
         figures.handover_to_decisions = Some(began.elapsed().as_secs_f64());
-        timeout(DEADLINE, self.requests()?.calm(|_| true)).await??;
-        // The second evaluation after a start is not earlier.
+        timeout(DEADLINE, self.requests()?.wait_until_quiet(|_| true)).await??;
+        // Wait for the second evaluation after the start, which comes no earlier than this.
         sleep(INTERVAL / 3).await;
         figures.rest = match cluster.contender {
-            Contender::Plain => self.rest_with_a_late_scrape(&second).await?,
+            Contender::Plain => self.steady_state_with_failed_scrapes(&second).await?,
             _ => self.rest(&[second.process.pid()], None, INTERVAL).await?,
         };
 
-        let leaders = self.leaders().await?;
+        let lease_transitions = self.lease_transitions().await?;
         figures.step = self.step(&[second.process.pid()], DEADLINE).await?;
-        ensure!(!figures.step.last.is_extrapolated, "the step has not ended");
+        ensure!(
+            !figures.step.last.is_extrapolated,
+            "the load step did not finish in time"
+        );
         figures.step.given_up = Some(
             second
                 .metric("metric_autoscaler_api_requests_total", r#"code="none""#)
                 .await,
         );
-        figures.step.changes_of_leader = Some(self.leaders().await? - leaders);
+        figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
         if cluster.contender == Contender::Plain {
-            // A value is written once a minute at most (R24). The lead is for the statuses of the step.
+            // A metric value is written at most once a minute (R24). The lead time lets the step's status writes
+            // finish.
             figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
             if self.size >= LARGEST {
-                self.force_new_lists().await?;
+                self.force_relist().await?;
             }
         }
-        figures.peak_mebibytes = peak.max(Usage::of(&[second.process.pid()])?.peak_mebibytes);
+        figures.peak_mebibytes = peak.max(Usage::read(&[second.process.pid()])?.peak_mebibytes);
         if cluster.contender == Contender::Series {
             drop(second);
             figures.bare_client = Some(bare_client::fastest(cluster, STEP_TO).await?);
         } else if self.size <= 200 {
-            // It is the length of the lease, whatever the size.
+            // Failover after a crash takes the lease duration at any fleet size, so only the smallest fleet measures
+            // it.
             let third = running::operator(cluster, program, "third")?;
             figures.crash = Some(replace(&second, Signal::KILL, &third).await?.elapsed().as_secs_f64());
         }
         Ok(figures)
     }
 
-    async fn of_the_hpa(&self) -> Result<Figures> {
+    async fn measure_hpa(&self) -> Result<Figures> {
         let adapter = Box::pin(Adapter::start(&self.cluster)).await?;
         let mut requests = self.requests()?;
         let created = Timestamp::now();
         self.cluster.create_autoscalers().await?;
-        let (began, first_pass, patience, period) = match self.cluster.contender {
-            // It is at work from the first one on, its pace is not even, and it polls every 30 s.
+        let (began, first_pass, step_timeout, period) = match self.cluster.contender {
+            // KEDA starts with the first `ScaledObject`, works at an uneven pace, and polls every 30 s.
             Contender::Keda => (created, DEADLINE, DEADLINE, 2 * INTERVAL),
-            // No wait that we can afford would see the end of its first pass.
-            Contender::Hpa if self.size > 1_000 => (Timestamp::now(), PATIENCE, PATIENCE, INTERVAL),
-            _ => (Timestamp::now(), FIRST_PASS, PATIENCE, INTERVAL),
+            // Its first pass takes too long to wait for, so extrapolate early.
+            Contender::Hpa if self.size > 1_000 => (Timestamp::now(), HPA_STEP_TIMEOUT, HPA_STEP_TIMEOUT, INTERVAL),
+            _ => (Timestamp::now(), FIRST_PASS, HPA_STEP_TIMEOUT, INTERVAL),
         };
         let controller = running::hpa_controller(&self.cluster)?;
         let pids = [adapter.pids(), vec![controller.pid()]].concat();
         let decided = requests
             .writes(["horizontalpodautoscalers", "status"], self.size, first_pass)
             .await?;
-        // KEDA is still setting up for as long as it sends events.
+        // KEDA is still setting up as long as it creates events.
         if self.cluster.contender == Contender::Keda {
-            timeout(DEADLINE, requests.calm(|line| line.contains("/events"))).await??;
+            timeout(DEADLINE, requests.wait_until_quiet(|line| line.contains("/events"))).await??;
         }
         Ok(Figures {
-            cold_start: Time::of_rank(self.size, began, &decided)?,
+            cold_start: Time::at_rank(self.size, began, &decided)?,
             rest: self.rest(&pids, Some(&adapter), period).await?,
-            // It evaluates all in one burst. With this lead the step comes halfway between two.
+            // The HPA evaluates all autoscalers in one burst. This lead time puts the step halfway between two bursts.
             moving_requests: Some(self.moving(1, INTERVAL / 2, period).await?),
-            step: self.step(&pids, patience).await?,
-            peak_mebibytes: Usage::of(&pids)?.peak_mebibytes,
+            step: self.step(&pids, step_timeout).await?,
+            peak_mebibytes: Usage::read(&pids)?.peak_mebibytes,
             ..Figures::default()
         })
     }
@@ -151,7 +158,8 @@ impl Experiment {
         Requests::from_now(&self.cluster.plane.audit_log_path())
     }
 
-    /// It shows an autoscaler in its metrics once it has decided for it. To show thousands is work, so they are asked for seldom.
+    /// Waits until the operator has made a decision for every autoscaler, which is when its metrics count it. Polls
+    /// slowly, because rendering the metrics of thousands of autoscalers is expensive.
     async fn all_decided(&self, operator: &Operator) {
         let pause = Duration::from_micros(200) * self.size;
         eventually("a decision for each", DEADLINE, || async {
@@ -161,8 +169,9 @@ impl Experiment {
         .await;
     }
 
-    /// Requests are counted over two intervals before too, in the first of which scrapes fail.
-    async fn rest_with_a_late_scrape(&self, operator: &Operator) -> Result<Rest> {
+    /// Measures the steady state, but counts API requests over two extra intervals. Scrapes fail during the first of
+    /// them.
+    async fn steady_state_with_failed_scrapes(&self, operator: &Operator) -> Result<SteadyState> {
         let mut requests = self.requests()?;
         for is_failing in [true, false] {
             self.cluster.exporter.fail(is_failing);
@@ -170,22 +179,22 @@ impl Experiment {
         }
         let rest = self.rest(&[operator.process.pid()], None, INTERVAL).await?;
         let requests = f64::from(requests.count(|_| true)?) / minutes(3 * INTERVAL);
-        Ok(Rest { requests, ..rest })
+        Ok(SteadyState { requests, ..rest })
     }
 
-    async fn rest(&self, pids: &[u32], adapter: Option<&Adapter>, window: Duration) -> Result<Rest> {
+    async fn rest(&self, pids: &[u32], adapter: Option<&Adapter>, window: Duration) -> Result<SteadyState> {
         let queries = async || match adapter {
-            Some(Adapter::Double(double)) => Ok(f64::from(u32::try_from(double.count(|_| true))?)),
+            Some(Adapter::Simulated(double)) => Ok(f64::from(u32::try_from(double.count(|_| true))?)),
             Some(Adapter::Keda(_)) | None => self.cluster.queries().await,
         };
-        let (mut requests, asked, used) = (self.requests()?, queries().await?, Usage::of(pids)?);
+        let (mut requests, queries_before, used) = (self.requests()?, queries().await?, Usage::read(pids)?);
         sleep(window).await;
-        let (usage, minutes) = (Usage::of(pids)?, minutes(window));
-        // These are left of a first pass that was not waited for.
-        let is_at_rest = |line: &str| !(line.contains("/horizontalpodautoscalers/") && line.contains("/status"));
-        Ok(Rest {
-            requests: f64::from(requests.count(is_at_rest)?) / minutes,
-            queries: (queries().await? - asked) / minutes,
+        let (usage, minutes) = (Usage::read(pids)?, minutes(window));
+        // Exclude HPA status writes, which are left over from a first pass that was not waited for.
+        let is_steady = |line: &str| !(line.contains("/horizontalpodautoscalers/") && line.contains("/status"));
+        Ok(SteadyState {
+            requests: f64::from(requests.count(is_steady)?) / minutes,
+            queries: (queries().await? - queries_before) / minutes,
             cpu_seconds: (usage.cpu_seconds - used.cpu_seconds) / minutes,
             mebibytes: usage.resident_mebibytes,
         })
@@ -205,7 +214,7 @@ impl Experiment {
             _ => None,
         };
         let changes = requests.writes(["deployments", "scale"], self.size, limit).await?;
-        let percentile = |percent: u32| Time::of_rank((self.size * percent).div_ceil(100), began, &changes);
+        let percentile = |percent: u32| Time::at_rank((self.size * percent).div_ceil(100), began, &changes);
         Ok(Step {
             asked,
             median: percentile(50)?,
@@ -219,13 +228,13 @@ impl Experiment {
     fn cpu_seconds(&self, contender: &[u32]) -> Result<CpuSeconds> {
         let Cluster { plane, prometheus, .. } = &self.cluster;
         Ok(CpuSeconds {
-            control_plane: Usage::of(&[plane.api_server.pid(), plane.etcd.pid()])?.cpu_seconds,
-            prometheus: Usage::of(&[prometheus.server.pid()])?.cpu_seconds,
-            contender: Usage::of(contender)?.cpu_seconds,
+            control_plane: Usage::read(&[plane.api_server.pid(), plane.etcd.pid()])?.cpu_seconds,
+            prometheus: Usage::read(&[prometheus.server.pid()])?.cpu_seconds,
+            contender: Usage::read(contender)?.cpu_seconds,
         })
     }
 
-    /// The last time at which it had not been answered.
+    /// Waits for the next query, and returns the last time at which Prometheus had not served it yet.
     async fn next_query(&self) -> Result<Timestamp> {
         let (mut last, before) = (Timestamp::now(), self.cluster.queries().await?);
         loop {
@@ -238,7 +247,8 @@ impl Experiment {
         }
     }
 
-    /// Requests in a minute while every load swings by 30 %, falling first, and no size has to change.
+    /// Returns the API requests per minute while every load oscillates by 30% (falling first) without requiring a
+    /// scale.
     async fn moving(&self, replicas: u32, lead: Duration, window: Duration) -> Result<f64> {
         let full = f64::from(replicas * PER_REPLICA);
         let (middle, amplitude, period) = (0.85 * full, -0.15 * full, Duration::from_secs(50));
@@ -253,30 +263,30 @@ impl Experiment {
         Ok(f64::from(requests.count(|_| true)?) / minutes(window))
     }
 
-    /// Kills the API server and starts it again. Returns when the operator has listed all autoscalers and Deployments anew.
-    async fn force_new_lists(&self) -> Result<()> {
-        let (plane, leaders) = (&self.cluster.plane, self.leaders().await?);
+    /// Restarts the API server, and waits until the operator has relisted all autoscalers and Deployments.
+    async fn force_relist(&self) -> Result<()> {
+        let (plane, lease_transitions) = (&self.cluster.plane, self.lease_transitions().await?);
         let kinds = [
             ("metricautoscalers", self.requests()?),
             ("deployments", self.requests()?),
         ];
-        // A watch that has seen the newest revision would simply go on.
+        // Create a newer revision first, because a watch at the latest revision would resume without a relist.
         plane.run(&["create", "namespace", "newer"]).await?;
         plane.api_server.start().await?;
         for (resource, mut requests) in kinds {
             let listed = timeout(DEADLINE, requests.pages(resource, self.size / PAGE)).await;
-            listed.with_context(|| format!("the {resource} were not listed anew"))??;
+            listed.with_context(|| format!("the {resource} were not relisted"))??;
         }
-        // A new term begins with nothing, and would need less memory.
+        // A new leader term starts with empty state, which would understate peak memory.
         ensure!(
-            self.leaders().await? <= leaders,
-            "the lease ran out while the API server started"
+            self.lease_transitions().await? <= lease_transitions,
+            "the Lease expired while the API server restarted"
         );
         Ok(())
     }
 
-    /// How often the lease has changed hands.
-    async fn leaders(&self) -> Result<f64> {
+    /// Returns the number of Lease transitions so far.
+    async fn lease_transitions(&self) -> Result<f64> {
         let command = [
             "get",
             "leases",
@@ -288,7 +298,7 @@ impl Experiment {
     }
 }
 
-/// Ends the leader once another replica stands by. Returns when that one leads, with the time of the signal.
+/// Signals the leader once `next` is ready as a standby. Waits until `next` leads, and returns the time of the signal.
 async fn replace(leader: &Operator, signal: Signal, next: &Operator) -> Result<Instant> {
     next.ready().await?;
     let began = Instant::now();

@@ -1,4 +1,4 @@
-//! What one run has found. Times are in seconds, rates are for a minute.
+//! The results of one run. Times are in seconds, and rates are per minute.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,54 +9,54 @@ use serde::{Deserialize, Serialize};
 
 use crate::contender::Contender;
 
-/// What was not measured of a contender is none.
+/// The figures of one contender at one fleet size. A figure is `None` if it is not measured for that contender.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Figures {
     pub(crate) contender: Contender,
     pub(crate) size: u32,
     pub(crate) began: Timestamp,
-    /// The whole run.
+    /// The duration of the whole run.
     pub(crate) took: f64,
-    /// From the start of the process until each autoscaler has a status.
+    /// The time from process start until every autoscaler has a status.
     pub(crate) cold_start: Time,
-    /// The same until each has a decision, where that comes earlier.
+    /// The time from process start until every autoscaler has a decision, for contenders that decide before writing.
     pub(crate) first_decisions: Option<f64>,
-    pub(crate) rest: Rest,
+    pub(crate) rest: SteadyState,
     pub(crate) step: Step,
     pub(crate) moving_requests: Option<f64>,
     pub(crate) peak_mebibytes: f64,
-    /// From SIGTERM until another replica leads.
+    /// The time from SIGTERM until another replica leads.
     pub(crate) handover: Option<f64>,
-    /// The same until it has decided for all.
+    /// The time from SIGTERM until the new leader has a decision for every autoscaler.
     pub(crate) handover_to_decisions: Option<f64>,
-    /// From SIGKILL until another replica leads.
+    /// The time from SIGKILL until another replica leads.
     pub(crate) crash: Option<f64>,
     pub(crate) bare_client: Option<f64>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Rest {
+pub(crate) struct SteadyState {
     pub(crate) requests: f64,
     pub(crate) queries: f64,
     pub(crate) cpu_seconds: f64,
     pub(crate) mebibytes: f64,
 }
 
-/// From the moment at which the new load can be known.
+/// The results of the load step. Times count from the moment when the new load becomes readable.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Step {
-    /// Until the first query.
+    /// The time until the first query.
     pub(crate) asked: Option<f64>,
     pub(crate) median: Time,
     pub(crate) p99: Time,
     pub(crate) last: Time,
-    /// Requests to the API server that got no answer.
+    /// The number of API server requests that got no response.
     pub(crate) given_up: Option<f64>,
     pub(crate) changes_of_leader: Option<f64>,
     pub(crate) cpu_seconds: CpuSeconds,
 }
 
-/// Who has used the cores.
+/// The CPU time that each group of processes used.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CpuSeconds {
     /// The API server and etcd.
@@ -78,26 +78,29 @@ impl CpuSeconds {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Time {
     pub(crate) seconds: f64,
-    /// It was not waited for, and is what it would be at the pace until then.
+    /// Whether the run stopped early and this time is extrapolated from the pace until then.
     pub(crate) is_extrapolated: bool,
 }
 
 impl Time {
-    pub(crate) const fn of(seconds: f64) -> Self {
+    pub(crate) const fn measured(seconds: f64) -> Self {
         Self {
             seconds,
             is_extrapolated: false,
         }
     }
 
-    /// When the one of this rank arrives, counted from one.
-    pub(crate) fn of_rank(rank: u32, began: Timestamp, arrivals: &[Timestamp]) -> Result<Self> {
+    /// Returns the time of the `rank`-th arrival (1-based), extrapolated if fewer have arrived.
+    pub(crate) fn at_rank(rank: u32, began: Timestamp, arrivals: &[Timestamp]) -> Result<Self> {
         let seconds = |at: &Timestamp| at.duration_since(began).as_secs_f64();
         if let Some(arrival) = arrivals.get(rank.saturating_sub(1) as usize) {
-            return Ok(Self::of(seconds(arrival)));
+            return Ok(Self::measured(seconds(arrival)));
         }
         let [first, .., last] = arrivals else {
-            anyhow::bail!("{} of {rank} have arrived", arrivals.len());
+            anyhow::bail!(
+                "only {} of {rank} writes arrived, too few to extrapolate",
+                arrivals.len()
+            );
         };
         let pace = (seconds(last) - seconds(first)) / f64::from(u32::try_from(arrivals.len() - 1)?);
         Ok(Self {
@@ -131,17 +134,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_waited_for_goes_on_at_the_same_pace_and_says_so() {
+    fn time_of_an_event_that_has_not_arrived_yet_is_extrapolated() {
         let arrivals = [10, 12, 14].map(|second| Timestamp::from_second(second).unwrap());
-        let of_rank = |rank| Time::of_rank(rank, Timestamp::UNIX_EPOCH, &arrivals).unwrap();
-        assert_eq!([1, 3].map(of_rank), [10.0, 14.0].map(Time::of));
+        let at_rank = |rank| Time::at_rank(rank, Timestamp::UNIX_EPOCH, &arrivals).unwrap();
+        assert_eq!([1, 3].map(at_rank), [10.0, 14.0].map(Time::measured));
         assert_eq!(
-            of_rank(5),
+            at_rank(5),
             Time {
                 seconds: 18.0,
                 is_extrapolated: true
             }
         );
-        assert!(Time::of_rank(5, Timestamp::UNIX_EPOCH, &arrivals[..1]).is_err());
+        assert!(Time::at_rank(5, Timestamp::UNIX_EPOCH, &arrivals[..1]).is_err());
     }
 }

@@ -1,6 +1,6 @@
-//! `make bench`: every contender with fleets of several sizes, one run after the other, and the page that tells of it.
+//! `make bench`: runs each contender at several fleet sizes, one run at a time, and generates the results page.
 
-#![expect(clippy::print_stdout, reason = "it tells a person how far it is")]
+#![expect(clippy::print_stdout, reason = "the benchmark prints its progress")]
 
 mod bare_client;
 mod cluster;
@@ -23,18 +23,18 @@ use jiff::Timestamp;
 
 use crate::contender::Contender;
 
-/// To be run from the root of the repository.
+/// The benchmark. Run it from the root of the repository.
 #[derive(Debug, Parser)]
 enum Command {
-    /// Finds or builds KEDA, which takes a network.
+    /// Finds or builds KEDA, which requires network access.
     Programs,
-    /// Measures, in a network namespace of its own.
+    /// Runs the measurements. Start it in a separate network namespace.
     Measure {
         /// The operator's static binary.
         operator: PathBuf,
         /// The folder for the figures of each run.
         results: PathBuf,
-        /// Only these, such as `series:10000`.
+        /// The runs to measure, such as `series:10000`. Defaults to all.
         #[arg(value_parser = run)]
         runs: Vec<(Contender, u32)>,
     },
@@ -46,7 +46,7 @@ enum Command {
 }
 
 fn run(text: &str) -> Result<(Contender, u32)> {
-    let (name, size) = text.split_once(':').context("write CONTENDER:SIZE")?;
+    let (name, size) = text.split_once(':').context("expected CONTENDER:SIZE")?;
     let contender = Contender::from_str(name, true).map_err(anyhow::Error::msg)?;
     Ok((contender, size.parse()?))
 }

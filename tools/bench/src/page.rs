@@ -1,4 +1,4 @@
-//! The figures of all runs as `docs/benchmarks.md`: `page.md`, with tables and plots in the places that it names.
+//! Generates `docs/benchmarks.md` by replacing the placeholders in `page.md` with tables and plots.
 
 use std::fs;
 use std::path::Path;
@@ -14,9 +14,9 @@ use crate::{plot, usage};
 
 const PAGE: &str = include_str!("page.md");
 
-/// One thing that is measured of every contender. Less is better.
+/// A cost that is measured for every contender. Lower is better.
 struct Cost {
-    /// Of its plot.
+    /// The file name of the cost's plot, without the extension.
     file: &'static str,
     title: &'static str,
     of: fn(&Figures) -> Option<f64>,
@@ -27,20 +27,22 @@ const fn cost(file: &'static str, title: &'static str, of: fn(&Figures) -> Optio
 }
 
 const COSTS: [Cost; 8] = [
-    cost("step", "step of all, p99 (s)", |run| Some(run.step.p99.seconds)),
+    cost("step", "load step, p99 (s)", |run| Some(run.step.p99.seconds)),
     cost("cold-start", "cold start, until all have a status (s)", |run| {
         Some(run.cold_start.seconds)
     }),
-    cost("requests-at-rest", "requests a minute at rest", |run| {
+    cost("requests-at-rest", "requests per minute, steady load", |run| {
         Some(run.rest.requests)
     }),
-    cost("requests-moving", "requests a minute, moving load", |run| {
+    cost("requests-moving", "requests per minute, moving load", |run| {
         run.moving_requests
     }),
-    cost("queries", "queries a minute", |run| Some(run.rest.queries)),
-    cost("cpu", "CPU at rest (s a minute)", |run| Some(run.rest.cpu_seconds)),
+    cost("queries", "queries per minute", |run| Some(run.rest.queries)),
+    cost("cpu", "CPU, steady load (s per minute)", |run| {
+        Some(run.rest.cpu_seconds)
+    }),
     cost("memory", "peak memory (MiB)", |run| Some(run.peak_mebibytes)),
-    cost("handover", "change of leader, until all are decided (s)", |run| {
+    cost("handover", "leader change, until all have a decision (s)", |run| {
         run.handover_to_decisions
     }),
 ];
@@ -76,7 +78,7 @@ fn find(runs: &[Figures], contender: Contender, size: u32) -> Option<&Figures> {
     runs.iter().find(|run| (run.contender, run.size) == (contender, size))
 }
 
-/// For each cost that two runs have, how many times that of the second the first has.
+/// Renders a table with a column for each pair of runs. Each cell is the first run's cost divided by the second's.
 fn quotients(pairs: &[(String, Option<&Figures>, Option<&Figures>)]) -> String {
     let head: Vec<&str> = pairs.iter().map(|(title, ..)| title.as_str()).collect();
     let row = |cost: &Cost| {
@@ -118,19 +120,24 @@ fn bare_client(runs: &[Figures]) -> String {
         let (bare, last) = (find(runs, Series, run.size)?.bare_client?, run.step.last.seconds);
         let times = |seconds: f64| format!("**{:.2}** ({seconds:.1} s)", seconds / bare);
         let from_the_query = run.step.asked.map(|asked| times(last - asked)).unwrap_or_default();
-        let troubles = [run.step.given_up, run.step.changes_of_leader].map(maybe);
+        let failures = [run.step.given_up, run.step.changes_of_leader].map(maybe);
         let used = &run.step.cpu_seconds;
         let used = [used.control_plane, used.prometheus, used.contender].map(number);
         Some(cells(
             run,
             [format!("{bare:.1} s"), times(last), from_the_query, used.join(" / ")]
                 .into_iter()
-                .chain(troubles),
+                .chain(failures),
         ))
     };
     let head = " | N | bare client | from the step | from the first query \
-                | CPU s: API server and etcd / Prometheus / ours | requests given up | changes of leader";
-    table(head, runs.iter().filter(|run| run.contender.is_ours()).filter_map(row))
+                | CPU s: API server and etcd / Prometheus / ours | abandoned requests | leader changes";
+    table(
+        head,
+        runs.iter()
+            .filter(|run| run.contender.is_this_operator())
+            .filter_map(row),
+    )
 }
 
 fn times(runs: &[Figures]) -> String {
@@ -153,17 +160,20 @@ fn costs(runs: &[Figures]) -> String {
                 .chain(used),
         )
     };
-    let head = " | N | requests at rest | under moving load | queries | CPU s | MiB at rest | peak MiB";
+    let head = " | N | requests, steady load | moving load | queries | CPU s | steady MiB | peak MiB";
     table(head, runs.iter().map(row))
 }
 
 fn leader(runs: &[Figures]) -> String {
     let row = |run: &Figures| cells(run, [run.handover, run.handover_to_decisions, run.crash].map(maybe));
-    let head = " | N | no leader after SIGTERM | until all are decided | no leader after SIGKILL";
-    table(head, runs.iter().filter(|run| run.contender.is_ours()).map(row))
+    let head = " | N | no leader after SIGTERM | until all have a decision | no leader after SIGKILL";
+    table(
+        head,
+        runs.iter().filter(|run| run.contender.is_this_operator()).map(row),
+    )
 }
 
-/// The median of a decision that holds, from what `cargo bench` has printed.
+/// Extracts the median time of the `hold` benchmark from the saved output of `cargo bench`.
 fn decision(results: &Path) -> Result<String> {
     let printed = fs::read_to_string(results.join("decide.txt"))?;
     let line = printed.lines().find(|line| line.contains("─ hold "));
@@ -228,12 +238,12 @@ fn maybe(value: Option<f64>) -> String {
     value.map(number).unwrap_or_default()
 }
 
-/// With two digits that count, at least.
+/// Formats a number with at least two significant digits.
 fn number(value: f64) -> String {
     let decimals = [1.0, 10.0]
         .iter()
         .filter(|limit| value < **limit && value.fract() > 0.0)
         .count();
-    // A sum of nothing is -0.
+    // An empty sum is -0, which `abs` turns into 0.
     format!("{:.decimals$}", value.abs())
 }

@@ -1,4 +1,4 @@
-//! One cost against the number of autoscalers, on logarithmic axes: growth in proportion is a straight line.
+//! Plots one cost against the number of autoscalers on log-log axes, where proportional growth is a straight line.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use plotters::prelude::{
 use crate::contender::Contender;
 use crate::figures::Figures;
 
-/// Of Okabe and Ito, which people who are blind to some colours can tell apart.
+/// The Okabe-Ito palette, which colour-blind readers can distinguish.
 const COLOURS: [RGBColor; 5] = [
     RGBColor(0, 114, 178),
     RGBColor(86, 180, 233),
@@ -34,7 +34,7 @@ pub(crate) fn draw(file: &Path, title: &str, runs: &[Figures], cost: fn(&Figures
         .y_label_area_size(52)
         .build_cartesian_2d(sizes.log_scale(), costs.log_scale())?;
     let label = |number: &f64| format!("{number}");
-    // More of them would overlap.
+    // Label only some ticks, because more labels would overlap.
     let size = |number: &f64| {
         Some(label(number))
             .filter(|text| ["1000", "2000", "5000", "10000"].contains(&text.as_str()))

@@ -1,4 +1,4 @@
-//! What the contender has asked of the API server, and when. From the audit log, read as it grows.
+//! Follows the audit log to find out which API requests the contender sent, and when.
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -16,7 +16,7 @@ const POLL: Duration = Duration::from_millis(250);
 #[derive(Debug)]
 pub(crate) struct Requests {
     log: BufReader<File>,
-    /// What there is of a line that is being written.
+    /// The part read so far of a line that is still being written.
     line: String,
 }
 
@@ -36,7 +36,7 @@ struct Status {
 }
 
 impl Requests {
-    /// Those from now on.
+    /// Opens the log at its end, so that only later requests are seen.
     pub(crate) fn from_now(log: &Path) -> Result<Self> {
         let mut log = BufReader::new(File::open(log)?);
         log.seek(SeekFrom::End(0))?;
@@ -54,18 +54,19 @@ impl Requests {
         Ok(lines)
     }
 
-    /// How many there were since the last look, of those whose line in the log counts.
+    /// Returns the number of requests since the last call whose log line matches `counts`.
     pub(crate) fn count(&mut self, counts: impl Fn(&str) -> bool) -> Result<u32> {
         Ok(self.lines()?.iter().filter(|line| counts(line)).count().try_into()?)
     }
 
-    /// Waits for so many objects to have a subresource written, but not for longer than `limit`. Returns when each was, in order.
+    /// Waits until `count` objects have had a subresource written, or until `limit`. Returns the sorted time of each
+    /// object's first write.
     pub(crate) async fn writes(&mut self, path: [&str; 2], count: u32, limit: Duration) -> Result<Vec<Timestamp>> {
         let [resource, subresource] = path.map(|segment| format!("/{segment}"));
         let (deadline, mut written, mut times) = (Instant::now() + limit, HashSet::new(), Vec::new());
         while times.len() < count as usize && Instant::now() < deadline {
             sleep(POLL).await;
-            // The first line may have been begun before we looked.
+            // Skip unparsable lines, because the log may have been opened in the middle of a line.
             for request in self
                 .lines()?
                 .iter()
@@ -86,7 +87,7 @@ impl Requests {
         Ok(times)
     }
 
-    /// Waits until so many pages of lists of a resource have been read.
+    /// Waits until the contender has read `count` list pages of `resource`.
     pub(crate) async fn pages(&mut self, resource: &str, count: u32) -> Result<()> {
         let marks = [r#""verb":"list""#, r#""code":200"#, &format!("/{resource}?")];
         let mut pages = 0;
@@ -97,8 +98,8 @@ impl Requests {
         Ok(())
     }
 
-    /// Waits until at most one that counts is sent in some seconds, such as a renewal of the lease.
-    pub(crate) async fn calm(&mut self, counts: fn(&str) -> bool) -> Result<()> {
+    /// Waits for a 3-second window with at most one matching request, which allows for a Lease renewal.
+    pub(crate) async fn wait_until_quiet(&mut self, counts: fn(&str) -> bool) -> Result<()> {
         loop {
             sleep(Duration::from_secs(3)).await;
             if self.count(counts)? <= 1 {

@@ -1,4 +1,4 @@
-//! The processes of a contender.
+//! Starts the processes of a contender.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,11 +12,12 @@ use autoscaler_testkit::process::{Process, ProcessSpec};
 use crate::cluster::{Cluster, OPERATOR, Service};
 use crate::contender::Contender;
 
-/// Where the HPA controller gets its numbers.
+/// The metrics adapter that the HPA controller reads from.
 #[derive(Debug)]
 pub(crate) enum Adapter {
-    /// What it uses is not counted, and a real adapter would add to the HPA's figures.
-    Double(MetricsApi),
+    /// A simulated metrics API. Its CPU and memory are not counted, while a real adapter would add to the HPA's
+    /// figures.
+    Simulated(MetricsApi),
     Keda(Box<Keda>),
 }
 
@@ -32,18 +33,18 @@ impl Adapter {
             let load = exporter.value(&Service::series(&asked.namespace, &asked.metric));
             Answer::value(format!("{:.0}", load.unwrap_or_default()))
         });
-        Ok(Self::Double(double.await?))
+        Ok(Self::Simulated(double.await?))
     }
 
     pub(crate) fn pids(&self) -> Vec<u32> {
         match self {
-            Self::Double(_) => Vec::new(),
+            Self::Simulated(_) => Vec::new(),
             Self::Keda(keda) => vec![keda.operator.pid(), keda.adapter.pid()],
         }
     }
 }
 
-/// kube-controller-manager with this one controller.
+/// Starts kube-controller-manager with only the HPA controller.
 pub(crate) fn hpa_controller(cluster: &Cluster) -> Result<Process> {
     let program = Versions::Tested.locate(Program::KubeControllerManager)?;
     let raised = ["--kube-api-qps=5000", "--kube-api-burst=5000"];
@@ -58,13 +59,13 @@ pub(crate) fn hpa_controller(cluster: &Cluster) -> Result<Process> {
     Ok(Process::spawn(&spec)?)
 }
 
-/// One replica of ours, with the one thread that the shipped limit of one CPU gives it.
+/// Starts one operator replica with one worker thread, as the shipped limit of one CPU would give it.
 pub(crate) fn operator(cluster: &Cluster, program: &Path, identity: &str) -> Result<Operator> {
     let spec = ProcessSpec::new(identity, program, cluster.file(&format!("{identity}.log")))
         .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()))
         .args(["--prometheus-url", &cluster.prometheus.url()])
         .args(["--lease-namespace", OPERATOR, "--identity", identity]);
-    // Every flag is also an environment variable: those of the caller are not meant for this operator.
+    // Clear the environment, because every operator flag can also be set by an environment variable.
     let spec = std::env::vars_os().fold(spec, |spec, (name, _)| spec.without_env(name.to_string_lossy()));
     Ok(Operator::spawn(spec.env("TOKIO_WORKER_THREADS", "1"))?)
 }

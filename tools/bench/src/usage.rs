@@ -1,13 +1,13 @@
-//! What processes have used, as Linux tells it.
+//! Reads the CPU and memory usage of processes from `/proc`.
 
 use std::fs;
 
 use anyhow::{Context, Result};
 
-/// `USER_HZ`, which is the same on all machines that Kubernetes runs on.
+/// `USER_HZ`, which is 100 on every architecture that Kubernetes supports.
 const TICKS_A_SECOND: f64 = 100.0;
 
-/// Summed over processes.
+/// CPU and memory usage, summed over processes.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Usage {
     pub(crate) cpu_seconds: f64,
@@ -16,11 +16,11 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
-    pub(crate) fn of(pids: &[u32]) -> Result<Self> {
+    pub(crate) fn read(pids: &[u32]) -> Result<Self> {
         let mut sum = Self::default();
         for pid in pids {
             let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-            let (_, fields) = stat.rsplit_once(')').context("a process has a name")?;
+            let (_, fields) = stat.rsplit_once(')').context("/proc/PID/stat has no process name")?;
             for ticks in fields.split_whitespace().skip(11).take(2) {
                 sum.cpu_seconds += ticks.parse::<f64>()? / TICKS_A_SECOND;
             }
@@ -32,7 +32,7 @@ impl Usage {
     }
 }
 
-/// A field of a file in `/proc` that is given in kB.
+/// Parses a kB field of a `/proc` file, and returns it in MiB.
 pub(crate) fn mebibytes(text: &str, field: &str) -> Result<f64> {
     let value = text
         .lines()

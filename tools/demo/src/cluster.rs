@@ -1,4 +1,4 @@
-//! The control plane, Prometheus and the operator, and how the examples get into them.
+//! Starts the control plane, Prometheus and the operator, and applies the examples to them.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use serde_json::{Deserializer, Value, json};
 
 use crate::screen::step;
 
-/// Its program, its namespace and its service account.
+/// The name of the operator's binary, namespace and service account.
 const OPERATOR: &str = "metric-autoscaler";
 
-/// Gets what is not on the machine yet.
+/// Unpacks or builds the programs that are not on this machine yet.
 pub(crate) async fn find_programs() -> Result<()> {
-    let [needed @ .., _promtool, _label_proxy] = Program::PLANE;
+    let [needed @ .., _promtool] = Program::PLANE;
     Ok(Supported.locate_all(needed).await.map(drop)?)
 }
 
@@ -30,7 +30,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Installs the operator as a person would.
+    /// Starts the cluster, and installs the operator with the same commands that a user would run.
     pub(crate) async fn start() -> Result<Self> {
         let start = ControlPlane::start(PlaneOptions::default().with_versions(Supported).with_ready_pods());
         let what = "etcd, kube-apiserver, kube-controller-manager, kube-scheduler, and kwok as the node";
@@ -40,11 +40,11 @@ impl Cluster {
         for command in [
             "apply -k config/crd                 # the kind MetricAutoscaler (mas)",
             "create namespace metric-autoscaler",
-            "apply -k config/rbac                # the operator's rights",
+            "apply -k config/rbac                # the operator's RBAC permissions",
         ] {
             step(&format!("kubectl {command}"), kubectl(&plane, command)).await?;
         }
-        // Established comes a moment before it is served.
+        // The CRD becomes Established shortly before the API server serves it.
         retry(|| kubectl(&plane, "get mas -A")).await?;
         let token = plane.service_account_token(OPERATOR, OPERATOR, Duration::from_hours(24));
         let [kubeconfig, log] = ["operator.kubeconfig", "operator.log"].map(|name| plane.directory().join(name));
@@ -52,7 +52,7 @@ impl Cluster {
         let spec = ProcessSpec::new(OPERATOR, std::env::current_exe()?.with_file_name(OPERATOR), log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
             .args(["--prometheus-url", &prometheus.url(), "--min-interval", "1"]);
-        // Every flag is also an environment variable: those of the caller are not meant for this operator.
+        // Clear the environment, because every operator flag can also be set by an environment variable.
         let spec = std::env::vars_os().fold(spec, |spec, (name, _)| spec.without_env(name.to_string_lossy()));
         let operator = Operator::spawn(spec)?;
         step(&format!("{OPERATOR:43} # the operator starts"), operator.ready()).await?;
@@ -64,7 +64,7 @@ impl Cluster {
         })
     }
 
-    /// Applies a file of `examples`, with the differences that the introduction names.
+    /// Applies a file from `examples`, with the changes that the demo's introduction lists.
     pub(crate) async fn apply(&self, file: &str) -> Result<String> {
         let command = format!("create --dry-run=client -ojson -f examples/{file}");
         let text = kubectl(&self.plane, &command).await?.replace("[1m]", "[4s]");
@@ -76,7 +76,7 @@ impl Cluster {
     }
 }
 
-/// Runs a command as it is shown, comment and all.
+/// Runs a kubectl command line as the demo displays it, ignoring a trailing `#` comment.
 pub(crate) async fn kubectl(plane: &ControlPlane, command: &str) -> Result<String> {
     let words: Vec<_> = command.split_whitespace().take_while(|word| *word != "#").collect();
     let output = plane.kubectl(&words).await?;
@@ -84,12 +84,12 @@ pub(crate) async fn kubectl(plane: &ControlPlane, command: &str) -> Result<Strin
     Ok(output.stdout)
 }
 
-/// For a generous time, since the machine may be busy.
+/// Retries `attempt` with a generous timeout, because the machine may be busy.
 pub(crate) async fn retry<O: Attempt, F: Future<Output = O>>(attempt: impl FnMut() -> F) -> Result<O::Value> {
     within(Duration::from_secs(90), attempt).await.map_err(Error::msg)
 }
 
-/// A fifteenth of each duration, defaults included: the default interval becomes the shortest that the schema allows.
+/// Divides each duration by 15, including defaults, so that the default interval becomes the schema's minimum of 1 s.
 fn speed_up(object: &mut Value) {
     if let Some(period) = object.pointer_mut("/data/periodSeconds") {
         *period = json!("40");

@@ -1,8 +1,8 @@
-//! Answers: what would the containers of the examples show to Prometheus, if they ran?
+//! Exports the metrics that the examples' containers would expose if they ran.
 //!
-//! The pods are real objects, but nothing runs in them. So each Ready pod of `metrics-app` and `vernemq` gets its series here,
-//! with the numbers that its program would show: the sinusoid of the `ConfigMap` `fake-load`, and the messages of the Ready
-//! pods of `mqtt-publisher`. Whoever edits these objects changes the load.
+//! The pods are real objects, but nothing runs in them. This module exports a series for each Ready pod of
+//! `metrics-app` and `vernemq`. The values follow the sinusoid in the `ConfigMap` `fake-load`, and the number of Ready
+//! `mqtt-publisher` pods. Editing these objects changes the load.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -14,13 +14,13 @@ use kube::api::{Api, ListParams, ResourceExt};
 
 use crate::cluster::{Cluster, retry};
 
-/// One message in five seconds, as the script in `load.yaml` sends them.
+/// The rate of the script in `load.yaml`: one message every five seconds.
 const MESSAGES_PER_PUBLISHER: f64 = 0.2;
 
-/// MQTT clients keep their connection: a broker gets its share only some time after it has become Ready.
+/// The delay before a newly Ready broker gets its share of messages, because MQTT clients keep their connections.
 const SETTLING: Duration = Duration::from_secs(5);
 
-/// Follows the pods until it is dropped; returns only why it cannot go on.
+/// Keeps the exported series in line with the pods until the future is dropped. Returns only on an error.
 pub(crate) async fn export(cluster: &Cluster) -> anyhow::Result<()> {
     let pods = Api::<Pod>::namespaced(cluster.plane.client_as_admin(), "default");
     let maps = Api::<ConfigMap>::namespaced(cluster.plane.client_as_admin(), "default");
@@ -61,7 +61,7 @@ pub(crate) async fn export(cluster: &Cluster) -> anyhow::Result<()> {
     }
 }
 
-/// What `metrics_app.py` computes, from the moment the settings are there: rising first.
+/// Computes the same sinusoid as `metrics_app.py`. It starts rising when the settings appear.
 fn sinusoid(settings: &ConfigMap, elapsed: Duration) -> f64 {
     let setting = |name: &str, default: f64| {
         let text = settings.data.as_ref().and_then(|data| data.get(name));

@@ -1,14 +1,15 @@
-//! `make demo`: on a real control plane, two workloads and a real etcd cluster follow PromQL. It runs in the repository's root.
+//! `make demo`: autoscales two workloads and a real etcd cluster with PromQL on a real control plane. Run it from the
+//! repository's root.
 //!
-//! It checks for itself that all have scaled up and down, and ends with 0 only then. With `KEEP=1` it stays up afterwards.
-//! However it ends, nothing of it is left: no process, no file.
+//! The demo exits with 0 only if all three scaled up and down. With `KEEP=1` it keeps running afterwards. It leaves no
+//! process or file behind, however it ends.
 
 mod cluster;
 mod load;
 mod members;
 mod replay;
+mod scenario;
 mod screen;
-mod story;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -22,19 +23,20 @@ use anyhow::{Context, Result, anyhow};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
 
-use screen::{Tone, say};
+use screen::{Tone, print_line};
 
 fn main() -> Result<ExitCode> {
     let runtime = tokio::runtime::Runtime::new()?;
     let code = runtime.block_on(until_interrupted());
-    // A thread that still builds a program, or reads the input, is not waited for.
+    // Do not wait for threads that are still building a program or reading standard input.
     runtime.shutdown_background();
-    say(Tone::Faint, "Everything is stopped and removed.");
-    let hint = "the demo failed; `TESTKIT_KEEP=1 make demo` keeps all logs, in testkit-* of the temporary directory";
+    print_line(Tone::Faint, "Everything is stopped and removed.");
+    let hint = "the demo failed; `TESTKIT_KEEP=1 make demo` keeps all logs, under testkit-* in the temporary directory";
     code.map(ExitCode::from).context(hint)
 }
 
-/// Returns the exit code: 128 + the signal, as in a shell. All that was started stops when its future is dropped.
+/// Runs the demo and returns the exit code, which is 128 + the signal number if it is interrupted. Dropping the demo's
+/// future stops everything that it started.
 async fn until_interrupted() -> Result<u8> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let (mut hangup, mut is_staying) = (signal(SignalKind::hangup())?, false);
@@ -52,20 +54,20 @@ async fn until_interrupted() -> Result<u8> {
 async fn demo(is_staying: &mut bool) -> Result<()> {
     let end_of_input = end_of_input();
     cluster::find_programs().await?;
-    story::introduce();
+    scenario::introduce();
     let cluster = Box::pin(cluster::Cluster::start()).await?;
     let operator = &cluster.operator.process;
     let start = Box::pin(members::Members::start(&cluster));
     let etcd = screen::step("an etcd cluster with its autoscaler, for the second part", start).await?;
     let show = async {
-        story::play(&cluster).await?;
+        scenario::play(&cluster).await?;
         etcd.play().await?;
         *is_staying = std::env::var_os("KEEP").is_some_and(|keep| !keep.is_empty() && keep != "0");
         if *is_staying {
-            story::invite(&cluster)?;
+            scenario::print_exploration_hints(&cluster)?;
             end_of_input.await;
         } else {
-            say(Tone::Plain, story::NEXT);
+            print_line(Tone::Plain, scenario::NEXT);
         }
         Ok(())
     };
@@ -73,12 +75,12 @@ async fn demo(is_staying: &mut bool) -> Result<()> {
         outcome = Box::pin(show) => outcome,
         failure = Box::pin(load::export(&cluster)) => failure,
         failure = etcd.discover() => failure,
-        Some(status) = operator.wait_exit(Duration::from_hours(24)) => Err(anyhow!("the operator has ended ({status})")),
+        Some(status) = operator.wait_exit(Duration::from_hours(24)) => Err(anyhow!("the operator exited ({status})")),
     };
-    outcome.with_context(|| format!("the operator's last lines:\n{}", operator.log_tail(12)))
+    outcome.with_context(|| format!("the operator's last log lines:\n{}", operator.log_tail(12)))
 }
 
-/// Ctrl-D, or the end of a pipe that ssh or a script held. An input that ends at once, like /dev/null, does not count.
+/// Completes on Ctrl-D, or when a pipe from ssh or a script closes. Ignores input that ends at once, like /dev/null.
 fn end_of_input() -> impl Future<Output = ()> {
     let read = || {
         let began = Instant::now();
@@ -87,7 +89,7 @@ fn end_of_input() -> impl Future<Output = ()> {
     };
     let pipe = (!io::stdin().is_terminal()).then(|| spawn_blocking(read));
     async move {
-        // In the background a read of the terminal would stop this process (SIGTTIN).
+        // Reading the terminal from a background process would stop that process (SIGTTIN).
         let is_foreground = rustix::termios::tcgetpgrp(io::stdin()) == Ok(rustix::process::getpgrp());
         let reader = pipe.or_else(|| is_foreground.then(|| spawn_blocking(read)));
         if async { reader?.await.ok() }.await != Some(true) {

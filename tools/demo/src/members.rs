@@ -1,4 +1,5 @@
-//! The second part of the demo: a real etcd cluster scales up and down under writes, and each member leaves before its pod goes.
+//! The second part of the demo: a real etcd cluster scales up and down under writes. Each member leaves the cluster
+//! before its pod is removed.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -12,25 +13,25 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, kubectl, retry};
-use crate::screen::{Tone, say, step};
+use crate::screen::{Tone, print_line, step};
 use crate::table;
-use crate::workload::{Seen, Workload};
+use crate::workload::{Observation, Workload};
 
 const ETCD: Workload = Workload {
     name: "etcd",
     kind: "StatefulSet",
-    sizes: (3, 5),
+    replica_range: (3, 5),
 };
-/// The port on which the process of a member listens.
+/// The client port of each etcd member.
 const PORT: u16 = 12_379;
-/// When the demo gives up. On an idle machine this part takes a minute.
+/// The timeout for this part. On an idle machine it takes a minute.
 const LIMIT: Duration = Duration::from_mins(4);
-/// A key that the reader asks for again and again. Its value has 100 kB.
+/// The key that the reader fetches repeatedly to create load. Its value is 100 kB.
 const LARGE: &str = "large000";
 
 const INTRODUCTION: &str = "
 Nothing is simulated here but the kubelet, which runs each pod as a process. The members are real etcd servers, and
-Prometheus scrapes them. A client writes 20 keys a second throughout. The autoscaler is that of examples/etcd, with
+Prometheus scrapes them. A client writes 20 keys a second throughout. The autoscaler is from examples/etcd, with
 spec.membership: members join and leave one at a time, and a pod is removed only after the others confirm that its
 member has left. Its target is 100 kB a second for each member instead of 10 MB, and it stops at 5 members.
 ";
@@ -43,7 +44,7 @@ pub(crate) struct Members<'a> {
 }
 
 impl<'a> Members<'a> {
-    /// Starts the first member, and has the autoscaler add the others while the first part of the demo runs.
+    /// Starts the first member. The autoscaler adds the others while the first part of the demo runs.
     pub(crate) async fn start(cluster: &'a Cluster) -> Result<Self> {
         let kubelet = Kubelet::start(&cluster.plane, "processes").await?;
         let mut options = SetOptions::new(ETCD.name, "default", kubelet.node(), 1);
@@ -58,9 +59,9 @@ impl<'a> Members<'a> {
         Ok(Self { cluster, kubelet })
     }
 
-    /// Keeps Prometheus' scrape targets equal to the running pods, until it is dropped. Returns only an error.
+    /// Keeps the scrape targets in line with the running pods until the future is dropped. Returns only on an error.
     pub(crate) async fn discover(&self) -> Result<()> {
-        let mut scraped = [None; ETCD.sizes.1 as usize];
+        let mut scraped = [None; ETCD.replica_range.1 as usize];
         loop {
             for (ordinal, known) in scraped.iter_mut().enumerate() {
                 let pod = format!("etcd-{ordinal}");
@@ -82,16 +83,16 @@ impl<'a> Members<'a> {
     }
 
     fn client(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
-        Writer::new(ETCD.name, ETCD.sizes.1, async |pod: &str| self.address(pod))
+        Writer::new(ETCD.name, ETCD.replica_range.1, async |pod: &str| self.address(pod))
     }
 
     /// Fails unless the cluster scales up and down again, and every remaining member has every acknowledged key.
     pub(crate) async fn play(&self) -> Result<()> {
-        say(
+        print_line(
             Tone::Title,
             "\nA real etcd cluster scales from 3 to 5 to 3 members under writes",
         );
-        say(Tone::Plain, INTRODUCTION);
+        print_line(Tone::Plain, INTRODUCTION);
         let (writer, reader) = (self.client(), self.client());
         step("etcd has 3 members", retry(|| reader.agree(3))).await?;
         let large = json!({"key": LARGE, "value": "0".repeat(133_332)});
@@ -106,21 +107,22 @@ impl<'a> Members<'a> {
             ensure!(lost.is_empty(), "{pod} lacks {} acknowledged keys", lost.len());
         }
         let count = log.written.len();
-        say(
-            Tone::Growth,
+        print_line(
+            Tone::ScaleUp,
             &format!("\netcd went {sizes}. Each remaining member has all {count} acknowledged keys."),
         );
         Ok(())
     }
 
-    /// Prints a row for each change, reads until the cluster is at its peak, and returns the replica counts that it had.
+    /// Prints a row for each change, and creates read load until the cluster reaches its peak. Returns the replica
+    /// counts that the cluster went through.
     async fn follow(&self, reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>) -> Result<String> {
         let (client, began, zero) = (self.cluster.plane.client_as_admin(), Instant::now(), Timestamp::now());
         let now = || table::clock(zero, Timestamp::now());
-        let (mut looks, mut last, mut is_reading) = (Vec::new(), String::new(), true);
+        let (mut observations, mut last, mut is_reading) = (Vec::new(), String::new(), true);
         let (mut pace, large) = (tokio::time::interval(Duration::from_millis(200)), json!({"key": LARGE}));
-        say(Tone::Title, HEADING);
-        say(Tone::Load, &format!("{:>4}  a client reads 500 kB a second", now()));
+        print_line(Tone::Title, HEADING);
+        print_line(Tone::Load, &format!("{:>4}  a client reads 500 kB a second", now()));
         loop {
             pace.tick().await;
             if is_reading {
@@ -128,52 +130,54 @@ impl<'a> Members<'a> {
                 let _ = reader.ask("etcd-0", "kv/range", &large).await;
             }
             let seen = retry(|| ETCD.get(&client)).await?;
-            let (is_at_rest, (tone, operation)) = (seen.status["operation"].is_null(), operation(&seen));
-            let (members, keys) = retry(|| census(reader)).await?;
+            let (is_steady, (tone, operation)) = (seen.status["operation"].is_null(), operation(&seen));
+            let (members, keys) = retry(|| members_and_key_count(reader)).await?;
             let columns = format!("{:<8}  {members:27}", seen.replicas);
             if std::mem::replace(&mut last, format!("{columns}{operation}")) != last {
-                say(tone, &format!("{:>4}  {columns}  {keys:>4}  {operation}", now()));
+                print_line(tone, &format!("{:>4}  {columns}  {keys:>4}  {operation}", now()));
             }
-            if is_reading && is_at_rest && seen.ready == ETCD.sizes.1 {
+            if is_reading && is_steady && seen.ready == ETCD.replica_range.1 {
                 is_reading = false;
-                say(Tone::Load, &format!("{:>4}  the client stops reading", now()));
+                print_line(Tone::Load, &format!("{:>4}  the client stops reading", now()));
             }
             ensure!(
                 began.elapsed() < LIMIT,
                 "etcd did not scale up and down: {}",
                 seen.status["summary"]
             );
-            looks.push(seen);
-            if is_at_rest && ETCD.has_returned(&looks) {
-                return Ok(table::path(looks.iter().map(|seen| seen.replicas)));
+            observations.push(seen);
+            if is_steady && ETCD.has_scaled_up_and_down(&observations) {
+                return Ok(table::path(observations.iter().map(|seen| seen.replicas)));
             }
         }
     }
 }
 
 /// Describes the operation in `status.operation`.
-fn operation(seen: &Seen) -> (Tone, String) {
+fn operation(seen: &Observation) -> (Tone, String) {
     let field = |name: &str| seen.status["operation"][name].as_str().unwrap_or_default();
     let (tone, verb) = match field("kind") {
-        "Join" => (Tone::Growth, "joins"),
-        "Leave" => (Tone::Shrinking, "leaves"),
+        "Join" => (Tone::ScaleUp, "joins"),
+        "Leave" => (Tone::ScaleDown, "leaves"),
         _ => return (Tone::Plain, "none".to_owned()),
     };
     let stage = match (verb, field("phase")) {
         (_, "Gating") => "checking that the cluster is healthy",
         ("joins", "Patched") => "its pod is added",
-        (_, "Draining" | "Drained") => "etcd is told to remove the member",
-        (_, "Patched" | "Gone") => "the others confirm it, so its pod is removed",
+        (_, "Draining" | "Drained") => "removing the member from etcd",
+        (_, "Patched" | "Gone") => "the others confirm that it left; removing its pod",
         (_, "Settling" | "Verifying") => "all members agree; watching them for 10 s",
         (_, other) => other,
     };
     (tone, format!("{} {verb}: {stage}", field("member")))
 }
 
-/// Returns the ordinals of the members and the number of written keys, as the first member has them.
-async fn census(reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>) -> Result<(String, String), String> {
+/// Returns the members' ordinals and the number of written keys, as reported by `etcd-0`.
+async fn members_and_key_count(
+    reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>,
+) -> Result<(String, String), String> {
     let listed = reader.ask("etcd-0", "cluster/member/list", &json!({})).await?;
-    // A member that was added and has not started has no name.
+    // A member that was added but has not started has no name yet.
     let ordinal = |member: &Value| member["name"].as_str().unwrap_or("new").replace("etcd-", "");
     let mut members: Vec<_> = listed["members"]
         .as_array()

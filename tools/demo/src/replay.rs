@@ -1,27 +1,28 @@
-//! The minute that has just passed, replayed by the plugin from what Prometheus has recorded.
+//! Replays the demo's first part with `kubectl mas replay`, from the data that Prometheus recorded.
 
 use anyhow::{Result, ensure};
 use k8s_openapi::jiff::Timestamp;
 use tokio::process::Command;
 
 use crate::cluster::Cluster;
-use crate::screen::{Tone, say};
+use crate::screen::{Tone, print_line};
 
-/// Of the demo's own pace: kwok makes a pod Ready within a second.
+/// The plugin flags that match the demo's timing: kwok makes a pod Ready within a second.
 const PACE: [&str; 2] = ["--ready-after", "1s"];
 
-/// With `PICTURE=file.svg`, the plot of the last is written there.
+/// Replays both autoscalers with a changed setting. With `PICTURE=file.svg`, writes the last replay's plot to that
+/// file.
 pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
-    // Until the last change is evaluated and scraped.
+    // Wait until the last change has been evaluated and scraped.
     let settled = format!(
         "min(timestamp(metric_autoscaler_current_replicas)) - {}",
         Timestamp::now().as_second()
     );
     cluster.prometheus.wait_for(&settled, |seconds| seconds >= 3.0).await;
     let (url, since) = (cluster.prometheus.url(), since.strftime("%FT%TZ").to_string());
-    say(
+    print_line(
         Tone::Title,
-        "\nThe same minute once more, from what Prometheus remembers, beside another setting",
+        "\nReplaying the last minute from Prometheus, to compare the current settings with an alternative",
     );
     for (name, setting) in [
         ("metrics-app", "spec.maxReplicas=4"),
@@ -38,7 +39,7 @@ pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
             setting,
         ];
         words.extend(PACE);
-        say(
+        print_line(
             Tone::Load,
             &format!(
                 "$ kubectl mas {}",
@@ -57,9 +58,9 @@ pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
         );
         let output = plugin.kill_on_drop(true).output().await?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let said = String::from_utf8_lossy(&output.stdout);
-        let first: Vec<_> = said.split("\n\n").take(2).collect();
-        say(Tone::Plain, &format!("{}\n", first.join("\n")));
+        let stdout_text = String::from_utf8_lossy(&output.stdout);
+        let first: Vec<_> = stdout_text.split("\n\n").take(2).collect();
+        print_line(Tone::Plain, &format!("{}\n", first.join("\n")));
     }
     Ok(())
 }

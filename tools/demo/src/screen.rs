@@ -1,4 +1,4 @@
-//! Standard output. Colour and the running seconds of a step are for terminals only; a file gets the finished lines.
+//! Writes the demo's output. Only terminals get colour and a running timer; a file gets just the finished lines.
 
 use std::env::var_os;
 use std::io::{self, IsTerminal, Write};
@@ -8,28 +8,28 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use tokio::sync::Notify;
 
-/// Notified when the reader has gone, as in `make demo | head`.
+/// A notification that standard output was closed, as in `make demo | head`.
 pub(crate) static CLOSED: Notify = Notify::const_new();
 
-/// What a line is about. The number is its colour (ECMA-48).
+/// The category of an output line. The discriminant is its ECMA-48 colour code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tone {
     Plain = 0,
     Title = 1,
     Faint = 2,
-    Trouble = 31,
-    Growth = 32,
-    Shrinking = 33,
+    Error = 31,
+    ScaleUp = 32,
+    ScaleDown = 33,
     Load = 36,
 }
 
-pub(crate) fn say(tone: Tone, text: &str) {
+pub(crate) fn print_line(tone: Tone, text: &str) {
     let has_colour = var_os("NO_COLOR").is_none_or(|value| value.is_empty());
     let colour = if has_colour { tone as u8 } else { 0 };
     write(&format!("\r\x1b[K\x1b[{colour}m{text}\x1b[0m\n"), &format!("{text}\n"));
 }
 
-/// Waits for one step of the set-up, and says how long after the first one began it was done.
+/// Runs one setup step, and prints it with the time elapsed since the first step started.
 pub(crate) async fn step<T>(what: &str, work: impl Future<Output = Result<T, impl Into<anyhow::Error>>>) -> Result<T> {
     static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
     let (line, mut work) = (
@@ -37,10 +37,10 @@ pub(crate) async fn step<T>(what: &str, work: impl Future<Output = Result<T, imp
         Box::pin(work),
     );
     loop {
-        // With wrapping off (DECAWM): a line that wrapped could not be written over.
+        // Turn line wrapping off (DECAWM), because a wrapped line cannot be overwritten.
         write(&format!("\r\x1b[?7l{} ...\x1b[?7h", line()), "");
         if let Ok(outcome) = tokio::time::timeout(Duration::from_millis(200), &mut work).await {
-            say(Tone::Plain, &line());
+            print_line(Tone::Plain, &line());
             return outcome.map_err(Into::into).context(format!("failed at \"{what}\""));
         }
     }

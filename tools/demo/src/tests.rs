@@ -1,23 +1,23 @@
 use k8s_openapi::jiff::Timestamp;
 use serde_json::json;
 
-use crate::story::BROKERS;
+use crate::scenario::BROKERS;
 use crate::table::Rows;
-use crate::workload::Seen;
+use crate::workload::Observation;
 
-fn seen((replicas, ready): (u32, u32)) -> Seen {
-    let why = "T 2 -> 5: metric load: 27.1 per replica, target 20, asks for 6; maxReplicas is 5";
-    let status = json!({"desiredReplicas": replicas, "targets": "27.1/20 (avg)", "decisions": [why]});
-    Seen {
+fn seen((replicas, ready): (u32, u32)) -> Observation {
+    let last_reason = "T 2 -> 5: metric load: 27.1 per replica, target 20, recommends 6; maxReplicas is 5";
+    let status = json!({"desiredReplicas": replicas, "targets": "27.1/20 (avg)", "decisions": [last_reason]});
+    Observation {
         replicas,
         ready,
         status,
-        ..Seen::default()
+        metric: json!({"name": "load"}),
     }
 }
 
 #[test]
-fn decisions_holds_and_trouble_are_told_once_each() {
+fn demo_prints_one_row_for_each_decision_limit_or_error() {
     let mut rows = Rows::new("web", Timestamp::UNIX_EPOCH);
     let mut row = |size, (kind, status), message: &str| {
         let mut seen = seen(size);
@@ -26,27 +26,32 @@ fn decisions_holds_and_trouble_are_told_once_each() {
     };
     let (well, held) = (("Ready", "True"), ("ScalingLimited", "True"));
     assert!(row((2, 2), well, "").ends_with("no load yet"));
-    assert_eq!(row((5, 2), well, ""), "", "half done");
-    let text = "web          27.1/20 (avg)       2 -> 5   5 #####   load asks for 6; maxReplicas is 5";
+    assert_eq!(row((5, 2), well, ""), "", "the pods are not Ready yet");
+    let text = "web          27.1/20 (avg)       2 -> 5   5 #####   load recommends 6; maxReplicas is 5";
     assert!(row((5, 5), well, "").ends_with(text));
-    assert_eq!(row((5, 5), held, "maxReplicas is 5"), "", "it came with the decision");
+    assert_eq!(
+        row((5, 5), held, "maxReplicas is 5"),
+        "",
+        "the decision's row already showed this limit"
+    );
     assert!(row((5, 5), held, "holds 5 until 1970-01-01T00:01:05Z;").ends_with("holds 5 until 1:05;"));
-    assert_eq!(row((5, 5), held, "holds 5 until 1:06"), "", "only its time has moved");
-    let trouble = row((5, 5), ("Ready", "False"), &"no metric can be read ".repeat(9));
-    assert!(trouble.lines().count() > 1 && trouble.lines().skip(1).all(|line| line.len() <= 119));
-    assert!(row((5, 5), well, "").ends_with("works again"));
+    let extended = row((5, 5), held, "holds 5 until 1970-01-01T00:01:06Z;");
+    assert_eq!(extended, "", "only the end time has changed");
+    let error = row((5, 5), ("Ready", "False"), &"no metric can be read ".repeat(9));
+    assert!(error.lines().count() > 1 && error.lines().skip(1).all(|line| line.len() <= 119));
+    assert!(row((5, 5), well, "").ends_with("recovered"));
 }
 
 #[test]
-fn only_ready_replicas_count_for_growing_and_shrinking() {
-    assert!(BROKERS.has_returned(&[(1, 1), (4, 1), (4, 4), (1, 1), (3, 3)].map(seen)));
-    assert!(!BROKERS.has_returned(&[(1, 1), (4, 2), (1, 1)].map(seen)));
-    assert!(!BROKERS.has_returned(&[(4, 4), (1, 1)].map(seen)));
-    assert!(!BROKERS.has_returned(&[(1, 1), (4, 4), (1, 4)].map(seen)));
+fn demo_counts_a_scale_up_or_down_only_once_the_replicas_are_ready() {
+    assert!(BROKERS.has_scaled_up_and_down(&[(1, 1), (4, 1), (4, 4), (1, 1), (3, 3)].map(seen)));
+    assert!(!BROKERS.has_scaled_up_and_down(&[(1, 1), (4, 2), (1, 1)].map(seen)));
+    assert!(!BROKERS.has_scaled_up_and_down(&[(4, 4), (1, 1)].map(seen)));
+    assert!(!BROKERS.has_scaled_up_and_down(&[(1, 1), (4, 4), (1, 4)].map(seen)));
 }
 
 #[test]
-fn the_examples_are_what_the_demo_says_about_them() {
+fn examples_match_the_demos_description() {
     let has = |example: &str, lines: &str| {
         let read = |file| std::fs::read_to_string(format!("../../examples/{example}/{file}.yaml")).unwrap();
         let text = read("autoscaler") + &read("load");

@@ -1,7 +1,7 @@
-//! Answers: who asked the API server for what, and what did it say? From its own audit log.
+//! Reads the API server's audit log to find out who sent which request, and with what result.
 //!
-//! A line is written when an answer is complete (for a watch: when it begins), so a request can be in the caller's hands a
-//! moment before it is in the log: wait for the line, or for one that came later.
+//! The API server writes a line when a response is complete (for a watch, when it starts). A client can therefore get
+//! its response just before the line appears. Tests should wait for that line, or for a later one.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -9,38 +9,39 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-/// One request.
+/// One request in the audit log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// `system:serviceaccount:<namespace>:<name>` for a service account.
+    /// The user name. For a service account it is `system:serviceaccount:<namespace>:<name>`.
     pub user: String,
     /// `get`, `list`, `watch`, `create`, `update`, `patch`, `delete`, `deletecollection`.
     pub verb: String,
-    /// The API group; empty for the core group and for paths that are no resources.
+    /// The API group. Empty for the core group and for non-resource paths.
     pub group: String,
-    /// The plural; empty for paths that are no resources.
+    /// The resource's plural name. Empty for non-resource paths.
     pub resource: String,
-    /// `status`, `scale`, or empty.
+    /// The subresource: `status`, `scale`, or empty.
     pub subresource: String,
-    /// Empty for cluster-scoped objects.
+    /// The namespace. Empty for cluster-scoped objects.
     pub namespace: String,
-    /// Empty for lists and most creations.
+    /// The object's name. Empty for lists and most create requests.
     pub name: String,
-    /// The HTTP status of the answer.
+    /// The HTTP status of the response.
     pub code: u16,
-    /// As the client gave it.
+    /// The client's `User-Agent` header.
     pub user_agent: String,
-    /// The path with its query.
+    /// The request path and query string.
     pub uri: String,
-    /// Names the token that a service account came with; empty for others.
+    /// The ID of the service account's token. Empty for other users.
     pub credential: String,
-    /// Whether a right was missing. Admission refuses with 403 too, such as whatever is new in a namespace that ends.
+    /// Whether RBAC denied the request. A 403 alone does not prove that, because admission also returns 403, for
+    /// example on a create in a terminating namespace.
     pub is_forbidden: bool,
-    /// The count that a write of a `scale` asked for.
+    /// The replica count in a write to the `scale` subresource.
     pub replicas: Option<u32>,
 }
 
-/// A place in the log: what comes later is counted, what came before is not.
+/// A position in the log. Queries return only the requests logged after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark(u64);
 
@@ -51,24 +52,25 @@ pub struct AuditLog {
 }
 
 impl AuditLog {
-    /// See [`crate::plane::ControlPlane::audit_log_path`].
+    /// Creates a reader for the log at `path`, usually [`crate::plane::ControlPlane::audit_log_path`].
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
     }
 
-    /// The beginning of the log.
+    /// Returns the mark at the beginning of the log.
     pub const fn start() -> Mark {
         Mark(0)
     }
 
-    /// The end of the log now.
+    /// Returns a mark at the current end of the log.
     pub fn mark(&self) -> io::Result<Mark> {
         Ok(Mark(self.path.metadata()?.len()))
     }
 
-    /// All requests since `mark`, in the order of their answers. A line that is being written is left for the next time.
+    /// Returns all requests since `mark`, in response order. An incomplete last line is skipped.
     ///
-    /// A watch (and any other long request) is noted twice: when it begins and when it ends. Only the beginning counts.
+    /// The log has two entries for a watch or another long-running request, one at its start and one at its end. A
+    /// watch is returned only for its start.
     pub fn since(&self, mark: Mark) -> io::Result<Vec<Request>> {
         let counts = |verb: &str, stage: &str| match stage {
             "ResponseStarted" => true,
@@ -78,8 +80,9 @@ impl AuditLog {
         self.select(mark, counts)
     }
 
-    /// The requests of one user since `mark` that were refused for want of a right. Of a long log, which all tests share, only
-    /// lines that may be such a one are parsed.
+    /// Returns the requests of `user` since `mark` that RBAC denied.
+    ///
+    /// Only candidate lines are parsed, because all tests share the log and it gets long.
     pub fn forbidden_since(&self, mark: Mark, user: &str) -> io::Result<Vec<Request>> {
         let (name, decision) = (format!("\"{user}\""), "\"forbid\"");
         let all = self.select_lines(
@@ -93,12 +96,12 @@ impl AuditLog {
             .collect())
     }
 
-    /// The watches that have ended since `mark`, whenever they began.
+    /// Returns the watches that have ended since `mark`, regardless of when they started.
     pub fn watches_ended_since(&self, mark: Mark) -> io::Result<Vec<Request>> {
         self.select(mark, |verb, stage| verb == "watch" && stage == "ResponseComplete")
     }
 
-    /// The requests of those lines since `mark` whose verb and stage count.
+    /// Returns the requests since `mark` for which `counts(verb, stage)` is true.
     fn select(&self, mark: Mark, counts: impl Fn(&str, &str) -> bool) -> io::Result<Vec<Request>> {
         self.select_lines(mark, |_| true, counts)
     }
@@ -146,7 +149,7 @@ fn request(event: &Value) -> Request {
     }
 }
 
-/// Of a scale, or of a patch of either kind.
+/// Extracts `spec.replicas` from a Scale object, a merge patch or a JSON patch.
 fn replicas(body: &Value) -> Option<u32> {
     let operations = body.as_array().into_iter().flatten();
     let mut written = operations.filter(|operation| operation["op"] != "test" && operation["path"] == "/spec/replicas");
@@ -188,13 +191,13 @@ mod tests {
     }
 
     #[test]
-    fn what_was_refused_for_want_of_a_right_is_found_by_user() {
+    fn forbidden_since_returns_only_the_users_denied_requests() {
         let directory = tempfile::TempDir::new().unwrap();
         let path = directory.path().join("audit.log");
         let allowed = line("get", "ResponseComplete").replace("forbid", "allow");
-        let refused = line("patch", "ResponseComplete");
+        let denied = line("patch", "ResponseComplete");
         let received = line("list", "RequestReceived");
-        std::fs::write(&path, [allowed, refused, received].concat()).unwrap();
+        std::fs::write(&path, [allowed, denied, received].concat()).unwrap();
         let log = AuditLog::new(&path);
         let found = |user: &str| log.forbidden_since(AuditLog::start(), user).unwrap();
         let verbs: Vec<String> = found("system:serviceaccount:ops:operator")
@@ -206,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn only_complete_lines_after_the_mark_are_read() {
+    fn audit_log_returns_only_complete_lines_written_after_the_mark() {
         let directory = tempfile::TempDir::new().unwrap();
         let path = directory.path().join("audit.log");
         std::fs::write(&path, line("get", "ResponseComplete")).unwrap();
@@ -236,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_count_is_read_from_a_scale_and_from_patches_of_both_kinds() {
+    fn replica_count_is_read_from_a_scale_object_a_merge_patch_or_a_json_patch() {
         let whole = json!({"kind": "Scale", "spec": {"replicas": 4}});
         let merge = json!({"metadata": {"resourceVersion": "1"}, "spec": {"replicas": 4}});
         let operations = json!([{"op": "test", "path": "/metadata/uid", "value": "a"}, {"op": "add", "path": "/spec/replicas", "value": 4}]);
@@ -245,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watch_counts_when_it_begins_and_its_end_is_told_apart() {
+    fn watch_start_and_end_are_reported_separately() {
         let directory = tempfile::TempDir::new().unwrap();
         let path = directory.path().join("audit.log");
         let lines = ["ResponseStarted", "ResponseComplete"].map(|stage| line("watch", stage));

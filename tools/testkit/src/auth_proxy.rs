@@ -1,7 +1,6 @@
-//! Answers: does whoever asks a Prometheus say who they are? What stands before one elsewhere: TLS and a token, or a path and
-//! the header of a tenant, as with Mimir.
+//! An authenticating proxy in front of Prometheus: TLS with a token, or a path prefix with a tenant header as in Mimir.
 //!
-//! What comes with the right words is passed on to a real Prometheus; all else is refused.
+//! It forwards requests that have the required header and prefix to a real Prometheus, and rejects all others.
 
 use std::io;
 use std::net::SocketAddr;
@@ -18,16 +17,16 @@ use crate::http::client;
 use crate::http_server::{Reply, respond, serve_on, serve_tls_on};
 use crate::listener::Listener;
 
-/// What a request has to bring.
+/// The header and path prefix that the proxy requires of a request.
 #[derive(Debug, Clone)]
 pub struct Demand {
-    /// A header, in small letters, and its value.
+    /// The required header's lowercase name and its value.
     pub header: (&'static str, String),
-    /// What all paths begin with, or nothing.
+    /// The required path prefix. May be empty.
     pub prefix: &'static str,
 }
 
-/// See the module.
+/// A running proxy that forwards only authenticated requests.
 #[derive(Debug)]
 pub struct AuthProxy {
     _listener: Listener,
@@ -35,7 +34,7 @@ pub struct AuthProxy {
 }
 
 impl AuthProxy {
-    /// Speaks plain HTTP on `address`, and passes on to `upstream`.
+    /// Starts a plain HTTP proxy on `address` that forwards to `upstream`.
     pub fn start(address: SocketAddr, upstream: SocketAddr, demand: Demand) -> io::Result<Self> {
         let passed = Arc::new(AtomicU64::new(0));
         let listener = serve_on(address, guard(upstream, demand, Arc::clone(&passed)))?;
@@ -45,7 +44,7 @@ impl AuthProxy {
         })
     }
 
-    /// The same behind TLS, as `prometheus.example.com`.
+    /// Starts an HTTPS proxy on `address`, with a certificate for `prometheus.example.com`.
     pub fn start_tls(
         address: SocketAddr,
         certificates: &Certificates,
@@ -61,7 +60,7 @@ impl AuthProxy {
         })
     }
 
-    /// How many requests came with the right words.
+    /// Returns the number of requests that were accepted and forwarded.
     pub fn passed(&self) -> u64 {
         self.passed.load(Ordering::Relaxed)
     }
@@ -78,10 +77,10 @@ fn guard(
         Box::pin(async move {
             let (name, value) = &demand.header;
             if request.headers().get(*name).is_none_or(|found| found != value) {
-                return respond(StatusCode::UNAUTHORIZED, "text/plain", "who are you?");
+                return respond(StatusCode::UNAUTHORIZED, "text/plain", "unauthorized");
             }
             let Some(path) = path(&request).strip_prefix(demand.prefix).map(str::to_owned) else {
-                return respond(StatusCode::NOT_FOUND, "text/plain", "there is nothing");
+                return respond(StatusCode::NOT_FOUND, "text/plain", "not found");
             };
             passed.fetch_add(1, Ordering::Relaxed);
             pass(request, &format!("http://{upstream}{path}")).await
@@ -89,7 +88,7 @@ fn guard(
     }
 }
 
-/// With the query.
+/// Returns the request's path and query string.
 fn path(request: &Request<Incoming>) -> &str {
     request
         .uri()
@@ -107,11 +106,11 @@ async fn pass(request: Request<Incoming>, url: &str) -> Reply {
         sent = sent.header("content-type", kind);
     }
     match sent.send().await {
-        Ok(answer) => {
-            let status = answer.status();
-            let body = answer.bytes().await.unwrap_or_default();
+        Ok(response) => {
+            let status = response.status();
+            let body = response.bytes().await.unwrap_or_default();
             respond(status, "application/json", body)
         }
-        Err(_) => respond(StatusCode::BAD_GATEWAY, "text/plain", "nobody is there"),
+        Err(_) => respond(StatusCode::BAD_GATEWAY, "text/plain", "upstream is unreachable"),
     }
 }

@@ -1,7 +1,7 @@
-//! Answers: on which runtime do the servers of this crate live?
+//! The Tokio runtimes that this crate's servers run on.
 //!
-//! On one of their own, never on a test's: each test brings a runtime that ends with it, while an exporter or a proxy may be
-//! shared by tests, and a single-threaded test must not have to yield for its exporter to answer.
+//! The servers never use a test's runtime. That runtime ends with its test, while several tests may share an exporter
+//! or a proxy. Also, a single-threaded test should not have to yield for its exporter to respond.
 
 use std::sync::LazyLock;
 
@@ -9,7 +9,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 static SERVERS: LazyLock<Runtime> = LazyLock::new(|| threads("testkit"));
 
-/// Another one for kubelets: they open and close servers, and wait for it.
+/// A separate runtime for kubelets, because they block while they start and stop servers.
 static KUBELETS: LazyLock<Runtime> = LazyLock::new(|| threads("kubelet"));
 
 pub(crate) fn runtime() -> &'static Handle {

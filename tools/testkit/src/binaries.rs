@@ -1,10 +1,11 @@
-//! Answers: where is a usable `kube-apiserver`, `prometheus`, …, and if there is none, how does one get it?
+//! Locates the programs that tests run (`kube-apiserver`, `prometheus`, …), and obtains those that are missing.
 //!
-//! In this order: the directory `KUBEBUILDER_ASSETS`, what was built into our cache, the PATH, a package of conda-forge or Debian,
-//! and at last a build from pinned Go modules (`tools/*/go.mod` of this crate). Installs nothing, and never touches `target/`.
+//! The search order is: the directory `KUBEBUILDER_ASSETS`, the PATH, a conda-forge or Debian package, and finally a
+//! cached build from pinned Go modules (`tools/*/go.mod` in this crate). Nothing is installed system-wide, and
+//! `target/` is never touched.
 
 pub(crate) mod build;
-mod ready_built;
+mod prebuilt;
 mod search;
 
 use std::io;
@@ -21,57 +22,67 @@ pub enum Program {
     Etcd,
     /// The API server.
     KubeApiserver,
-    /// The controllers of Deployments, the HPA and so on.
+    /// The built-in controllers: Deployment, HPA and others.
     KubeControllerManager,
-    /// Puts pods on the fake node.
+    /// The scheduler, which binds pods to the fake node.
     KubeScheduler,
-    /// What a person types.
+    /// The Kubernetes command-line client.
     Kubectl,
-    /// Plays the kubelet: makes pods on the fake node Ready.
+    /// A kubelet simulator that marks pods on the fake node Ready.
     Kwok,
     /// The monitoring server.
     Prometheus,
-    /// Prometheus' tool: checks rules and writes blocks of past samples.
+    /// The Prometheus CLI, which checks rules and backfills past samples.
     Promtool,
-    /// Confines queries to a tenant.
+    /// A proxy that restricts queries to one tenant.
     PromLabelProxy,
-    /// Runs pods on a real node.
+    /// The node agent that runs pods on a real node.
     Kubelet,
-    /// Makes the addresses of Services lead to pods.
+    /// The proxy that routes Service addresses to pods.
     KubeProxy,
-    /// The names of Services.
+    /// The cluster's DNS server.
     Coredns,
-    /// Where nodes pull from.
+    /// The image registry that nodes pull from.
     Registry,
-    /// Serves what kubelets measure as `metrics.k8s.io`.
+    /// The server of `metrics.k8s.io`, which reports the kubelets' measurements.
     MetricsServer,
-    /// Serves custom and external metrics, by the library that adapters are made of.
+    /// The sample adapter of custom-metrics-apiserver, which serves custom and external metrics.
     TestAdapter,
-    /// Tells Prometheus of objects: replicas, owners, requests.
+    /// The exporter of Kubernetes object state: replicas, owners and resource requests.
     KubeStateMetrics,
-    /// Makes an HPA of each `ScaledObject`, and asks Prometheus for it.
+    /// KEDA's operator, which creates an HPA for each `ScaledObject` and queries Prometheus for it.
     KedaOperator,
-    /// Serves its numbers as `external.metrics.k8s.io`.
+    /// KEDA's adapter, which serves KEDA's metrics as `external.metrics.k8s.io`.
     KedaAdapter,
-    /// Serves series of a Prometheus as custom and external metrics.
+    /// The adapter that serves Prometheus series as custom and external metrics.
     PrometheusAdapter,
     /// Thanos Query and its sidecar.
     Thanos,
 }
 
-/// Which versions of a program will do.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+/// The versions of a program that the caller accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Versions {
-    /// Those that the tests are meant for: they compare messages word by word.
-    #[default]
+    /// Only the newest versions that the project is tested with. They are built from source.
     Tested,
-    /// All that the operator works with.
+    /// Every version that the operator supports.
     Supported,
 }
 
+impl Default for Versions {
+    /// Returns `Supported` if `TESTKIT_SERVERS` is `prebuilt`, as in `make test`, and otherwise `Tested`.
+    fn default() -> Self {
+        match std::env::var("TESTKIT_SERVERS").as_deref() {
+            Ok("prebuilt") => Self::Supported,
+            Ok("newest") | Err(_) => Self::Tested,
+            Ok(other) => panic!("SERVERS must be `prebuilt` or `newest`, not `{other}`"),
+        }
+    }
+}
+
 impl Program {
-    /// Those of the local control plane, in the order in which a first build is quickest to give something usable.
-    pub const PLANE: [Self; 9] = [
+    /// The programs of the local control plane, ordered so that a first build yields something usable early.
+    pub const PLANE: [Self; 8] = [
         Self::Etcd,
         Self::KubeApiserver,
         Self::KubeControllerManager,
@@ -80,10 +91,9 @@ impl Program {
         Self::Kwok,
         Self::Prometheus,
         Self::Promtool,
-        Self::PromLabelProxy,
     ];
 
-    /// Those that a real node needs besides.
+    /// The additional programs that a real node needs.
     pub const NODE: [Self; 7] = [
         Self::Kubelet,
         Self::KubeProxy,
@@ -97,7 +107,7 @@ impl Program {
     /// The Go programs that only `make test-backends` needs.
     pub const BACKENDS: [Self; 2] = [Self::PrometheusAdapter, Self::Thanos];
 
-    /// The name of its binary.
+    /// Returns the file name of the program's binary.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Etcd => "etcd",
@@ -112,7 +122,7 @@ impl Program {
             Self::Kubelet => "kubelet",
             Self::KubeProxy => "kube-proxy",
             Self::Coredns => "coredns",
-            // By a name of ours: another `registry` on the PATH has other flags.
+            // Prefixed, because an unrelated `registry` on the PATH would have different flags.
             Self::Registry => "testkit-registry",
             Self::MetricsServer => "metrics-server",
             Self::TestAdapter => "testkit-adapter",
@@ -124,10 +134,11 @@ impl Program {
         }
     }
 
-    /// The versions that will do. Others that are found are passed over.
+    /// Returns the acceptable versions of this program. The search skips any other version.
     const fn wanted(self, versions: Versions) -> Wanted {
         match (self, versions) {
-            // Refusals name the value and not its type, and an HPA has a tolerance; what a later one says nobody knows yet.
+            // In 1.36, validation errors name the value instead of its type, and an HPA has a tolerance field. The
+            // messages of later versions are unknown.
             (
                 Self::KubeApiserver
                 | Self::KubeControllerManager
@@ -136,7 +147,7 @@ impl Program {
                 | Self::KubeProxy,
                 Versions::Tested,
             ) => Wanted::only(1, 36),
-            // CEL rules as in our schema, and what README promises.
+            // 1.30 supports the CRD's CEL rules, and is the minimum that the README states.
             (
                 Self::KubeApiserver
                 | Self::KubeControllerManager
@@ -146,11 +157,12 @@ impl Program {
                 | Self::Kubectl,
                 _,
             ) => Wanted::from(1, 30),
-            // API servers ask it how far its watches are, which 3.4 does not know: with it a pod waits for its volume for a minute.
+            // The API server requests watch progress, which etcd 3.4 lacks. With 3.4, a pod waits a minute for its
+            // volume.
             (Self::Etcd, _) => Wanted::from(3, 5),
-            // Stages with `steps`.
+            // The kwok Stage manifests use `steps`.
             (Self::Kwok, _) => Wanted::from(0, 7),
-            // PromQL of 3.x: left-open ranges, `infos` beside `warnings`.
+            // Tests rely on the PromQL of 3.x: left-open ranges, and `infos` in addition to `warnings`.
             (Self::Prometheus | Self::Promtool, Versions::Tested) => Wanted::from(3, 0),
             (Self::Prometheus | Self::Promtool, Versions::Supported) => Wanted::from(2, 42),
             (Self::PromLabelProxy, _) => Wanted::from(0, 16),
@@ -166,75 +178,78 @@ impl Program {
     }
 }
 
-/// Why a program is not there.
+/// The reason why a program could not be obtained.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BinaryError {
-    /// It would have to be built, and there is no Go.
+    /// The program must be built, but Go is not installed.
     #[error(
-        "{program} {wanted} is missing: install Go >= 1.26.4 and it is built once, or put it on the PATH, or set \
-         KUBEBUILDER_ASSETS to a directory that has it"
+        "{program} {wanted} is missing: install Go >= 1.26.4 to have it built, put it on the PATH, or set \
+         KUBEBUILDER_ASSETS to a directory that contains it"
     )]
     NoGo {
-        /// What is missing.
+        /// The name of the missing program.
         program: &'static str,
-        /// What would do.
+        /// The acceptable versions.
         wanted: String,
     },
-    /// None of the variables that could name a cache directory is set.
-    #[error("no place for built programs: set METRICAUTOSCALER_CACHE, XDG_CACHE_HOME or HOME")]
+    /// No environment variable names a cache directory.
+    #[error("no cache directory for built programs: set METRICAUTOSCALER_CACHE, XDG_CACHE_HOME or HOME")]
     NoCache,
     /// The cache could not be written.
     #[error("failed to write to the cache {}", path.display())]
     Cache {
-        /// Which file or directory.
+        /// The file or directory that could not be written.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
     /// The build failed.
     #[error("failed to build {program} from Go modules ({status}): {output}")]
     Build {
-        /// What was built.
+        /// The name of the program.
         program: &'static str,
-        /// How the compiler ended.
+        /// The compiler's exit status.
         status: ExitStatus,
-        /// The end of what it printed.
+        /// The last lines of the compiler's output.
         output: String,
     },
 }
 
 impl Versions {
-    /// Why the program in `KUBEBUILDER_ASSETS` will not do, if there is one that will not.
-    pub fn why_passed_over(self, program: Program) -> Option<String> {
+    /// Returns a warning if `KUBEBUILDER_ASSETS` contains `program` in an unacceptable version.
+    pub fn skip_warning(self, program: Program) -> Option<String> {
         let (path, found) = search::unfit_in_assets(program, self)?;
         let (path, wanted) = (path.display(), program.wanted(self));
-        Some(format!("{path} is passed over: it is {found}, and {wanted} is needed"))
+        Some(format!(
+            "skipping {path}: its version is {found}, but {wanted} is required"
+        ))
     }
 
-    /// Finds `program`, or gets it, which takes minutes the first time and is announced on standard error. Blocks.
+    /// Returns the path of `program`, unpacking or building it if necessary.
+    ///
+    /// Blocks the thread. A first build takes minutes and reports its progress on standard error.
     pub fn locate(self, program: Program) -> Result<PathBuf, BinaryError> {
         if let Some(path) = search::in_assets(program, self) {
             return Ok(path);
         }
-        let go_build = build::GoBuild::of(program);
-        let cache = cache::directory().ok_or(BinaryError::NoCache)?;
-        let cached = go_build.cached(&cache);
-        if cached.is_file() {
-            return Ok(cached);
-        }
         if let Some(path) = search::on_path(program, self) {
             return Ok(path);
         }
-        if let Some(path) = ready_built::locate(program, self, &cache) {
+        let cache = cache::directory().ok_or(BinaryError::NoCache)?;
+        if let Some(path) = prebuilt::locate(program, self, &cache) {
             return Ok(path);
         }
-        go_build.build(&cached, self)?;
+        let go_build = build::GoBuild::new(program);
+        let cached = go_build.cached(&cache);
+        if !cached.is_file() {
+            go_build.build(&cached, self)?;
+        }
         Ok(cached)
     }
 
-    /// [`Versions::locate`] for several programs, away from the caller's runtime.
+    /// Runs [`Versions::locate`] for several programs on a blocking thread.
     pub async fn locate_all<const N: usize>(self, programs: [Program; N]) -> Result<[PathBuf; N], BinaryError> {
         let located = tokio::task::spawn_blocking(move || {
             let mut paths = [const { PathBuf::new() }; N];
@@ -243,6 +258,6 @@ impl Versions {
             }
             Ok(paths)
         });
-        located.await.expect("looking for binaries does not panic")
+        located.await.expect("locating binaries does not panic")
     }
 }

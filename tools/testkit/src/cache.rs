@@ -1,26 +1,27 @@
-//! Answers: where does that stay which was built or unpacked once, and who writes there now?
+//! The cache of built and unpacked programs: its location and its write lock.
 
 use std::env;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-/// Where the first that is set of `METRICAUTOSCALER_CACHE`, `XDG_CACHE_HOME` and `HOME` has it.
+/// Returns the cache directory, based on the first of `METRICAUTOSCALER_CACHE`, `XDG_CACHE_HOME` and `HOME` that is
+/// set.
 pub(crate) fn directory() -> Option<PathBuf> {
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let ours = || variable("METRICAUTOSCALER_CACHE");
+    let explicit = || variable("METRICAUTOSCALER_CACHE");
     let standard = || variable("XDG_CACHE_HOME").map(|path| path.join("metricautoscaler"));
     let home = || variable("HOME").map(|path| path.join(".cache/metricautoscaler"));
-    ours().or_else(standard).or_else(home)
+    explicit().or_else(standard).or_else(home)
 }
 
-/// Held by the one process that writes to a folder.
+/// Takes the exclusive write lock on `folder`. Dropping the returned file releases the lock.
 pub(crate) fn lock(folder: &Path) -> io::Result<File> {
     fs::create_dir_all(folder)?;
     let path = folder.join(".lock");
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(path)?;
     if file.try_lock().is_err() {
-        tell(&format!(
+        print_progress(&format!(
             "waiting for another process that writes to {} ...",
             folder.display()
         ));
@@ -29,12 +30,13 @@ pub(crate) fn lock(folder: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// The path `root` in a folder of the cache, if it was filled.
+/// Returns `folder/root` if it has been filled completely.
 pub(crate) fn filled(folder: &Path) -> Option<PathBuf> {
     folder.join(".whole").exists().then(|| folder.join("root"))
 }
 
-/// The same, filled by `fill` if it was not: once per machine. What an interrupted attempt left is removed.
+/// Returns `folder/root`, first running `fill` unless an earlier call completed. Leftovers of an interrupted attempt
+/// are removed.
 pub(crate) fn fill_once<E: From<io::Error>>(
     folder: &Path,
     fill: impl FnOnce(&Path) -> Result<(), E>,
@@ -54,7 +56,7 @@ pub(crate) fn fill_once<E: From<io::Error>>(
     Ok(root)
 }
 
-/// Straight to standard error, past the test harness, which would hold it back until a test is over.
-pub(crate) fn tell(line: &str) {
+/// Writes a line directly to standard error, bypassing the test harness, which would buffer it until the test ends.
+pub(crate) fn print_progress(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }

@@ -1,6 +1,7 @@
-//! Answers: with which keys does a throwaway control plane serve, and sign service account tokens?
+//! Generates the serving certificates and the service account signing key of a throwaway control plane.
 //!
-//! One authority per plane, elliptic keys (an RSA key costs a Go server up to half a second at start). Never for production.
+//! Each control plane has its own CA. Keys are elliptic, because an RSA key adds up to half a second to a Go server's
+//! start. Not for production use.
 
 use std::fs;
 use std::io;
@@ -13,16 +14,16 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-/// By this name the API server knows whoever serves aggregated metrics ([`crate::metrics_api`]).
+/// The DNS name that the API server expects in the certificate of the aggregated metrics API ([`crate::metrics_api`]).
 pub(crate) const METRICS_SERVICE: &str = "metrics.default.svc";
 
-/// By this name pods reach a Prometheus that wants to know who asks ([`crate::auth_proxy`]).
+/// The DNS name at which pods reach a Prometheus that requires authentication ([`crate::auth_proxy`]).
 pub(crate) const GUARDED_PROMETHEUS: &str = "prometheus.example.com";
 
-/// Where a real node reaches the API server: see [`crate::node`].
+/// The address at which a real node ([`crate::node`]) reaches the API server.
 pub(crate) const NODE_ADDRESS: &str = "10.250.0.1";
 
-/// What the servers of a plane are called.
+/// The names and addresses in the control plane's serving certificate.
 const SERVERS: [&str; 7] = [
     "127.0.0.1",
     "localhost",
@@ -33,7 +34,7 @@ const SERVERS: [&str; 7] = [
     GUARDED_PROMETHEUS,
 ];
 
-/// Why the files could not be made.
+/// An error while generating or writing certificates.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CertificateError {
@@ -45,24 +46,24 @@ pub enum CertificateError {
     Write(#[from] io::Error),
 }
 
-/// An authority for servers and clients of a test.
+/// A CA for the servers and clients of a test.
 #[derive(Debug)]
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
     certificate: rcgen::Certificate,
 }
 
-/// A certificate, good for servers and for clients, and its key, as PEM.
+/// A certificate that is valid for both servers and clients, with its private key.
 #[derive(Debug, Clone)]
 pub struct Issued {
-    /// The certificate alone.
+    /// The certificate in PEM format, without the CA's.
     pub certificate: String,
-    /// Its key.
+    /// The private key in PEM format.
     pub key: String,
 }
 
 impl Authority {
-    /// With a key of its own.
+    /// Creates a self-signed CA with a new key.
     pub fn new() -> Result<Self, CertificateError> {
         let key = KeyPair::generate()?;
         let parameters = authority_parameters()?;
@@ -71,17 +72,17 @@ impl Authority {
         Ok(Self { issuer, certificate })
     }
 
-    /// Its certificate, PEM.
+    /// Returns the CA certificate in PEM format.
     pub fn pem(&self) -> String {
         self.certificate.pem()
     }
 
-    /// A certificate for these DNS names and addresses.
+    /// Issues a certificate for these DNS names and IP addresses.
     pub fn issue(&self, names: &[&str]) -> Result<Issued, CertificateError> {
         self.issue_until(names, 4000)
     }
 
-    /// The same, valid until this year begins.
+    /// Issues a certificate for `names` that expires on 1 January of `year`.
     pub fn issue_until(&self, names: &[&str], year: i32) -> Result<Issued, CertificateError> {
         let names: Vec<String> = names.iter().map(ToString::to_string).collect();
         let mut parameters = CertificateParams::new(names)?;
@@ -98,7 +99,7 @@ impl Authority {
     }
 }
 
-/// A certificate authority and what it issued for one plane, as PEM files in one directory.
+/// The CA, serving certificate and token signing key of one control plane, as PEM files in one directory.
 #[derive(Debug, Clone)]
 pub struct Certificates {
     directory: PathBuf,
@@ -107,7 +108,7 @@ pub struct Certificates {
 }
 
 impl Certificates {
-    /// Writes an authority, a serving certificate for loopback and the in-cluster names, and a token signing key.
+    /// Writes a CA, a serving certificate for loopback and the in-cluster names, and a token signing key.
     pub fn generate(directory: &Path) -> Result<Self, CertificateError> {
         fs::create_dir_all(directory)?;
         let authority = Authority::new()?;
@@ -127,8 +128,8 @@ impl Certificates {
         Ok(made)
     }
 
-    /// A new key for service account tokens. What the old one signed is good until
-    /// [`Certificates::distrust_old_signing_keys`]. Servers read both at their next start.
+    /// Rotates the key that signs service account tokens. Old tokens stay valid until
+    /// [`Certificates::distrust_old_signing_keys`]. Servers pick up both changes at their next start.
     pub(crate) fn renew_signing_key(&self) -> Result<(), CertificateError> {
         let key = KeyPair::generate()?;
         let trusted = fs::read_to_string(self.signing_public_key_file())?;
@@ -137,7 +138,7 @@ impl Certificates {
         Ok(())
     }
 
-    /// Only the newest key is trusted.
+    /// Removes all but the newest key from the trusted token signing keys.
     pub(crate) fn distrust_old_signing_keys(&self) -> Result<(), CertificateError> {
         const END: &str = "-----END PUBLIC KEY-----";
         let trusted = fs::read_to_string(self.signing_public_key_file())?;
@@ -146,42 +147,42 @@ impl Certificates {
         Ok(())
     }
 
-    /// The authority's certificate, which clients trust.
+    /// Returns the path of the CA certificate.
     pub fn authority_file(&self) -> PathBuf {
         self.directory.join("ca.crt")
     }
 
-    /// The authority's certificate, DER.
+    /// Returns the CA certificate in DER format.
     pub fn authority_der(&self) -> &[u8] {
         &self.authority_der
     }
 
-    /// The authority's certificate, PEM.
+    /// Returns the CA certificate in PEM format.
     pub fn authority_pem(&self) -> &str {
         &self.authority_pem
     }
 
-    /// The certificate that servers of the plane show.
+    /// Returns the path of the control plane's serving certificate.
     pub fn serving_file(&self) -> PathBuf {
         self.directory.join("serving.crt")
     }
 
-    /// The key of [`Certificates::serving_file`].
+    /// Returns the path of the serving certificate's private key.
     pub fn serving_key_file(&self) -> PathBuf {
         self.directory.join("serving.key")
     }
 
-    /// The key that signs service account tokens.
+    /// Returns the path of the key that signs service account tokens.
     pub fn signing_key_file(&self) -> PathBuf {
         self.directory.join("service-account.key")
     }
 
-    /// What verifies service account tokens.
+    /// Returns the path of the public keys that verify service account tokens.
     pub fn signing_public_key_file(&self) -> PathBuf {
         self.directory.join("service-account.pub")
     }
 
-    /// For servers of ours that the plane, or a client of it, talks to.
+    /// Returns a TLS configuration for testkit servers that the control plane or its clients connect to.
     pub(crate) fn server_config(&self) -> Arc<ServerConfig> {
         let certificate = CertificateDer::from_pem_file(self.serving_file());
         let key = PrivateKeyDer::from_pem_file(self.serving_key_file());

@@ -1,6 +1,6 @@
-//! Answers: is this server up, and how does a test stop, freeze or restart it?
+//! A server process that tests can wait for, stop, pause and restart.
 //!
-//! A component keeps its arguments, ports and files through any number of restarts.
+//! A component keeps its arguments, ports and files across restarts.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,17 +11,17 @@ use reqwest::RequestBuilder;
 use crate::http::answer;
 use crate::process::{Process, ProcessError, ProcessSpec, Signal};
 
-/// From the start of a program to its first good answer. Generous, for machines that build at the same time.
+/// The timeout from process start to the first successful probe. Generous, because the machine may be compiling.
 const READY: Duration = Duration::from_secs(90);
 
-/// From SIGTERM to SIGKILL.
+/// The grace period between SIGTERM and SIGKILL.
 const GRACE: Duration = Duration::from_secs(15);
 
-/// How a component shows that it serves.
+/// The HTTP readiness probe of a component.
 #[derive(Debug)]
 pub(crate) struct Probe {
     pub(crate) request: RequestBuilder,
-    /// Must be in the answer: proof that not a stranger on the same port is talking.
+    /// A text that the response must contain, to prove that it is not from another process on the same port.
     pub(crate) contains: String,
 }
 
@@ -32,7 +32,7 @@ impl Probe {
         if body.contains(&self.contains) {
             Ok(())
         } else {
-            Err("somebody else answers on its port".to_owned())
+            Err("another process responds on its port".to_owned())
         }
     }
 }
@@ -52,52 +52,52 @@ impl Component {
         Ok(Self { spec, probe, process })
     }
 
-    /// Waits until it serves.
+    /// Waits until the readiness probe succeeds.
     pub async fn wait_ready(&self) -> Result<(), ProcessError> {
         self.process().wait_ready(READY, || self.probe.check()).await
     }
 
-    /// The process id of the present (or last) run.
+    /// Returns the process ID of the current or most recent run.
     pub fn pid(&self) -> u32 {
         self.process().pid()
     }
 
-    /// Its output, of all runs.
+    /// Returns the path of the log file, which has the output of all runs.
     pub fn log_path(&self) -> PathBuf {
         Path::to_owned(self.process().log_path())
     }
 
-    /// Whether it has not ended; true also while it is paused.
+    /// Returns whether the process has not exited. A paused process counts as running.
     pub fn is_running(&self) -> bool {
         self.process().is_running()
     }
 
-    /// Sends it a signal; [`Component::pause`] for SIGSTOP.
+    /// Sends a signal to the process. For SIGSTOP, use [`Component::pause`].
     pub fn signal(&self, signal: Signal) -> Result<(), ProcessError> {
         self.process().signal(signal)
     }
 
-    /// SIGSTOP, and returns when it is silent: alive, with open connections.
+    /// Sends SIGSTOP and waits until the process has stopped. Its connections stay open.
     pub fn pause(&self) -> Result<(), ProcessError> {
         self.process().pause()
     }
 
-    /// SIGCONT.
+    /// Sends SIGCONT.
     pub fn resume(&self) -> Result<(), ProcessError> {
         self.process().resume()
     }
 
-    /// SIGKILL.
+    /// Sends SIGKILL.
     pub fn kill(&self) {
         self.process().kill();
     }
 
-    /// SIGTERM, and SIGKILL if that takes too long.
+    /// Sends SIGTERM, and SIGKILL after the grace period.
     pub async fn stop(&self) {
         self.process().terminate(GRACE).await;
     }
 
-    /// Starts it again after [`Component::stop`] or [`Component::kill`], and waits until it serves.
+    /// Starts the server again and waits until it is ready. Kills the previous process first if it still runs.
     pub async fn start(&self) -> Result<(), ProcessError> {
         self.kill();
         let process = Arc::new(Process::spawn(&self.spec)?);
@@ -105,7 +105,7 @@ impl Component {
         self.wait_ready().await
     }
 
-    /// Stop, then start.
+    /// Stops the server gracefully, starts it again, and waits until it is ready.
     pub async fn restart(&self) -> Result<(), ProcessError> {
         self.stop().await;
         self.start().await

@@ -11,25 +11,25 @@ use crate::packages::{Manager, PackageError, run};
 /// A search server, in the version that the tests run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Server {
-    /// The version of `examples/elasticsearch`.
+    /// Elasticsearch, in the version that `examples/elasticsearch` uses.
     Elasticsearch,
-    /// The build of conda-forge, which has no security plugin.
+    /// The conda-forge build of OpenSearch, which has no security plugin.
     OpenSearch,
 }
 
 /// The programs of an unpacked server.
 #[derive(Debug, Clone)]
 pub struct Installed {
-    /// Which server it is.
+    /// The kind of server.
     pub server: Server,
-    /// Its start script.
+    /// The path of the start script.
     pub start: PathBuf,
     /// The value for `JAVA_HOME`.
     pub java: PathBuf,
 }
 
 impl Server {
-    /// Returns the server from the cache, and downloads it the first time. Blocks.
+    /// Returns the server's paths in the cache, downloading it on first use. Blocks the thread.
     pub fn locate(self) -> Result<Installed, PackageError> {
         let start = match self {
             Self::Elasticsearch => {
@@ -75,7 +75,7 @@ fn elasticsearch(root: &Path) -> Result<(), PackageError> {
 
 fn opensearch(root: &Path) -> Result<(), PackageError> {
     conda(&["--no-deps", "opensearch=3.5.0"], root)?;
-    // The server needs these, and a conda package cannot hold an empty directory.
+    // The server needs these directories, and a conda package cannot contain empty ones.
     for directory in ["plugins", "logs", "extensions"] {
         fs::create_dir_all(root.join("libexec/opensearch").join(directory))?;
     }

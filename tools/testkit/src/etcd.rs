@@ -1,7 +1,7 @@
-//! Answers: has etcd lost anything of what it acknowledged, and who belonged to it meanwhile? A client that writes a number after
-//! the other, through whichever member serves, while the cluster grows and shrinks.
+//! An etcd client that detects lost writes and records membership changes while the cluster scales.
 //!
-//! Knows members by the names of their pods, which their profile gives them; where a pod is to be reached says whoever asks.
+//! It writes consecutive keys through any member that is serving. Members are identified by their pod names, which the
+//! etcd profile assigns. The caller supplies each pod's address.
 
 mod write_log;
 
@@ -18,12 +18,12 @@ use serde_json::{Value, json};
 use crate::http::{answer, client};
 pub use write_log::{Members, Seen, WriteLog};
 
-/// Between two writes: this is the load, and not a wait.
+/// The interval between two writes. It defines the load, and does not wait for a condition.
 const PACE: Duration = Duration::from_millis(50);
-/// A member that has just been removed may not answer any more.
-const ANSWER: Duration = Duration::from_secs(3);
+/// The request timeout. It is short because a member that was just removed may never respond.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// See the module. `locate` tells the address for clients of a pod that runs.
+/// A client that writes continuously and logs acknowledged writes. `locate` returns a running pod's client address.
 #[derive(Debug)]
 pub struct Writer<L> {
     pods: Vec<String>,
@@ -33,7 +33,7 @@ pub struct Writer<L> {
 }
 
 impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
-    /// For the first `count` pods of a set, whether they are there or not.
+    /// Creates a writer for the first `count` pods of the StatefulSet `set`. The pods need not exist yet.
     pub fn new(set: &str, count: u32, locate: L) -> Self {
         Self {
             pods: (0..count).map(|ordinal| format!("{set}-{ordinal}")).collect(),
@@ -43,12 +43,12 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         }
     }
 
-    /// What was noted.
+    /// Returns the recorded writes and membership changes.
     pub fn into_write_log(self) -> WriteLog {
         self.write_log.into_inner()
     }
 
-    /// Writes for ever.
+    /// Writes keys until the future is dropped.
     pub async fn write(&self) -> Infallible {
         let mut pace = tokio::time::interval(PACE);
         let mut pods = self.pods.iter().cycle();
@@ -57,27 +57,29 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
             pace.tick().await;
             let (key, value) = (format!("{number:08}"), format!("{:012}", number * 31));
             number += 1;
-            // In turn: each of them forwards it to the one that leads. One that is not there, or is about to go, is passed over.
+            // Use the members round-robin; each forwards the write to the leader. Skip members that are absent or
+            // leaving.
             for pod in pods.by_ref().take(self.pods.len()) {
                 let put = self.ask(pod, "kv/put", &json!({"key": key, "value": value})).await;
                 if put.is_ok() {
                     self.write_log.borrow_mut().written.insert(key, value);
-                    self.look(pod).await;
+                    self.record_members(pod).await;
                     break;
                 }
             }
         }
     }
 
-    async fn look(&self, pod: &str) {
+    async fn record_members(&self, pod: &str) {
         let asked = Timestamp::now();
-        // What the leader has agreed on with a majority, or nothing.
+        // A linearizable read returns the list that a quorum agreed on, or fails.
         if let Ok(members) = self.members(pod, true).await {
             self.write_log.borrow_mut().see(asked, members);
         }
     }
 
-    /// Whether each of the first `count` pods lists exactly these as members; else what one of them lists.
+    /// Checks that each of the first `count` pods lists exactly those pods as members. The error shows a differing
+    /// list.
     pub async fn agree(&self, count: usize) -> Result<(), String> {
         let pods: BTreeSet<String> = self.pods[..count].iter().cloned().collect();
         for pod in &pods {
@@ -89,7 +91,7 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         Ok(())
     }
 
-    /// What was acknowledged, and this pod does not have as it was written.
+    /// Returns the acknowledged keys that are missing on `pod` or have a different value there.
     pub async fn lost(&self, pod: &str, write_log: &WriteLog) -> Result<Vec<String>, String> {
         let read = self.read_all(pod).await?;
         let written = write_log.written.iter();
@@ -97,11 +99,11 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         Ok(lost.map(|(key, _)| key.clone()).collect())
     }
 
-    /// Who belongs to the cluster as one member knows it.
+    /// Returns the member list as `pod` reports it.
     async fn members(&self, pod: &str, linearizable: bool) -> Result<Members, String> {
-        let question = json!({"linearizable": linearizable});
-        let answer = self.ask(pod, "cluster/member/list", &question).await?;
-        let rows = answer["members"].as_array().ok_or("no list")?;
+        let request = json!({"linearizable": linearizable});
+        let response = self.ask(pod, "cluster/member/list", &request).await?;
+        let rows = response["members"].as_array().ok_or("no list")?;
         let text = |row: &Value, field: &str| row[field].as_str().filter(|text| !text.is_empty()).map(str::to_owned);
         Ok(Members {
             count: rows.len(),
@@ -111,9 +113,9 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
         })
     }
 
-    /// All that is stored, from this member's own store once it is as new as a majority's.
+    /// Reads all keys from this member's store, with a linearizable read.
     async fn read_all(&self, pod: &str) -> Result<BTreeMap<String, String>, String> {
-        // From the first key (a zero) to the end (a zero as well).
+        // A zero byte as both key and range end selects all keys.
         let everything = json!({"key": "AA==", "range_end": "AA=="});
         let all = self.ask(pod, "kv/range", &everything).await?;
         let rows = all["kvs"].as_array().into_iter().flatten();
@@ -124,9 +126,9 @@ impl<L: AsyncFn(&str) -> Option<SocketAddr>> Writer<L> {
     /// Sends a request to the JSON API of a member, such as `kv/range`.
     pub async fn ask(&self, pod: &str, what: &str, body: &Value) -> Result<Value, String> {
         let address = (self.locate)(pod).await;
-        let address = address.ok_or_else(|| format!("{pod} does not run"))?;
+        let address = address.ok_or_else(|| format!("{pod} is not running"))?;
         let request = self.client.post(format!("http://{address}/v3/{what}"));
-        let said = answer(request.timeout(ANSWER).body(body.to_string())).await?;
-        serde_json::from_str(&said).map_err(|error| error.to_string())
+        let response = answer(request.timeout(REQUEST_TIMEOUT).body(body.to_string())).await?;
+        serde_json::from_str(&response).map_err(|error| error.to_string())
     }
 }

@@ -1,7 +1,7 @@
-//! Answers a scrape: the load generator, as a real exporter of Prometheus' text format.
+//! The load generator: a real exporter that serves Prometheus' text format.
 //!
-//! Values are functions of the time since they were set, computed when scraped, so a counter that grows at 30 per second has
-//! grown by exactly 30 per second between any two scrapes. Starting one is immediate; a test may have many.
+//! Each value is a function of the time since it was set, and is computed at scrape time. A counter with a rate of 30
+//! therefore grows by exactly 30 per second between any two scrapes. Exporters are cheap to start.
 //!
 //! ```no_run
 //! # use std::time::Duration;
@@ -33,7 +33,7 @@ pub use shape::Shape;
 
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// What a series shows.
+/// The definition of a series' value over time.
 #[derive(Debug, Clone)]
 enum Load {
     Gauge { shape: Shape, since: Instant },
@@ -71,7 +71,7 @@ pub struct Sample {
 
 #[derive(Debug, Default)]
 struct State {
-    /// By metric name, then by labels: series of one name must stand together.
+    /// The series by metric name, then by labels, because the text format groups the series of one metric.
     families: BTreeMap<String, BTreeMap<String, Load>>,
     failing: bool,
     has_timestamps: bool,
@@ -97,7 +97,7 @@ impl Exporter {
         Self::start_at(Ipv4Addr::LOCALHOST)
     }
 
-    /// The same on another address of the machine, for a Prometheus in a pod.
+    /// Starts an exporter on another local address, so that a Prometheus in a pod can reach it.
     pub fn start_at(address: Ipv4Addr) -> Self {
         let state = Arc::new(Mutex::new(State::default()));
         let scraped = Arc::clone(&state);
@@ -115,17 +115,17 @@ impl Exporter {
         Self { listener, state }
     }
 
-    /// What a scrape target is called: `127.0.0.1:12345`.
+    /// Returns the address to scrape, such as `127.0.0.1:12345`.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
 
-    /// A gauge with this value. `series` as in PromQL: `name` or `name{label="value"}`.
+    /// Sets a gauge to a constant value. `series` is written as in PromQL: `name` or `name{label="value"}`.
     pub fn set(&self, series: &str, value: f64) {
         self.set_shape(series, Shape::Constant(value));
     }
 
-    /// A gauge that follows a function of the time from now on.
+    /// Makes a gauge follow `shape`, starting now.
     pub fn set_shape(&self, series: &str, shape: Shape) {
         self.put(series, |_| Load::Gauge {
             shape,
@@ -133,12 +133,12 @@ impl Exporter {
         });
     }
 
-    /// A counter that grows by `per_second` from now on. It keeps what it has counted so far.
+    /// Makes a counter grow by `per_second`, starting now. The counter keeps its current total.
     pub fn set_rate(&self, series: &str, per_second: f64) {
         self.set_rate_shape(series, Shape::Constant(per_second));
     }
 
-    /// A counter whose rate follows a function of the time from now on.
+    /// Makes a counter's rate follow the shape `rate`, starting now.
     pub fn set_rate_shape(&self, series: &str, rate: Shape) {
         self.put(series, |before| {
             let since = Instant::now();
@@ -147,7 +147,7 @@ impl Exporter {
         });
     }
 
-    /// A counter that starts from zero again, as when its process was restarted. A gauge becomes zero.
+    /// Resets a counter to zero, as a process restart would. Sets a gauge to zero.
     pub fn reset(&self, series: &str) {
         self.put(series, |before| match before {
             Some(Load::Counter { rate, .. }) => Load::Counter {
@@ -162,7 +162,7 @@ impl Exporter {
         });
     }
 
-    /// The series is no longer exposed: Prometheus marks it stale at the next scrape.
+    /// Stops exposing a series. Prometheus marks it stale at the next scrape.
     pub fn remove(&self, series: &str) {
         let (name, labels) = split(series);
         if let Some(family) = lock(&self.state).families.get_mut(name) {
@@ -170,12 +170,12 @@ impl Exporter {
         }
     }
 
-    /// No series at all.
+    /// Removes all series.
     pub fn clear(&self) {
         lock(&self.state).families.clear();
     }
 
-    /// The value at this moment.
+    /// Returns the current value of a series.
     pub fn value(&self, series: &str) -> Option<f64> {
         let (name, labels) = split(series);
         let state = lock(&self.state);
@@ -220,12 +220,12 @@ impl Exporter {
         lock(&self.state).has_timestamps = true;
     }
 
-    /// While true, scrapes are answered with status 500: the target is down (`up` is 0) and its series go stale.
+    /// Sets whether scrapes get status 500, which makes `up` 0 and the series stale.
     pub fn fail(&self, failing: bool) {
         lock(&self.state).failing = failing;
     }
 
-    /// While true, nobody listens: the target is down.
+    /// Sets whether the port is closed, so that scrapes get "connection refused".
     pub fn refuse(&self, refusing: bool) {
         if refusing {
             self.listener.close();
@@ -234,7 +234,7 @@ impl Exporter {
         }
     }
 
-    /// How many scrapes were answered, failures included.
+    /// Returns the number of scrapes served, including failed ones.
     pub fn scrapes(&self) -> u64 {
         lock(&self.state).scrapes
     }
@@ -252,7 +252,7 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// `name{labels}` into `name` and `{labels}`.
+/// Splits `name{labels}` into `name` and `{labels}`.
 fn split(series: &str) -> (&str, &str) {
     series.split_at(series.find('{').unwrap_or(series.len()))
 }
@@ -260,7 +260,7 @@ fn split(series: &str) -> (&str, &str) {
 fn scrape(state: &mut State) -> Reply {
     state.scrapes += 1;
     if state.failing {
-        return respond(StatusCode::INTERNAL_SERVER_ERROR, CONTENT_TYPE, "told to fail\n");
+        return respond(StatusCode::INTERNAL_SERVER_ERROR, CONTENT_TYPE, "injected failure\n");
     }
     respond(StatusCode::OK, CONTENT_TYPE, render(state, Instant::now()))
 }
@@ -271,7 +271,7 @@ fn render(state: &State, now: Instant) -> String {
     let timestamp = state.has_timestamps.then(|| format!(" {}", time.as_millis()));
     let timestamp = timestamp.unwrap_or_default();
     for (name, family) in &state.families {
-        // A name with dots is quoted, and stands among the labels.
+        // The text format requires a name with dots to be quoted and placed inside the braces.
         let quoted = name.contains('.').then(|| format!("\"{name}\""));
         if let Some(first) = family.values().next() {
             let _ = writeln!(text, "# TYPE {} {}", quoted.as_ref().unwrap_or(name), first.kind());

@@ -1,7 +1,7 @@
-//! Answers: what does the operator do when Prometheus misbehaves? A proxy in front of a real one.
+//! A fault-injecting proxy in front of a real Prometheus.
 //!
-//! Passes everything on unchanged unless a fault is set, and records what was asked, so that a test can count queries and look
-//! at their parameters. Everything here is immediate; a test may have a proxy of its own.
+//! It forwards requests unchanged unless a fault is set. It also records them, so that a test can count queries and
+//! inspect their parameters. Proxies are cheap, so each test can have its own.
 
 mod fault;
 mod request;
@@ -17,7 +17,7 @@ use hyper::body::Incoming;
 use crate::http_server::{Reply, serve};
 use crate::listener::Listener;
 
-pub(crate) use fault::ask;
+pub(crate) use fault::send_upstream;
 pub use fault::{Fault, Gate};
 pub use request::Recorded;
 
@@ -28,7 +28,7 @@ struct Rule {
     fault: Fault,
 }
 
-/// What the handler of each request shares with the test.
+/// The state shared between the request handlers and the test.
 struct Shared {
     upstream: SocketAddr,
     rules: Mutex<Vec<Rule>>,
@@ -37,7 +37,7 @@ struct Shared {
 }
 
 impl Shared {
-    /// The latest fault that applies.
+    /// Returns the most recently injected fault that applies to `request`.
     fn fault(&self, request: &Recorded) -> Option<Fault> {
         let rules = lock(&self.rules);
         rules
@@ -68,7 +68,7 @@ pub struct FaultProxy {
 }
 
 impl FaultProxy {
-    /// Starts passing requests on to `upstream`, such as [`crate::prometheus::Prometheus::address`].
+    /// Starts a proxy that forwards to `upstream`, such as [`crate::prometheus::Prometheus::address`].
     pub fn start(upstream: SocketAddr) -> Self {
         let (rules, recorded, streamed) = Default::default();
         let shared = Arc::new(Shared {
@@ -85,22 +85,22 @@ impl FaultProxy {
         Self { listener, shared }
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
 
-    /// What to give the operator as `--prometheus-url`.
+    /// Returns the URL to pass to the operator as `--prometheus-url`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address())
     }
 
-    /// Every request from now on meets this fault.
+    /// Applies `fault` to all future requests.
     pub fn inject(&self, fault: Fault) {
         self.inject_where(|_| true, fault);
     }
 
-    /// Requests with this text in their PromQL meet this fault. Of several faults that apply, the latest counts.
+    /// Applies `fault` to requests whose PromQL contains `part_of_query`. If several faults apply, the latest wins.
     pub fn inject_for(&self, part_of_query: &str, fault: Fault) {
         let part = part_of_query.to_owned();
         self.inject_where(
@@ -109,7 +109,7 @@ impl FaultProxy {
         );
     }
 
-    /// Requests for which `applies` is true meet this fault.
+    /// Applies `fault` to requests for which `applies` returns true.
     pub fn inject_where(&self, applies: impl Fn(&Recorded) -> bool + Send + Sync + 'static, fault: Fault) {
         lock(&self.shared.rules).push(Rule {
             applies: Arc::new(applies),
@@ -117,23 +117,23 @@ impl FaultProxy {
         });
     }
 
-    /// No more faults, and the port is open. Requests that hang keep hanging.
+    /// Removes all faults and reopens the port. Requests that already hang keep hanging.
     pub fn clear(&self) {
         lock(&self.shared.rules).clear();
         self.listener.open();
     }
 
-    /// Closes the port and cuts all connections: whoever connects is refused, until [`FaultProxy::clear`].
+    /// Closes the port and all connections. New connections are refused until [`FaultProxy::clear`].
     pub fn refuse(&self) {
         self.listener.close();
     }
 
-    /// All requests so far, in order of arrival; those that met a fault too.
+    /// Returns all recorded requests in order of arrival, including those that hit a fault.
     pub fn requests(&self) -> Vec<Recorded> {
         lock(&self.shared.recorded).clone()
     }
 
-    /// Their PromQL.
+    /// Returns the PromQL of all recorded requests.
     pub fn queries(&self) -> Vec<String> {
         let recorded = lock(&self.shared.recorded);
         recorded
@@ -142,12 +142,12 @@ impl FaultProxy {
             .collect()
     }
 
-    /// Starts recording from nothing again.
+    /// Clears the recorded requests.
     pub fn forget(&self) {
         lock(&self.shared.recorded).clear();
     }
 
-    /// How many bytes of [`Fault::Huge`] answers were taken by clients (or lie in socket buffers).
+    /// Returns how many bytes of [`Fault::Huge`] responses were sent, including bytes still in socket buffers.
     pub fn streamed_bytes(&self) -> u64 {
         self.shared.streamed.load(Ordering::Relaxed)
     }

@@ -1,26 +1,26 @@
-//! Answers: what does this URL say? The one HTTP client for readiness probes and PromQL of this crate.
+//! The HTTP client that this crate uses for readiness probes and PromQL.
 //!
-//! No connection is kept between two requests, but by a process that has one runtime: a pooled connection would belong to the runtime of
-//! one test and be dead in the next.
+//! Connections are not pooled, except in a process with a single runtime. A pooled connection would belong to one
+//! test's runtime and be dead in the next test.
 
 use std::time::Duration;
 
 use reqwest::{Certificate, Client, RequestBuilder};
 
-/// A loopback server answers quickly or is not ready.
+/// The request timeout. A loopback server either responds quickly or is not ready.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A client that trusts only `authority` (DER), or nobody: then it speaks plain HTTP only.
+/// Returns a client that trusts only the CA `authority` (DER). Without a CA it supports only plain HTTP.
 pub(crate) fn client(authority: Option<&[u8]>) -> Client {
-    keeping(0, authority)
+    with_pool_size(0, authority)
 }
 
-/// A client that keeps connections, for a process with one runtime. It speaks plain HTTP.
-pub fn client_of_a_process() -> Client {
-    keeping(usize::MAX, None)
+/// Returns a plain HTTP client that pools connections, for a process with a single runtime.
+pub fn pooled_client() -> Client {
+    with_pool_size(usize::MAX, None)
 }
 
-fn keeping(idle: usize, authority: Option<&[u8]>) -> Client {
+fn with_pool_size(idle: usize, authority: Option<&[u8]>) -> Client {
     install_crypto_provider();
     let authority = authority.map(|der| Certificate::from_der(der).expect("the authority was generated here"));
     Client::builder()
@@ -32,16 +32,16 @@ fn keeping(idle: usize, authority: Option<&[u8]>) -> Client {
         .expect("a client without system certificates can always be built")
 }
 
-/// Chooses ring for this process. Whoever came first wins: a second provider would make kube panic at start.
+/// Installs ring as the process's TLS provider unless one is installed, because kube panics if the choice is ambiguous.
 pub fn install_crypto_provider() {
     let _ = rustls::crypto::ring::default_provider().install_default();
 }
 
-/// The body of a good answer, else what came instead.
+/// Sends the request and returns the body of a 2xx response. Otherwise returns the status and body, or the error.
 pub async fn answer(request: RequestBuilder) -> Result<String, String> {
-    let answer = request.send().await.map_err(|error| error.to_string())?;
-    let status = answer.status();
-    let body = answer.text().await.map_err(|error| error.to_string())?;
+    let response = request.send().await.map_err(|error| error.to_string())?;
+    let status = response.status();
+    let body = response.text().await.map_err(|error| error.to_string())?;
     if status.is_success() {
         Ok(body)
     } else {

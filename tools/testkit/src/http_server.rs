@@ -1,4 +1,4 @@
-//! Answers: how does an HTTP handler get onto a [`Listener`]? HTTP/1.1, keep-alive, any number of connections.
+//! Serves an HTTP/1.1 handler on a [`Listener`], with keep-alive and any number of connections.
 
 use std::convert::Infallible;
 use std::io;
@@ -20,17 +20,17 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::listener::Listener;
 
-/// Why a body broke off.
+/// The error that aborts a response body.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
-/// The body of an answer.
+/// The body of a response.
 pub type Body = UnsyncBoxBody<Bytes, BoxError>;
 
-/// What a handler does with a request.
+/// A handler's reaction to a request.
 #[derive(Debug)]
 pub enum Reply {
-    /// Answers.
+    /// Sends this response.
     Send(Response<Body>),
-    /// Ends the connection without a word.
+    /// Closes the connection without a response.
     HangUp,
 }
 
@@ -44,19 +44,21 @@ where
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
 {
     let handler = Arc::new(handler);
-    Listener::start(move |stream| Box::pin(converse(stream, Arc::clone(&handler))))
+    Listener::start(move |stream| Box::pin(serve_connection(stream, Arc::clone(&handler))))
 }
 
-/// Starts a server on an address that somebody else chose.
+/// Starts a server on the given address.
 pub fn serve_on<H>(address: SocketAddr, handler: H) -> io::Result<Listener>
 where
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
 {
     let handler = Arc::new(handler);
-    Listener::start_on(address, move |stream| Box::pin(converse(stream, Arc::clone(&handler))))
+    Listener::start_on(address, move |stream| {
+        Box::pin(serve_connection(stream, Arc::clone(&handler)))
+    })
 }
 
-/// The same behind TLS. Whoever does not get through the handshake is not heard.
+/// Starts a TLS server on a free port. Connections that fail the handshake are dropped.
 pub(crate) fn serve_tls<H>(tls: Arc<ServerConfig>, handler: H) -> Listener
 where
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
@@ -64,7 +66,7 @@ where
     Listener::start(behind_tls(tls, handler))
 }
 
-/// The same on an address that somebody else chose.
+/// Starts a TLS server on the given address.
 pub(crate) fn serve_tls_on<H>(address: SocketAddr, tls: Arc<ServerConfig>, handler: H) -> io::Result<Listener>
 where
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
@@ -81,14 +83,14 @@ where
         let (acceptor, handler) = (acceptor.clone(), Arc::clone(&handler));
         Box::pin(async move {
             if let Ok(stream) = acceptor.accept(stream).await {
-                converse(stream, handler).await;
+                serve_connection(stream, handler).await;
             }
         })
     }
 }
 
-/// All requests of one connection. Its errors are the client's business: it sees them.
-async fn converse<S, H>(stream: S, handler: Arc<H>)
+/// Serves all requests of one connection. Connection errors are ignored, because the client sees them.
+async fn serve_connection<S, H>(stream: S, handler: Arc<H>)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     H: Fn(Request<Incoming>) -> BoxFuture<'static, Reply> + Send + Sync + 'static,
@@ -107,7 +109,7 @@ where
         .await;
 }
 
-/// A complete answer.
+/// Returns a reply with this status, content type and body.
 pub fn respond(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -> Reply {
     let response = Response::builder().status(status).header("content-type", content_type);
     Reply::Send(
@@ -117,7 +119,7 @@ pub fn respond(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -
     )
 }
 
-/// A body in one piece.
+/// Returns a non-streaming body.
 pub fn full(body: impl Into<Bytes>) -> Body {
     Full::new(body.into())
         .map_err(|never: Infallible| match never {})

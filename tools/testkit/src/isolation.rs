@@ -1,11 +1,11 @@
-//! Answers: how does a test set up a node (processes, mounts, network devices, packet filters, cgroups) on somebody's machine,
-//! and leave nothing of it behind, however it ends?
+//! Runs a command so that the node it sets up (processes, mounts, network devices, packet filters, cgroups) leaves
+//! nothing behind on the developer's machine, however the command ends.
 //!
-//! By namespaces: a command runs as in a container that shares the machine's files. When it has ended the kernel kills what is
-//! left of its processes, and takes the mounts and the network with them. What the kernel does not take, cgroups and
-//! temporary files, a janitor removes, who waits for the end of this process as the guards of [`crate::process`] do.
+//! The command runs in Linux namespaces, like a container that shares the machine's files. When it exits, the kernel
+//! kills its remaining processes and removes its mounts and network. A janitor process removes the cgroups and
+//! temporary files. Like the guards in [`crate::process`], the janitor waits for this process to exit.
 //!
-//! May not be used to keep anything from a hostile command.
+//! This is not a security boundary against a hostile command.
 
 use std::env;
 use std::fs;
@@ -19,18 +19,18 @@ use tempfile::TempDir;
 
 use crate::scratch::Janitor;
 
-/// Names the cgroup that a command may fill, and so tells the command that it runs alone.
+/// The environment variable that names the command's cgroup. Its presence tells the command that it is isolated.
 const CGROUP: &str = "TESTKIT_CGROUP";
 
 const ROOT: &str = "/sys/fs/cgroup";
 
-/// What runs first in the namespaces, as the process whose end ends all others.
+/// The init script, which runs as PID 1 in the namespaces. When it exits, the kernel kills all other processes there.
 ///
-/// * `/run` is the command's own; what it writes below the other three is kept aside, so that daemons with fixed paths leave
-///   nothing there.
-/// * Mounts are shared among the processes inside, which a kubelet expects.
-/// * The command is in the background, for a shell that waits takes signals and buries orphans.
-const FIRST: &str = r#"
+/// - `/run` is private, and writes to `/var/lib`, `/var/log` and `/opt` go to an overlay, so that daemons with fixed
+///   paths leave nothing there.
+/// - Mount propagation is shared inside the namespace, as a kubelet requires.
+/// - The command runs in the background, because a shell in `wait` handles signals and reaps orphans.
+const INIT_SCRIPT: &str = r#"
 set -e
 scratch=$1; shift
 mount --make-rshared /
@@ -46,7 +46,7 @@ trap 'exit 130' INT TERM HUP
 wait $!
 "#;
 
-/// The last line of standard input never comes; its end does, when the process at its other end has ended.
+/// The cleanup script. Its `read` gets no input, and returns when the parent process exits and closes the pipe.
 const JANITOR: &str = r#"
 read -r _
 name=$1; scratch=$2; keep=$3
@@ -59,28 +59,28 @@ done
 [ -n "$keep" ] || rm -rf -- "$scratch"
 "#;
 
-/// Why a command cannot run alone.
+/// The reason why a command cannot be isolated.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum IsolationError {
-    /// Namespaces, mounts and devices need root.
-    #[error("failed to set up a node: that needs root (sudo), for namespaces, mounts and cgroups")]
+    /// The user is not root, which namespaces, mounts and devices require.
+    #[error("failed to set up a node: root (sudo) is required for namespaces, mounts and cgroups")]
     NotRoot,
-    /// The command runs on the bare machine.
-    #[error("failed to set up a node on the bare machine: run `make test-cluster`, or `testkit isolated <command>`")]
+    /// The command was started outside of `testkit isolated`.
+    #[error("failed to set up a node without isolation: run `make test-cluster`, or `testkit isolated <command>`")]
     NotIsolated,
-    /// A directory, a cgroup or a process could not be made.
+    /// A directory, a cgroup or a process could not be created.
     #[error("failed to isolate a command: {what}")]
     Setup {
-        /// What was tried.
+        /// The step that failed.
         what: &'static str,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// Runs a command alone, and returns how it ended when nothing of it is left.
+/// Runs a command in isolation, cleans up after it, and returns its exit code.
 pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     if !geteuid().is_root() {
         return Err(IsolationError::NotRoot);
@@ -90,7 +90,7 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     let name = scratch
         .path()
         .file_name()
-        .expect("it was given a name")
+        .expect("a temporary directory has a name")
         .to_string_lossy()
         .into_owned();
     let keep = env::var_os("TESTKIT_KEEP").unwrap_or_default();
@@ -99,7 +99,7 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     let scratch = scratch.keep();
     create_cgroups(&name).map_err(failed("create its cgroups"))?;
 
-    // Killed with this process, and with it whatever runs first inside.
+    // `--pdeathsig` and `--kill-child` kill the namespace's init process when this process dies.
     let mut unshare = Command::new("setpriv");
     unshare
         .args(["--pdeathsig", "KILL", "--", "unshare"])
@@ -113,12 +113,12 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
             "--mount-proc",
             "--",
         ])
-        .args(["/bin/sh", "-c", FIRST, "isolated"])
+        .args(["/bin/sh", "-c", INIT_SCRIPT, "isolated"])
         .arg(&scratch)
         .args(command)
         .env(CGROUP, &name)
         .env("TMPDIR", &scratch)
-        // The directories inside stay until the end: a failure may want their logs.
+        // Keep the inner temporary directories until the end, because their logs are needed after a failure.
         .env("TESTKIT_KEEP", "1");
     let status = unshare
         .status()
@@ -128,12 +128,12 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     Ok(ExitCode::from(u8::try_from(code).unwrap_or(1)))
 }
 
-/// The cgroup that a command which runs alone may fill, below the root of every hierarchy.
+/// Returns the name of the isolated command's cgroup, relative to the root of each hierarchy.
 pub fn cgroup() -> Result<String, IsolationError> {
     env::var(CGROUP).map_err(|_| IsolationError::NotIsolated)
 }
 
-/// Where cgroups of this name are: one directory, or one for each controller of cgroup v1.
+/// Returns the directories of the cgroup `name`: one with cgroup v2, or one per controller with cgroup v1.
 pub fn cgroup_directories(name: &str) -> io::Result<Vec<PathBuf>> {
     let root = Path::new(ROOT);
     if root.join("cgroup.controllers").exists() {
@@ -142,7 +142,7 @@ pub fn cgroup_directories(name: &str) -> io::Result<Vec<PathBuf>> {
     let mut directories = Vec::new();
     for hierarchy in fs::read_dir(root)? {
         let hierarchy = hierarchy?.path();
-        // cpu and cpuacct may be links to one hierarchy of both.
+        // Skip symlinks, because cpu and cpuacct may both link to one combined hierarchy.
         if hierarchy.join("cgroup.procs").exists() && !hierarchy.is_symlink() {
             directories.push(hierarchy.join(name));
         }
@@ -181,7 +181,7 @@ pub(crate) fn enable_controllers(name: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// A new cgroup of v1's cpuset has no processors and no memory, and none below it may have any (cgroup-v1/cpusets).
+/// Copies the parent's CPUs and memory nodes to a new v1 cpuset cgroup, which starts with none (cgroup-v1/cpusets).
 fn inherit_cpuset(directory: &Path) -> io::Result<()> {
     let parent = directory.parent().expect("a cgroup has a parent");
     for file in ["cpuset.cpus", "cpuset.mems"] {

@@ -1,9 +1,12 @@
-//! Answers: what happens to pods whose containers are real processes? A small kubelet for one node of the local plane.
+//! A minimal kubelet for the local control plane, which runs each pod as a local process.
 //!
-//! It runs one process per pod on an address of its own in 127.0.0.0/8, tells the API server podIP and Ready, restarts what
-//! ends under the same UID, obeys deletions with preStop, SIGTERM, grace and SIGKILL, and keeps a directory per claim. Pods come
-//! to it by `nodeSelector: {kubernetes.io/hostname: <node>}` and a toleration of `testkit.metricautoscaler.dev/node`. A pod is
-//! read as `pod_command.rs` says; nothing is isolated, and there are no init containers, no liveness probes and no images.
+//! Each pod gets its own address in 127.0.0.0/8, and each claim a directory. The kubelet reports `podIP` and Ready, and
+//! restarts exited processes under the same UID. On deletion it runs preStop, sends SIGTERM, and sends SIGKILL after
+//! the grace period.
+//!
+//! A pod selects this node with `nodeSelector: {kubernetes.io/hostname: <node>}` and a toleration of
+//! `testkit.metricautoscaler.dev/node`. `pod_command.rs` describes how the pod spec is interpreted. There is no
+//! isolation, and there are no init containers, liveness probes or images.
 
 pub mod sets;
 
@@ -37,46 +40,46 @@ use crate::scratch::Scratch;
 use pod_worker::PodWorker;
 use status::until;
 
-/// A pod with this annotation, whatever its value, gets the address that the last pod of its name had: what a DNS name is to a
-/// system that knows its members by name.
+/// The annotation that makes a pod reuse the address of the previous pod with its name. It stands in for a stable DNS
+/// name, for systems that identify their members by name. The value is ignored.
 const STABLE_ADDRESS: &str = "testkit.metricautoscaler.dev/stable-address";
 
-/// What keeps everybody else's pods away.
+/// The taint that keeps other pods off this node.
 const TAINT: &str = "testkit.metricautoscaler.dev/node";
 
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Why there is no kubelet.
+/// An error of the test kubelet.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum KubeletError {
-    /// Its directory could not be made.
-    #[error("failed to make the kubelet's directory")]
+    /// The kubelet's directory could not be created.
+    #[error("failed to create the kubelet's directory")]
     File(#[from] io::Error),
-    /// Its node could not be made, or told of.
+    /// The Node object could not be created or updated.
     #[error("failed to write a Node")]
     Api(#[from] kube::Error),
-    /// No process of that pod runs.
-    #[error("no process of pod {0} runs")]
+    /// The pod has no running process.
+    #[error("pod {0} has no running process")]
     NotRunning(String),
-    /// A process could not be reached.
+    /// A signal could not be sent to the pod's process.
     #[error(transparent)]
     Process(#[from] ProcessError),
 }
 
-/// What a pod's worker is told.
+/// A command from the kubelet to a pod's worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Order {
     Run,
-    /// Its object says that it is to go.
+    /// The pod has a deletion timestamp, so it is stopped gracefully.
     Delete,
-    /// Its object is gone, or its node is: no grace.
+    /// The pod object or the node is gone, so the process is killed at once.
     Kill,
 }
 
-/// One pod on this node.
+/// The kubelet's record of one pod on this node.
 #[derive(Debug)]
-struct Placed {
+struct PodEntry {
     namespace: String,
     name: String,
     address: Ipv4Addr,
@@ -85,7 +88,7 @@ struct Placed {
     process: Option<Arc<Process>>,
 }
 
-/// What the kubelet and the lives of its pods share.
+/// The state shared between the kubelet and its pod workers.
 struct Shared {
     client: Client,
     node: String,
@@ -93,12 +96,12 @@ struct Shared {
     root: PathBuf,
     log: CallLog,
     /// Whether the API server can be reached.
-    reach: watch::Sender<bool>,
-    pods: Mutex<BTreeMap<String, Placed>>,
+    reachable: watch::Sender<bool>,
+    pods: Mutex<BTreeMap<String, PodEntry>>,
     addresses: Mutex<BTreeMap<String, Ipv4Addr>>,
 }
 
-/// A node with its kubelet. Dropping it kills the pods' processes; their objects stay.
+/// A node with its kubelet. Dropping it kills the pods' processes, but leaves the pod objects.
 pub struct Kubelet {
     shared: Arc<Shared>,
     syncing: JoinHandle<()>,
@@ -106,7 +109,7 @@ pub struct Kubelet {
 }
 
 impl Kubelet {
-    /// Registers a node of this name and starts what is placed on it.
+    /// Registers a node with this name, and starts running the pods that are scheduled to it.
     pub async fn start(plane: &ControlPlane, node: &str) -> Result<Self, KubeletError> {
         let scratch = Scratch::new("testkit-kubelet-")?;
         let root = scratch.path().to_owned();
@@ -120,7 +123,7 @@ impl Kubelet {
             hosts: Hosts::open(root.join("hosts"))?,
             log: CallLog::create(&root.join("calls"))?,
             root,
-            reach: watch::Sender::new(true),
+            reachable: watch::Sender::new(true),
             pods: Mutex::default(),
             addresses: Mutex::default(),
         });
@@ -133,27 +136,27 @@ impl Kubelet {
         })
     }
 
-    /// The name of the node.
+    /// Returns the name of the node.
     pub fn node(&self) -> &str {
         &self.shared.node
     }
 
-    /// All calls to recorded ports.
+    /// Returns the log of all calls to recorded ports.
     pub fn log(&self) -> &CallLog {
         &self.shared.log
     }
 
-    /// Logs, claims, and the file `calls`.
+    /// Returns the directory that contains the logs, the claims and the file `calls`.
     pub fn directory(&self) -> &Path {
         self.scratch.path()
     }
 
-    /// What a claim holds.
+    /// Returns the directory that backs the claim with this UID.
     pub fn claim_directory(&self, uid: &str) -> PathBuf {
         self.shared.claim_directory(uid)
     }
 
-    /// The address of a pod whose process runs.
+    /// Returns a pod's address if its process is running.
     pub fn address(&self, namespace: &str, name: &str) -> Option<Ipv4Addr> {
         let pods = self.shared.pods();
         let mut of_name = pods
@@ -162,7 +165,7 @@ impl Kubelet {
         of_name.find(|pod| pod.process.is_some()).map(|pod| pod.address)
     }
 
-    /// Ends the process of a pod by a signal, as a crash would: SIGKILL, or SIGSTOP for one that hangs.
+    /// Sends a signal to a pod's process: SIGKILL to simulate a crash, or SIGSTOP to simulate a hang.
     pub fn signal(&self, namespace: &str, name: &str, signal: Signal) -> Result<(), KubeletError> {
         let process = {
             let pods = self.shared.pods();
@@ -175,23 +178,23 @@ impl Kubelet {
         Ok(process.signal(signal)?)
     }
 
-    /// The node is cut off from the API server: its pods run on, and nobody hears of them.
+    /// Cuts the node off from the API server. Its pods keep running, but their status is no longer updated.
     pub async fn partition(&self) -> Result<(), KubeletError> {
-        self.shared.reach.send_replace(false);
-        self.shared.tell_node("Unknown").await
+        self.shared.reachable.send_replace(false);
+        self.shared.set_node_ready("Unknown").await
     }
 
-    /// It is back: what was deleted meanwhile ends now.
+    /// Ends a partition. Pods that were deleted during the partition are stopped now.
     pub async fn heal(&self) -> Result<(), KubeletError> {
-        self.shared.reach.send_replace(true);
-        self.shared.tell_node("True").await
+        self.shared.reachable.send_replace(true);
+        self.shared.set_node_ready("True").await
     }
 
-    /// The machine is gone, and every process with it.
+    /// Simulates the loss of the machine: kills all pod processes and stops reporting.
     pub async fn lose(&self) -> Result<(), KubeletError> {
-        self.shared.reach.send_replace(false);
+        self.shared.reachable.send_replace(false);
         self.shared.kill_all();
-        self.shared.tell_node("Unknown").await
+        self.shared.set_node_ready("Unknown").await
     }
 }
 
@@ -212,7 +215,7 @@ impl std::fmt::Debug for Kubelet {
 }
 
 impl Shared {
-    fn pods(&self) -> MutexGuard<'_, BTreeMap<String, Placed>> {
+    fn pods(&self) -> MutexGuard<'_, BTreeMap<String, PodEntry>> {
         self.pods.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -232,14 +235,14 @@ impl Shared {
     }
 
     fn started(&self, uid: &str, process: &Arc<Process>) {
-        if let Some(placed) = self.pods().get_mut(uid) {
-            placed.process = Some(Arc::clone(process));
+        if let Some(entry) = self.pods().get_mut(uid) {
+            entry.process = Some(Arc::clone(process));
         }
     }
 
     fn ended(&self, uid: &str) {
-        if let Some(placed) = self.pods().get_mut(uid) {
-            placed.process = None;
+        if let Some(entry) = self.pods().get_mut(uid) {
+            entry.process = None;
         }
     }
 
@@ -248,9 +251,9 @@ impl Shared {
     }
 
     fn kill_all(&self) {
-        for placed in self.pods().values() {
-            placed.orders.send_replace(Order::Kill);
-            if let Some(process) = &placed.process {
+        for entry in self.pods().values() {
+            entry.orders.send_replace(Order::Kill);
+            if let Some(process) = &entry.process {
                 process.kill();
             }
         }
@@ -264,11 +267,11 @@ impl Shared {
         let node: Node = serde_json::from_value(node).expect("a constant node");
         let nodes: Api<Node> = Api::all(self.client.clone());
         nodes.create(&PostParams::default(), &node).await?;
-        self.tell_node("True").await
+        self.set_node_ready("True").await
     }
 
-    /// As the kubelet itself while it can, and as the node lifecycle controller does when it no longer hears of it.
-    async fn tell_node(&self, ready: &str) -> Result<(), KubeletError> {
+    /// Sets the node's Ready condition. `Unknown` stands in for the node lifecycle controller after missed heartbeats.
+    async fn set_node_ready(&self, ready: &str) -> Result<(), KubeletError> {
         let room = json!({"cpu": "1k", "memory": "1Ti", "ephemeral-storage": "1Ti", "pods": "1k"});
         let status: Value = json!({"status": {
             "conditions": [{"type": "Ready", "status": ready, "reason": "Testkit"}],
@@ -282,8 +285,8 @@ impl Shared {
         Ok(())
     }
 
-    /// A pod as it is now.
-    fn see(self: &Arc<Self>, pod: &Pod) {
+    /// Handles an added or modified pod: starts its worker, or forwards its deletion to the worker.
+    fn sync_pod(self: &Arc<Self>, pod: &Pod) {
         let uid = pod.uid().unwrap_or_default();
         let grace = pod
             .metadata
@@ -295,9 +298,9 @@ impl Shared {
             Order::Run
         };
         let mut pods = self.pods();
-        if let Some(placed) = pods.get_mut(&uid) {
-            placed.grace = grace;
-            placed.orders.send_if_modified(|now| {
+        if let Some(entry) = pods.get_mut(&uid) {
+            entry.grace = grace;
+            entry.orders.send_if_modified(|now| {
                 let changes = *now == Order::Run && order == Order::Delete;
                 if changes {
                     *now = order;
@@ -310,10 +313,10 @@ impl Shared {
         if matches!(ended, Some("Succeeded" | "Failed")) && order == Order::Run {
             return;
         }
-        let (orders, told) = watch::channel(order);
+        let (orders, receiver) = watch::channel(order);
         pods.insert(
             uid.clone(),
-            Placed {
+            PodEntry {
                 namespace: pod.namespace().unwrap_or_default(),
                 name: pod.name_any(),
                 address: self.address_of(pod),
@@ -323,52 +326,55 @@ impl Shared {
             },
         );
         drop(pods);
-        let (shared, worker) = (Arc::clone(self), PodWorker::new(Arc::clone(self), pod.clone(), told));
+        let (shared, worker) = (
+            Arc::clone(self),
+            PodWorker::new(Arc::clone(self), pod.clone(), receiver),
+        );
         tokio::spawn(async move {
             worker.run().await;
             shared.pods().remove(&uid);
         });
     }
 
-    /// These are all there are: whatever else runs has vanished.
-    fn see_all(self: &Arc<Self>, pods: &[Pod]) {
+    /// Handles a full list of the node's pods, and kills any running pod that is not in the list.
+    fn sync_all_pods(self: &Arc<Self>, pods: &[Pod]) {
         let known: Vec<String> = pods.iter().filter_map(ResourceExt::uid).collect();
-        for (uid, placed) in self.pods().iter() {
+        for (uid, entry) in self.pods().iter() {
             if !known.contains(uid) {
-                placed.orders.send_replace(Order::Kill);
+                entry.orders.send_replace(Order::Kill);
             }
         }
         for pod in pods {
-            self.see(pod);
+            self.sync_pod(pod);
         }
     }
 
     fn vanished(&self, pod: &Pod) {
-        if let Some(placed) = self.pods().get(&pod.uid().unwrap_or_default()) {
-            placed.orders.send_replace(Order::Kill);
+        if let Some(entry) = self.pods().get(&pod.uid().unwrap_or_default()) {
+            entry.orders.send_replace(Order::Kill);
         }
     }
 }
 
-/// Lists and watches the pods of the node for as long as the API server can be reached.
+/// Lists and watches the node's pods whenever the API server is reachable.
 async fn sync(shared: Arc<Shared>) {
     let pods: Api<Pod> = Api::all(shared.client.clone());
     let fields = format!("spec.nodeName={}", shared.node);
     loop {
-        until(shared.reach.subscribe(), true).await;
+        until(shared.reachable.subscribe(), true).await;
         tokio::select! {
-            () = until(shared.reach.subscribe(), false) => {}
-            () = follow(&shared, &pods, &fields) => sleep(AGAIN).await,
+            () = until(shared.reachable.subscribe(), false) => {}
+            () = follow(&shared, &pods, &fields) => sleep(RETRY_DELAY).await,
         }
     }
 }
 
-/// Until the watch ends, for whatever reason.
+/// Lists the pods, and then handles watch events until the watch ends or fails.
 async fn follow(shared: &Arc<Shared>, pods: &Api<Pod>, fields: &str) {
     let Ok(listed) = pods.list(&ListParams::default().fields(fields)).await else {
         return;
     };
-    shared.see_all(&listed.items);
+    shared.sync_all_pods(&listed.items);
     let version = listed.metadata.resource_version.unwrap_or_default();
     let Ok(events) = pods.watch(&WatchParams::default().fields(fields), &version).await else {
         return;
@@ -376,7 +382,7 @@ async fn follow(shared: &Arc<Shared>, pods: &Api<Pod>, fields: &str) {
     let mut events = std::pin::pin!(events);
     while let Some(Ok(event)) = events.next().await {
         match event {
-            WatchEvent::Added(pod) | WatchEvent::Modified(pod) => shared.see(&pod),
+            WatchEvent::Added(pod) | WatchEvent::Modified(pod) => shared.sync_pod(&pod),
             WatchEvent::Deleted(pod) => shared.vanished(&pod),
             WatchEvent::Bookmark(_) => {}
             WatchEvent::Error(_) => return,

@@ -1,5 +1,5 @@
-//! Answers: what does a tenant see of a Prometheus? The real prom-label-proxy, which confines each query to the namespace in its
-//! parameter `namespace`, as it does in `OpenShift`.
+//! Runs the real prom-label-proxy, which restricts each query to the namespace in its `namespace` parameter, as in
+//! `OpenShift`.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,16 +11,16 @@ use crate::plane::PlaneError;
 use crate::ports::free_address;
 use crate::process::ProcessSpec;
 
-/// See the module.
+/// A running prom-label-proxy.
 #[derive(Debug)]
 pub struct LabelProxy {
-    /// Where it is asked.
+    /// The URL to send queries to.
     pub url: String,
     _component: Component,
 }
 
 impl LabelProxy {
-    /// Starts one before `upstream`, with its log in `directory`.
+    /// Starts a proxy in front of `upstream`, with its log in `directory`.
     pub async fn start(upstream: SocketAddr, directory: &Path) -> Result<Self, PlaneError> {
         let [program] = Versions::Tested.locate_all([Program::PromLabelProxy]).await?;
         let address = free_address();

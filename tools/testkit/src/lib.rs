@@ -1,11 +1,11 @@
-//! For tests and the demo: a local control plane, a Prometheus server, a load generator and fault proxies, all real.
+//! Real infrastructure for tests and the demo: a local control plane, Prometheus, a load generator and fault proxies.
 //!
-//! Never a dependency of the product. Everything listens on loopback only, and is gone when the process that started it is,
-//! however that ends.
+//! The product never depends on this crate. Every server listens only on loopback, and stops when the process that
+//! started it exits for any reason.
 
 #![expect(
     clippy::missing_panics_doc,
-    reason = "an expect here names what the testkit itself guarantees; tests may panic"
+    reason = "each expect states an invariant of the testkit, and tests may panic"
 )]
 
 pub mod audit;

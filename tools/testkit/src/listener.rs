@@ -1,6 +1,6 @@
-//! Answers: who may connect to this loopback port at the moment? The one accept loop behind the exporter and both proxies.
+//! The accept loop shared by the exporter and the proxies.
 //!
-//! Knows nothing of what is said on a connection. Closing and opening again keep the port.
+//! It is protocol-agnostic. A listener keeps its port number when it is closed and reopened.
 
 use std::fmt;
 use std::io;
@@ -18,7 +18,7 @@ use crate::ports::free_address;
 
 type Handler = dyn Fn(TcpStream) -> BoxFuture<'static, ()> + Send + Sync;
 
-/// Asks the loop for something; the sender is dropped, or used, once it is done.
+/// A command to the accept loop. The loop acknowledges it by using or dropping the enclosed sender.
 enum Order {
     Sever(std::sync::mpsc::Sender<()>),
     Close(std::sync::mpsc::Sender<()>),
@@ -43,7 +43,7 @@ impl Listener {
         )
     }
 
-    /// On an address that somebody else chose: that of a pod.
+    /// Starts a listener on the given address, such as a pod's.
     pub(crate) fn start_on<H>(address: SocketAddr, handler: H) -> io::Result<Self>
     where
         H: Fn(TcpStream) -> BoxFuture<'static, ()> + Send + Sync + 'static,
@@ -69,7 +69,7 @@ impl Listener {
         self.address
     }
 
-    /// Cuts the connections of this moment; new ones are welcome.
+    /// Closes all current connections, but keeps accepting new ones.
     pub(crate) fn sever(&self) {
         let orders = self.orders.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(orders) = orders.as_ref() {
@@ -77,7 +77,7 @@ impl Listener {
         }
     }
 
-    /// Closes the port and cuts all connections: whoever connects is refused.
+    /// Closes the port and all connections, so that new connections are refused.
     pub(crate) fn close(&self) {
         let orders = self.orders.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(orders) = orders {
@@ -107,8 +107,8 @@ impl Listener {
     }
 }
 
-/// A program that another thread is starting has a copy of every socket, closed ones too, until it is executed: on a busy
-/// machine that takes a while.
+/// Rebinds `address`, retrying while it is in use. A child that another thread has forked keeps a copy of the closed
+/// socket until it calls exec, which can take a while on a busy machine.
 fn bind_again(address: SocketAddr) -> std::net::TcpListener {
     let end = Instant::now() + Duration::from_secs(30);
     loop {
@@ -116,7 +116,7 @@ fn bind_again(address: SocketAddr) -> std::net::TcpListener {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < end => {
                 std::thread::sleep(Duration::from_millis(10));
             }
-            socket => return socket.expect("nobody else takes a port outside the ephemeral range"),
+            socket => return socket.expect("no other process takes a port outside the ephemeral range"),
         }
     }
 }
@@ -136,7 +136,7 @@ impl Drop for Listener {
     }
 }
 
-/// Blocks until the loop has obeyed: it runs on threads of its own, so the caller's runtime may stand still for that moment.
+/// Sends a command and blocks until it is done. Blocking is safe, because the accept loop runs on another runtime.
 fn order(orders: &UnboundedSender<Order>, make: impl FnOnce(std::sync::mpsc::Sender<()>) -> Order) {
     let (done, obeyed) = std::sync::mpsc::channel();
     if orders.send(make(done)).is_ok() {
@@ -149,7 +149,7 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>, mut orders: Unboun
     let closed = loop {
         tokio::select! {
             biased;
-            asked = orders.recv() => match asked {
+            command = orders.recv() => match command {
                 Some(Order::Sever(done)) => {
                     connections.shutdown().await;
                     let _ = done.send(());
@@ -159,7 +159,7 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>, mut orders: Unboun
             },
             Some(_) = connections.join_next() => {}
             accepted = listener.accept() => if let Ok((stream, _)) = accepted {
-                // A test measures what the product adds, not what Nagle's algorithm does.
+                // Disable Nagle's algorithm, so that tests measure only the product's latency.
                 let _ = stream.set_nodelay(true);
                 connections.spawn(handler(stream));
             },

@@ -1,11 +1,11 @@
-//! Answers: what numbers does the `HorizontalPodAutoscaler` get to see, and when did it see them?
+//! A simulated metrics-server and adapter that serves the values and faults a test chooses, and records each response.
 //!
-//! A double of metrics-server and of an adapter, for numbers and faults to order, which the real ones ([`RealMetrics`]) cannot give.
-//! Both are held to one [`contract`]. What a metric is worth is the caller's function; what was answered is kept, with its instant.
+//! The real servers ([`RealMetrics`]) cannot be controlled that way. The same [`contract`] is checked against both. The
+//! caller's function computes each value.
 //!
-//! The API server reaches it through a Service of type `ExternalName`, which its resolver takes without endpoints
-//! (`k8s.io/apiserver/pkg/util/proxy`): neither a flag nor a pod network is needed. Callers are not authenticated: the
-//! port is on loopback, and numbers are all there is.
+//! The API server reaches the simulator through an `ExternalName` Service, which needs no endpoints
+//! (`k8s.io/apiserver/pkg/util/proxy`), so no flag or pod network is required. Clients are not authenticated, because
+//! the port is on loopback and serves only test values.
 
 mod answer;
 pub mod contract;
@@ -29,39 +29,39 @@ pub use answer::{Answer, Measured, PodUsage};
 pub use keda::Keda;
 pub use prometheus_adapter::start_prometheus_adapter;
 pub use real::RealMetrics;
-pub use request::{Asked, Subject};
+pub use request::{MetricRequest, Subject};
 
-/// What was answered to one question.
+/// One request with its response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Served {
-    /// When the answer was made.
+    /// The time of the response.
     pub at: SystemTime,
-    /// The question.
-    pub asked: Asked,
-    /// The answer.
+    /// The request.
+    pub asked: MetricRequest,
+    /// The response.
     pub answer: Answer,
 }
 
-type Source = dyn Fn(&Asked) -> Answer + Send + Sync;
+type Source = dyn Fn(&MetricRequest) -> Answer + Send + Sync;
 
 struct State {
     source: Box<Source>,
     served: Mutex<Vec<Served>>,
 }
 
-/// The metrics APIs of one plane. Its registration stays in the plane when it is dropped; the numbers do not.
+/// The simulated metrics APIs of one control plane. Dropping it stops the server, but leaves the `APIService` objects.
 pub struct MetricsApi {
     listener: Listener,
     state: Arc<State>,
 }
 
 impl MetricsApi {
-    /// Serves the three APIs and registers them; returns when the API server says that they are available.
+    /// Serves and registers the three metrics APIs, and waits until the API server reports them as available.
     ///
-    /// `source` is called once for each question, from any thread.
+    /// `source` is called once per request, from any thread.
     pub async fn start<S>(plane: &ControlPlane, source: S) -> Result<Self, PlaneError>
     where
-        S: Fn(&Asked) -> Answer + Send + Sync + 'static,
+        S: Fn(&MetricRequest) -> Answer + Send + Sync + 'static,
     {
         let state = Arc::new(State {
             source: Box::new(source),
@@ -77,12 +77,12 @@ impl MetricsApi {
         Ok(Self { listener, state })
     }
 
-    /// Everything answered so far, in that order.
+    /// Returns all requests served so far, in response order.
     pub fn served(&self) -> Vec<Served> {
         self.state.served().clone()
     }
 
-    /// How many of the answers so far are of a kind.
+    /// Returns the number of served requests that match `is_one`.
     pub fn count(&self, is_one: impl Fn(&Served) -> bool) -> usize {
         self.state.served().iter().filter(|served| is_one(served)).count()
     }
@@ -102,7 +102,7 @@ impl State {
         if let Some(discovery) = request::discovery(path) {
             return json(StatusCode::OK, &discovery);
         }
-        let Some(asked) = Asked::parse(path, query) else {
+        let Some(asked) = MetricRequest::parse(path, query) else {
             return json(StatusCode::NOT_FOUND, &answer::status(StatusCode::NOT_FOUND, path));
         };
         let answer = (self.source)(&asked);

@@ -1,4 +1,4 @@
-//! A client of MQTT 3.1.1 with quality of service 1, as much of it as the tests need.
+//! A minimal MQTT 3.1.1 client with quality of service 1, for tests.
 //!
 //! Source: the OASIS standard "MQTT Version 3.1.1", chapters 2 and 3.
 
@@ -10,8 +10,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// For one packet: a message has to come from where it is stored, on a machine that may be busy.
-const PATIENCE: Duration = Duration::from_mins(1);
+/// The timeout for one packet. Generous, because a message may come from another broker on a busy machine.
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 const CONNECT: u8 = 0x10;
 const CONNACK: u8 = 0x20;
@@ -22,11 +22,11 @@ const SUBSCRIBE: u8 = 0x82;
 const SUBACK: u8 = 0x90;
 const DISCONNECT: u8 = 0xe0;
 
-/// A connection.
+/// A connection to an MQTT broker.
 #[derive(Debug)]
 pub struct Client {
     stream: TcpStream,
-    /// Whether the server knew it.
+    /// Whether the broker already had a session for this client ID.
     pub had_session: bool,
     last: u16,
 }
@@ -34,22 +34,22 @@ pub struct Client {
 impl Client {
     /// Connects to port 1883. Without `clean`, the session outlives the connection.
     pub async fn connect(address: Ipv4Addr, identifier: &str, clean: bool) -> Result<Self> {
-        let stream = timeout(PATIENCE, TcpStream::connect((address, 1883))).await??;
+        let stream = timeout(TIMEOUT, TcpStream::connect((address, 1883))).await??;
         let mut client = Self {
             stream,
             had_session: false,
             last: 0,
         };
-        // With a name and a password; they are checked for life every minute.
+        // Set the user name and password flags. The keep-alive below is 60 seconds.
         let flags = 0xc0 | if clean { 2 } else { 0 };
         let head = [&text("MQTT")[..], &[4, flags, 0, 60]].concat();
         let body = [head, text(identifier), text("guest"), text("guest")].concat();
         client.send(CONNECT, &body).await?;
-        let answer = client.expect(CONNACK).await?;
-        if answer.get(1) != Some(&0) {
-            return Err(Error::other(format!("refused: {answer:?}")));
+        let reply = client.expect(CONNACK).await?;
+        if reply.get(1) != Some(&0) {
+            return Err(Error::other(format!("refused: {reply:?}")));
         }
-        client.had_session = answer[0] == 1;
+        client.had_session = reply[0] == 1;
         Ok(client)
     }
 
@@ -60,17 +60,17 @@ impl Client {
         self.expect(SUBACK).await.map(|_| ())
     }
 
-    /// Waits for the acknowledgement.
+    /// Publishes a message, and waits for the acknowledgement.
     pub async fn publish(&mut self, topic: &str, message: &str) -> Result<()> {
         let number = self.number();
         let body = [&text(topic)[..], &number, message.as_bytes()].concat();
         self.send(PUBLISH_ONCE_AT_LEAST, &body).await?;
-        let answer = self.expect(PUBACK).await?;
-        assert_eq!(answer, number);
+        let reply = self.expect(PUBACK).await?;
+        assert_eq!(reply, number);
         Ok(())
     }
 
-    /// The next message, which is acknowledged.
+    /// Receives and acknowledges the next message.
     pub async fn receive(&mut self) -> Result<String> {
         let body = self.expect(PUBLISH).await?;
         let topic = usize::from(u16::from_be_bytes([body[0], body[1]]));
@@ -82,9 +82,9 @@ impl Client {
     /// Disconnects, and waits until the server has closed the connection.
     pub async fn disconnect(mut self) -> Result<()> {
         self.send(DISCONNECT, &[]).await?;
-        // Until the server has seen it.
+        // Read until the server closes the connection, which shows that it has processed the disconnect.
         let mut rest = Vec::new();
-        match timeout(PATIENCE, self.stream.read_to_end(&mut rest)).await? {
+        match timeout(TIMEOUT, self.stream.read_to_end(&mut rest)).await? {
             // VerneMQ resets the connection.
             Err(error) if error.kind() != ErrorKind::ConnectionReset => Err(error),
             Ok(_) | Err(_) => Ok(()),
@@ -108,11 +108,11 @@ impl Client {
             }
         }
         packet.extend_from_slice(body);
-        timeout(PATIENCE, self.stream.write_all(&packet)).await?
+        timeout(TIMEOUT, self.stream.write_all(&packet)).await?
     }
 
     async fn expect(&mut self, kind: u8) -> Result<Vec<u8>> {
-        let (found, body) = timeout(PATIENCE, self.packet()).await??;
+        let (found, body) = timeout(TIMEOUT, self.packet()).await??;
         if found & 0xf0 == kind & 0xf0 {
             return Ok(body);
         }
@@ -138,7 +138,7 @@ impl Client {
     }
 }
 
-/// With its length before it.
+/// Encodes a string with its two-byte length prefix.
 fn text(text: &str) -> Vec<u8> {
     let length = u16::try_from(text.len()).expect("texts are short here");
     [&length.to_be_bytes()[..], text.as_bytes()].concat()

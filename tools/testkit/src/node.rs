@@ -1,13 +1,13 @@
-//! Answers: what do real kubelets do with what the API server is told? Pods that start, run, are killed and stop.
+//! A cluster with two real kubelets on this machine, for tests in which pods really start, run, crash and stop.
 //!
-//! A control plane, and two nodes on this machine: each a containerd and a kubelet with a network and a cgroup of its own;
-//! besides kube-proxy, DNS, volumes, and a registry, for nothing outside is reached: images are built here, or pushed to it. All of it is
-//! set up in the namespaces of [`crate::isolation`] and in a directory of its own, and goes with them: nothing here tears
-//! anything down.
+//! Each node has its own containerd, kubelet, pod subnet and cgroup. The cluster also has kube-proxy, DNS, volumes and
+//! a registry. It has no outside network, so images are built locally or pushed to that registry. Everything lives in
+//! the namespaces of [`crate::isolation`] and a temporary directory, and is removed with them, so this module has no
+//! teardown.
 //!
-//! What it is not: the nodes share one kernel and one network stack, so nothing is lost between them; network policies are
-//! accepted and not enforced. The network plugins of Debian do not, and agents that would (kube-router, kube-network-policies) each want a
-//! network namespace for their node alone.
+//! Limits: the nodes share one kernel and network stack, so no packets are lost between them. Network policies are
+//! accepted but not enforced. Debian's CNI plugins do not enforce them, and agents that do (kube-router,
+//! kube-network-policies) need a network namespace per node.
 
 mod images;
 mod machine;
@@ -39,10 +39,10 @@ pub use images::{Image, ImageError};
 pub use machine::Machine;
 pub use monitoring::Monitoring;
 
-/// Where programs outside of the cluster listen, so that its pods reach them: the first node's address.
+/// The first node's address. Programs outside the cluster listen on it so that pods can reach them.
 pub const PROGRAM_ADDRESS: &str = NODE_ADDRESS;
 
-/// What the image of the operator is called where no registry has it.
+/// The name of the operator's image when it is imported directly, without a registry.
 pub const OPERATOR_IMAGE: &str = concat!("localhost/metric-autoscaler:", env!("CARGO_PKG_VERSION"));
 
 /// The names of the nodes.
@@ -53,26 +53,26 @@ const COREDNS: &str = include_str!("node/manifests/coredns.yaml");
 const PROMETHEUS: &str = include_str!("node/manifests/prometheus.yaml");
 const FIRST_WORKLOAD: &str = include_str!("node/manifests/first.yaml");
 
-/// From the start of a pod to its readiness: it has to be scheduled, unpacked and probed on a machine that may be busy.
+/// The timeout for a pod to be scheduled, unpacked and Ready on a busy machine.
 const READY: Duration = Duration::from_mins(5);
 
-/// Why there is no node.
+/// The reason why the nodes could not be set up.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeError {
-    /// It would have been set up on the bare machine.
+    /// The process does not run in isolation.
     #[error(transparent)]
     Isolation(#[from] IsolationError),
     /// A program is missing.
     #[error(transparent)]
     Binary(#[from] BinaryError),
-    /// The control plane did not come up.
+    /// The control plane did not start.
     #[error(transparent)]
     Plane(#[from] PlaneError),
-    /// A program of the node did not come up.
+    /// One of the node's programs did not start.
     #[error(transparent)]
     Process(#[from] ProcessError),
-    /// A Prometheus beside the nodes did not come up.
+    /// The Prometheus outside the nodes did not start.
     #[error(transparent)]
     Prometheus(#[from] PrometheusError),
     /// An image could not be built or imported.
@@ -81,22 +81,22 @@ pub enum NodeError {
     /// A file or cgroup of the node could not be written.
     #[error("failed to set up a node")]
     File(#[from] io::Error),
-    /// A program of the machine is missing, or failed.
-    #[error("failed to run `{command}`: {said}")]
+    /// A system command is missing or failed.
+    #[error("failed to run `{command}`: {stderr}")]
     Command {
-        /// What was run.
+        /// The command line.
         command: String,
-        /// What it said.
-        said: String,
+        /// The command's error output.
+        stderr: String,
     },
 }
 
 /// A running cluster of two real nodes.
 #[derive(Debug)]
 pub struct Cluster {
-    /// Its control plane.
+    /// The control plane.
     pub plane: ControlPlane,
-    /// Its nodes.
+    /// The two nodes.
     pub machines: [Machine; 2],
     _proxy: Component,
     _registry: Registry,
@@ -104,7 +104,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts a cluster whose nodes have these images, and returns when names of Services are answered.
+    /// Starts a cluster whose nodes have these images, and waits until its DNS is ready.
     pub async fn start(images: &[Image]) -> Result<Self, NodeError> {
         let cgroup = cgroup()?;
         let scratch = Scratch::new("testkit-nodes-")?;
@@ -119,10 +119,14 @@ impl Cluster {
         let [prometheus, kubelet, proxy, coredns] = Versions::Tested.locate_all(programs).await?;
         let [registry] = Versions::Tested.locate_all([Program::Registry]).await?;
 
+        let prometheus = Image::from_program("localhost/prometheus", prometheus);
         let base = [
             Image::busybox(),
-            Image::of_program("localhost/coredns", coredns),
-            Image::of_program("localhost/prometheus", prometheus),
+            Image::from_program("localhost/coredns", coredns),
+            prometheus.clone(),
+            // Stand-ins for the public images of `examples/quickstart`, because no registry is reachable.
+            prometheus.with_name("quay.io/prometheus/prometheus:v3.13.5"),
+            Image::python()?.with_name("docker.io/library/python:3.13-alpine"),
         ];
         let archives = images::archives(base.iter().chain(images), scratch.path()).await?;
         let registry = Registry::start(registry, scratch.path()).await?;
@@ -148,7 +152,8 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts a Prometheus in a pod, the Service `prometheus` in the namespace `monitoring`, with these scrape jobs.
+    /// Starts Prometheus in a pod with these scrape jobs, behind the Service `prometheus` in the namespace
+    /// `monitoring`.
     pub async fn start_prometheus(&self, jobs: &str) -> Result<(), NodeError> {
         let indented: Vec<String> = jobs.lines().map(|line| format!("    {line}")).collect();
         let manifest = PROMETHEUS.replace("    # JOBS", &indented.join("\n"));
@@ -156,9 +161,10 @@ impl Cluster {
         self.wait_rollout("monitoring", "deployment/prometheus").await
     }
 
-    /// Starts what the README's first autoscaler scales, and what counts its requests. They are scraped at the port `web-metrics`.
+    /// Starts the target of the README's first autoscaler, and the pod that counts its requests on the port
+    /// `web-metrics`.
     pub async fn start_first_workload(&self) -> Result<(), NodeError> {
-        // The pod is told the address of the Service when it starts.
+        // Create the Service first, because the second pod gets the Service's address when it starts.
         let (workload, requests) = FIRST_WORKLOAD.rsplit_once("---\n").unwrap_or_default();
         self.plane.apply(workload).await?;
         self.wait_rollout("default", "deployment/web").await?;
@@ -166,7 +172,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// What a shell needs, so that `kubectl` means this cluster.
+    /// Returns the environment variables that point a shell's `kubectl` at this cluster.
     pub fn environment(&self) -> [(&'static str, OsString); 3] {
         let mut path = self.directory().join("bin").into_os_string();
         path.push(":");
@@ -178,7 +184,7 @@ impl Cluster {
         ]
     }
 
-    /// `kubectl rollout status`.
+    /// Waits for a workload's rollout with `kubectl rollout status`.
     pub async fn wait_rollout(&self, namespace: &str, workload: &str) -> Result<(), NodeError> {
         let timeout = format!("--timeout={}s", READY.as_secs());
         let arguments = ["rollout", "status", workload, "--namespace", namespace, &timeout];
@@ -188,32 +194,32 @@ impl Cluster {
         }
         Err(NodeError::Command {
             command: format!("kubectl {}", arguments.join(" ")),
-            said: output.stderr,
+            stderr: output.stderr,
         })
     }
 
-    /// Writes what there is to know of the cluster below `directory`: objects, events, logs of pods and of programs.
+    /// Saves the cluster's objects, events, pod logs and program logs under `directory`.
     pub async fn keep_state(&self, directory: &Path) -> io::Result<()> {
         state::keep_objects(self, directory).await?;
         keep_logs(directory)
     }
 
-    /// Logs and files of the nodes.
+    /// Returns the directory with the nodes' logs and files.
     pub fn directory(&self) -> &Path {
         self.scratch.path()
     }
 }
 
-/// Writes the logs of all programs and pods below `directory`, of a cluster that did not come up too.
+/// Saves the logs of all programs and pods under `directory`. Works even if the cluster failed to start.
 pub fn keep_logs(directory: &Path) -> io::Result<()> {
     state::keep_logs(directory)
 }
 
-/// Runs a program of the machine to its end.
+/// Runs a system command to completion, and returns its standard output.
 async fn run(program: &str, arguments: &[&str]) -> Result<String, NodeError> {
-    let failed = |said| NodeError::Command {
+    let failed = |stderr| NodeError::Command {
         command: format!("{program} {}", arguments.join(" ")),
-        said,
+        stderr,
     };
     let output = tokio::process::Command::new(program)
         .args(arguments)

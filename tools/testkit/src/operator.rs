@@ -1,4 +1,4 @@
-//! Answers: is the operator's process ready, and what do its metrics say?
+//! Starts the operator's process, and reads its probes and metrics.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,34 +12,34 @@ const DEADLINE: Duration = Duration::from_mins(1);
 /// A running operator.
 #[derive(Debug)]
 pub struct Operator {
-    /// Its process.
+    /// The operator's process.
     pub process: Process,
-    /// Of its metrics and probes.
+    /// The address of the operator's metrics and probe endpoints.
     pub address: SocketAddr,
 }
 
 impl Operator {
-    /// Starts it on a free port, and does not wait.
+    /// Starts the operator on a free port without waiting for it.
     pub fn spawn(spec: ProcessSpec) -> Result<Self, ProcessError> {
         let address = ports::free_address();
         let process = Process::spawn(&spec.arg(format!("--listen-address={address}")))?;
         Ok(Self { process, address })
     }
 
-    /// The text behind one of its endpoints, with the HTTP status.
+    /// Returns the HTTP status and body of one of the operator's endpoints.
     pub async fn get(&self, path: &str) -> Result<(u16, String), String> {
-        let answer = http::client(None)
+        let response = http::client(None)
             .get(format!("http://{}{path}", self.address))
             .send()
             .await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        let status = answer.status().as_u16();
-        Ok((status, answer.text().await.map_err(|error| error.to_string())?))
+        let response = response.map_err(|error| error.to_string())?;
+        let status = response.status().as_u16();
+        Ok((status, response.text().await.map_err(|error| error.to_string())?))
     }
 
-    /// One of its own metrics, summed over the series that have `label` in them. One that has just been started is waited for.
+    /// Returns the sum of the series of metric `name` that contain `label`. Waits if the operator is still starting.
     pub async fn metric(&self, name: &str, label: &str) -> f64 {
-        let (_, text) = eventually("it serves its metrics", DEADLINE, || self.get("/metrics")).await;
+        let (_, text) = eventually("the operator serves its metrics", DEADLINE, || self.get("/metrics")).await;
         let fits = |line: &&str| line.split(['{', ' ']).next() == Some(name) && line.contains(label);
         let values = text
             .lines()
@@ -48,7 +48,7 @@ impl Operator {
         values.sum()
     }
 
-    /// Waits for so many further evaluations, whether or not they ask for a metric.
+    /// Waits for `count` more evaluations, whether or not they query a metric.
     pub async fn wait_evaluations(&self, count: u32) {
         let ended = || self.metric("metric_autoscaler_evaluations_total", "");
         let enough = ended().await + f64::from(count);
@@ -59,28 +59,32 @@ impl Operator {
         .await;
     }
 
-    /// Waits until it leads, or stands by.
+    /// Waits until the operator is ready, as leader or as standby.
     pub async fn ready(&self) -> Result<(), ProcessError> {
         self.process.wait_ready(DEADLINE, || self.readiness()).await
     }
 
-    /// The same, for a test.
+    /// Waits like [`Operator::ready`], but panics on failure.
     pub async fn wait_ready(&self) {
         self.ready().await.expect("the operator becomes ready");
     }
 
-    /// Whether it is the leader.
+    /// Returns whether this replica is the leader.
     pub async fn leads(&self) -> bool {
         self.metric("metric_autoscaler_leader", "").await > 0.5
     }
 
-    /// Waits until it is the leader.
+    /// Waits until this replica is the leader, or with `leads` false, until it is not.
     pub async fn wait_leads(&self, leads: bool) {
-        let what = if leads { "it leads" } else { "it leads no more" };
+        let what = if leads {
+            "the replica leads"
+        } else {
+            "the replica stops leading"
+        };
         eventually(what, DEADLINE, || async { self.leads().await == leads }).await;
     }
 
-    /// How many sizes it has tried to write.
+    /// Returns the number of API requests that the operator has sent to `deployments/scale`.
     pub async fn scale_writes(&self) -> f64 {
         self.metric("metric_autoscaler_api_requests_total", "resource=\"deployments/scale\"")
             .await

@@ -11,7 +11,7 @@ use tokio::time::MissedTickBehavior;
 
 use crate::background;
 use crate::exporter::{Exporter, Sample};
-use crate::http::client_of_a_process;
+use crate::http::pooled_client;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -58,7 +58,7 @@ fn lock(resources: &Mutex<Resources>) -> MutexGuard<'_, Resources> {
 }
 
 async fn send(endpoint: String, delay: Duration, resources: Arc<Mutex<Resources>>) {
-    let (client, mut queue) = (client_of_a_process(), VecDeque::new());
+    let (client, mut queue) = (pooled_client(), VecDeque::new());
     let mut ticks = tokio::time::interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {

@@ -1,11 +1,11 @@
-//! Answers: how does one get what a package has, without installing it? It is unpacked into a folder of ours; no rights are needed.
+//! Unpacks Debian or conda-forge packages into a private folder, without installing them and without root.
 
 use std::fs;
 use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Why a package was not unpacked.
+/// The reason why a package could not be unpacked.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PackageError {
@@ -13,37 +13,37 @@ pub enum PackageError {
     #[error("failed to unpack a package")]
     File(#[from] io::Error),
     /// The package manager is missing, or failed.
-    #[error("{program} failed: {said}")]
+    #[error("{program} failed: {stderr}")]
     Program {
-        /// Which.
+        /// The name of the program that failed.
         program: String,
-        /// The end of what it said.
-        said: String,
+        /// The last line of its error output.
+        stderr: String,
     },
 }
 
-/// Who gives what is asked for.
+/// A package manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Manager {
-    /// Of Debian and Ubuntu: packages as this machine's sources have them, without what they depend on.
+    /// apt on Debian or Ubuntu. It fetches packages from this machine's sources, without their dependencies.
     Apt,
-    /// Of conda-forge, by the name of the program: packages such as `kubernetes-server=1.34.3`.
+    /// A conda-forge client, given by its program name. It takes packages such as `kubernetes-server=1.34.3`.
     Conda(&'static str),
 }
 
 impl Manager {
-    /// That of Debian, if it is there.
+    /// Returns apt if it is installed.
     pub(crate) fn debian() -> Option<Self> {
         is_installed("apt-get").then_some(Self::Apt)
     }
 
-    /// Whichever of conda-forge's is there.
+    /// Returns the first conda-forge client that is installed.
     pub(crate) fn conda_forge() -> Option<Self> {
         let known = ["micromamba", "mamba", "conda"];
         known.into_iter().find(|name| is_installed(name)).map(Self::Conda)
     }
 
-    /// Makes the folder `root`, with what is in the packages.
+    /// Unpacks the packages into the new folder `root`.
     pub(crate) fn unpack(self, packages: &[&str], root: &Path) -> Result<(), PackageError> {
         match self {
             Self::Apt => unpack_debian(packages, root),
@@ -68,7 +68,7 @@ fn is_installed(program: &str) -> bool {
 
 fn unpack_debian(packages: &[&str], root: &Path) -> Result<(), PackageError> {
     let scratch = tempfile::tempdir()?;
-    // Lists of our own: those of the machine may be old or missing, and only root could renew them.
+    // Use private package lists, because the system's may be stale or missing, and only root can update them.
     let lists = scratch.path().join("lists");
     fs::create_dir(&lists)?;
     let apt = || {
@@ -79,7 +79,7 @@ fn unpack_debian(packages: &[&str], root: &Path) -> Result<(), PackageError> {
                 "--option=Dir::Cache={}",
                 scratch.path().join("cache").display()
             ))
-            // Root would download as somebody who cannot write here.
+            // When run as root, apt would otherwise download as `_apt`, which cannot write here.
             .arg("--option=APT::Sandbox::User=root");
         apt
     };
@@ -97,7 +97,7 @@ fn unpack_debian(packages: &[&str], root: &Path) -> Result<(), PackageError> {
 pub(crate) fn run(command: &mut Command) -> Result<(), PackageError> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output = command.stdin(Stdio::null()).output();
-    let said = match output {
+    let stderr = match output {
         Ok(output) if output.status.success() => return Ok(()),
         Ok(output) => String::from_utf8_lossy(&output.stderr)
             .trim_end()
@@ -107,5 +107,5 @@ pub(crate) fn run(command: &mut Command) -> Result<(), PackageError> {
             .to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(PackageError::Program { program, said })
+    Err(PackageError::Program { program, stderr })
 }

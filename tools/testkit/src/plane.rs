@@ -1,8 +1,7 @@
-//! Answers: what does a real API server, with its real controllers, do?
+//! A real Kubernetes control plane that runs as child processes on loopback.
 //!
-//! etcd, kube-apiserver and kube-controller-manager as child processes on loopback; on demand kube-scheduler and kwok, so that
-//! pods become Ready on a node that does not exist. One plane is meant to be shared by all tests of a binary, each in a
-//! namespace of its own.
+//! It consists of etcd, kube-apiserver and kube-controller-manager. Optionally kube-scheduler and kwok make pods Ready
+//! on a fake node. All tests of one binary should share a control plane, each in its own namespace.
 
 mod access;
 mod commands;
@@ -29,44 +28,45 @@ use crate::scratch::Scratch;
 use access::{Access, User};
 use commands::Commands;
 
-/// How often other ports are tried when somebody takes one between our looking and the child's binding.
+/// The number of start attempts. Another process can take a port between the check that it is free and the child's
+/// bind.
 const ATTEMPTS: usize = 3;
 
 const CLUSTER: &str = include_str!("plane/manifests/cluster.yaml");
 
-/// Why there is no plane.
+/// An error while starting or using the control plane.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PlaneError {
     /// A program is missing.
     #[error(transparent)]
     Binary(#[from] BinaryError),
-    /// A program did not come up.
+    /// A program did not start.
     #[error(transparent)]
     Process(#[from] ProcessError),
-    /// Keys could not be made.
+    /// The certificates could not be generated.
     #[error(transparent)]
     Certificate(#[from] CertificateError),
-    /// A file of the plane could not be written, or kubectl not be run.
-    #[error("failed to set up the plane")]
+    /// A file could not be written, or kubectl could not be run.
+    #[error("failed to set up the control plane")]
     File(#[from] io::Error),
-    /// The API server refused something.
+    /// The API server rejected a request.
     #[error("failed to set up the cluster")]
     Api(#[from] kube::Error),
-    /// The API server does not reach what serves an aggregated API.
+    /// The API server cannot reach the server of an aggregated API.
     #[error("failed to make {name} available: {last}")]
     Unavailable {
-        /// The `APIService`.
+        /// The name of the `APIService`.
         name: String,
-        /// What the API server said last.
+        /// The last message from the API server.
         last: String,
     },
-    /// `kubectl` said no.
+    /// `kubectl` exited with an error.
     #[error("failed to run kubectl {arguments}: {stderr}")]
     Kubectl {
-        /// What it was asked.
+        /// The arguments of kubectl.
         arguments: String,
-        /// What it said.
+        /// The error output of kubectl.
         stderr: String,
     },
 }
@@ -77,19 +77,19 @@ impl PlaneError {
     }
 }
 
-/// Who sees to the pods of a plane.
+/// The way in which a control plane runs pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Pods {
-    /// Nobody: they stay Pending.
+    /// There is no scheduler, so pods stay Pending.
     #[default]
     Pending,
-    /// kube-scheduler, and kwok on a node that does not exist.
+    /// kube-scheduler binds pods to a fake node, and kwok marks them Ready.
     Fake,
-    /// kube-scheduler, and the kubelets that the caller starts.
+    /// kube-scheduler binds pods to the real kubelets that the caller starts.
     Real,
 }
 
-/// What a plane is made of.
+/// The options for starting a control plane.
 #[derive(Debug, Clone, Default)]
 pub struct PlaneOptions {
     versions: Versions,
@@ -99,42 +99,44 @@ pub struct PlaneOptions {
 }
 
 impl PlaneOptions {
-    /// Of programs of these versions.
+    /// Sets the acceptable versions of the control plane's programs.
     #[must_use]
     pub fn with_versions(mut self, versions: Versions) -> Self {
         self.versions = versions;
         self
     }
 
-    /// With kube-scheduler, kwok and a fake node: pods become Ready, claims are bound. Else pods stay Pending.
+    /// Adds kube-scheduler, kwok and a fake node, so that pods become Ready and claims are bound. By default pods stay
+    /// Pending.
     #[must_use]
     pub fn with_ready_pods(mut self) -> Self {
         self.pods = Pods::Fake;
         self
     }
 
-    /// With kube-scheduler, and an API server that pods reach at this address of the machine.
+    /// Adds kube-scheduler, and makes the API server reachable for pods at this local address.
     #[must_use]
     pub(crate) fn with_real_nodes(mut self, address: &str) -> Self {
         self.pods = Pods::Real;
         self.api_server.extend([
             "--bind-address=0.0.0.0".to_owned(),
             format!("--advertise-address={address}"),
-            // The default: the Service `kubernetes` leads to that address.
+            // Restore the default, so that the Service `kubernetes` points to that address.
             "--endpoint-reconciler-type=lease".to_owned(),
             "--kubelet-preferred-address-types=InternalIP".to_owned(),
         ]);
         self
     }
 
-    /// One more argument for kube-apiserver; it wins over ours.
+    /// Adds an argument for kube-apiserver, which overrides the testkit's own.
     #[must_use]
     pub fn with_api_server_arg(mut self, argument: impl Into<String>) -> Self {
         self.api_server.push(argument.into());
         self
     }
 
-    /// One more argument for kube-controller-manager, such as `--horizontal-pod-autoscaler-sync-period=1s`; it wins over ours.
+    /// Adds an argument for kube-controller-manager, which overrides the testkit's own. An example is
+    /// `--horizontal-pod-autoscaler-sync-period=1s`.
     #[must_use]
     pub fn with_controller_manager_arg(mut self, argument: impl Into<String>) -> Self {
         self.controller_manager.push(argument.into());
@@ -142,19 +144,20 @@ impl PlaneOptions {
     }
 }
 
-/// A running control plane. Dropping it, or the end of the process, ends it and removes its directory, unless the environment
-/// variable `TESTKIT_KEEP` is set: then the directory with the logs stays.
+/// A running control plane. It stops when it is dropped or this process exits.
+///
+/// Its directory is then removed, unless the environment variable `TESTKIT_KEEP` is set to keep the logs.
 #[derive(Debug)]
 pub struct ControlPlane {
-    /// The store.
+    /// The etcd process.
     pub etcd: Component,
-    /// The API server.
+    /// The kube-apiserver process.
     pub api_server: Component,
-    /// The controllers.
+    /// The kube-controller-manager process.
     pub controller_manager: Component,
-    /// With [`PlaneOptions::with_ready_pods`].
+    /// The kube-scheduler process, if started by [`PlaneOptions::with_ready_pods`].
     pub scheduler: Option<Component>,
-    /// With [`PlaneOptions::with_ready_pods`].
+    /// The kwok process, if started by [`PlaneOptions::with_ready_pods`].
     pub kwok: Option<Component>,
     access: Access,
     kubectl: PathBuf,
@@ -163,7 +166,7 @@ pub struct ControlPlane {
 }
 
 impl ControlPlane {
-    /// Starts a plane and returns when its API server answers `/readyz` and its controllers `/healthz`.
+    /// Starts a control plane, and waits until the API server passes `/readyz` and the controllers pass `/healthz`.
     pub async fn start(options: PlaneOptions) -> Result<Self, PlaneError> {
         let mut attempt = 1;
         loop {
@@ -225,7 +228,7 @@ impl ControlPlane {
         Ok(plane)
     }
 
-    /// Waits for the programs behind the API server, while the fake node is being made.
+    /// Waits for the controller manager, the scheduler and kwok, and meanwhile creates the fake node.
     async fn settle(&self) -> Result<(), PlaneError> {
         let ready = async |component: Option<&Component>| match component {
             Some(component) => component.wait_ready().await.map_err(PlaneError::from),
@@ -247,57 +250,59 @@ impl ControlPlane {
         Ok(())
     }
 
-    /// A client with all rights. A new one each time: its connections live and die with the caller's runtime.
+    /// Returns a cluster-admin client. Each call creates a new one, because its connections belong to the caller's
+    /// runtime.
     pub fn client_as_admin(&self) -> Client {
         Access::client(self.config_for_token(self.access.token(User::Admin)))
     }
 
-    /// A client for whoever has this token.
+    /// Returns a client that authenticates with this token.
     pub fn client_for_token(&self, token: &str) -> Client {
         Access::client(self.config_for_token(token))
     }
 
-    /// A client configuration for whoever has this token.
+    /// Returns a client configuration that authenticates with this token.
     pub fn config_for_token(&self, token: &str) -> Config {
         self.access.config(token, self.access.server())
     }
 
-    /// The admin's token.
+    /// Returns the admin's token.
     pub fn admin_token(&self) -> &str {
         self.access.token(User::Admin)
     }
 
-    /// Where the API server listens.
+    /// Returns the API server's address.
     pub fn api_server_address(&self) -> SocketAddr {
         self.access.server()
     }
 
-    /// The admin's kubeconfig.
+    /// Returns the path of the admin's kubeconfig.
     pub fn kubeconfig_path(&self) -> PathBuf {
         self.access.kubeconfig_path(User::Admin)
     }
 
-    /// The kubectl of this version.
+    /// Returns the path of the kubectl that this control plane uses.
     pub(crate) fn kubectl_path(&self) -> &Path {
         &self.kubectl
     }
 
-    /// The kubeconfig of kubelets and kube-proxy.
+    /// Returns the path of the kubeconfig for kubelets and kube-proxy.
     pub(crate) fn kubelet_kubeconfig_path(&self) -> PathBuf {
         self.access.kubeconfig_path(User::Kubelet)
     }
 
-    /// Writes a kubeconfig for whoever has this token.
+    /// Writes a kubeconfig that authenticates with this token.
     pub fn write_kubeconfig(&self, path: &Path, token: &str) -> io::Result<()> {
         self.access.write_kubeconfig(path, token, self.access.server())
     }
 
-    /// The same, by way of another address: a [`crate::tcp_proxy::TcpProxy`] in front of the API server.
+    /// Writes a kubeconfig that connects through `server`, such as a [`crate::tcp_proxy::TcpProxy`] in front of the API
+    /// server.
     pub fn write_kubeconfig_via(&self, path: &Path, token: &str, server: SocketAddr) -> io::Result<()> {
         self.access.write_kubeconfig(path, token, server)
     }
 
-    /// A token of a service account, from the API server itself. It accepts nothing below ten minutes.
+    /// Requests a token for a service account. The API server rejects a `ttl` below ten minutes.
     pub async fn service_account_token(
         &self,
         namespace: &str,
@@ -324,7 +329,7 @@ impl ControlPlane {
             .expect("a granted request has a token"))
     }
 
-    /// Creates a namespace that nobody else has; its name begins with `prefix`.
+    /// Creates a namespace with a unique name that starts with `prefix`.
     pub async fn namespace(&self, prefix: &str) -> Result<String, kube::Error> {
         let number = self.namespaces.fetch_add(1, Ordering::Relaxed);
         let name = format!("{prefix}-{}-{number}", std::process::id());
@@ -345,29 +350,29 @@ impl ControlPlane {
         Ok(name)
     }
 
-    /// The keys of the plane, for servers that the API server talks to.
+    /// Returns the control plane's certificates, for use by servers that the API server connects to.
     pub fn certificates(&self) -> &Certificates {
         self.access.certificates()
     }
 
-    /// From now on service account tokens are signed with another key; those of before stay good.
+    /// Rotates the signing key of service account tokens, and restarts the API server. Existing tokens stay valid.
     pub async fn renew_token_key(&self) -> Result<(), PlaneError> {
         self.certificates().renew_signing_key()?;
         Ok(self.api_server.restart().await?)
     }
 
-    /// Tokens that were signed before [`ControlPlane::renew_token_key`] are refused from now on.
+    /// Invalidates the tokens signed before [`ControlPlane::renew_token_key`], and restarts the API server.
     pub async fn distrust_old_tokens(&self) -> Result<(), PlaneError> {
         self.certificates().distrust_old_signing_keys()?;
         Ok(self.api_server.restart().await?)
     }
 
-    /// Where the API server notes every request: see [`crate::audit`].
+    /// Returns the path of the API server's audit log, which [`crate::audit`] reads.
     pub fn audit_log_path(&self) -> PathBuf {
         commands::audit_log(self.scratch.path())
     }
 
-    /// Logs, keys and data of the plane.
+    /// Returns the directory with the control plane's logs, keys and data.
     pub fn directory(&self) -> &Path {
         self.scratch.path()
     }
@@ -379,7 +384,7 @@ async fn spawn_scheduler(commands: &Commands<'_>, versions: Versions) -> Result<
     Ok(Component::spawn(spec, probe)?)
 }
 
-/// What makes pods Ready on a node that does not exist.
+/// Starts kwok, which marks pods Ready on the fake node.
 async fn spawn_kwok(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
     let [kwok] = versions.locate_all([Program::Kwok]).await?;
     let (spec, probe) = commands.kwok(kwok, free_address())?;

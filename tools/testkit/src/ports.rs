@@ -1,7 +1,7 @@
-//! Answers: which loopback port may a child process have?
+//! Allocates loopback ports for child processes.
 //!
-//! Only ports below Linux's ephemeral range (32768, `ip_local_port_range`), so that no outgoing connection takes the port of a
-//! server while it is being restarted, and below the `NodePort` range (30000).
+//! The ports are below the `NodePort` range (30000) and Linux's ephemeral range (32768, `ip_local_port_range`). An
+//! outgoing connection therefore cannot take a server's port while that server restarts.
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -11,15 +11,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const FIRST: u16 = 15_000;
 const COUNT: u16 = 15_000;
 
-/// Starts at a random place, so that two processes at once seldom try the same ports, and never repeats a port within one.
+/// The counter for the next port. It starts at a random value, so that concurrent processes rarely try the same ports.
 static NEXT: LazyLock<AtomicU64> =
     LazyLock::new(|| AtomicU64::new(RandomState::new().hash_one(std::process::id()) >> 1));
 
-/// A loopback address that nobody listens on now. Whoever is started on it must still be checked to be the one that answers.
+/// Returns a loopback address that is currently free. Another process can still take it, so check who responds there.
 ///
 /// # Panics
 ///
-/// When thousands of ports are all taken.
+/// Panics if all 15,000 ports are in use.
 pub fn free_address() -> SocketAddr {
     (0..COUNT)
         .find_map(|_| next_if_free())
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_port_is_never_given_twice() {
+    fn ports_are_not_handed_out_twice() {
         let mut ports: Vec<_> = (0..100).map(|_| free_address().port()).collect();
         ports.sort_unstable();
         ports.dedup();

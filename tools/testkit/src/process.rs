@@ -1,8 +1,8 @@
-//! Answers: is this child alive, where is its log, and will it be gone when we are?
+//! Child processes that write to a log file and never outlive this process.
 //!
-//! Every child runs under a guard, a few lines of `sh` that hold one end of a pipe whose other end only this process has. When
-//! this process ends, however it ends (return, panic, SIGKILL, a static that is never dropped), the kernel closes the pipe and
-//! the guard kills its whole process group. Nothing here may depend on a destructor being run.
+//! Each child runs under a guard: a short `sh` script that holds a pipe from this process. When this process exits for
+//! any reason (return, panic, SIGKILL), the kernel closes the pipe and the guard kills its process group. Cleanup must
+//! not depend on destructors, because statics are never dropped.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader};
@@ -18,14 +18,16 @@ use rustix::process::{Pid, kill_process, kill_process_group};
 
 use crate::wait::within;
 
-/// Lines of the log that an error quotes.
+/// The number of log lines that an error quotes.
 const TAIL: usize = 12;
 
-/// For every thread to stop or end: long enough for a machine with many more threads than processors.
+/// The timeout for all threads of a child to stop or exit. It allows for a heavily loaded machine.
 const STOPPING: Duration = Duration::from_secs(5);
 
-/// `sh` gives background jobs /dev/null as standard input, hence descriptor 3. The guard leads a process group of its own, so
-/// `kill 0` reaches the child, what the child started, and the guard; and Ctrl-C in a terminal reaches none of them.
+/// The guard script. It reads the pipe on descriptor 3, because `sh` gives background jobs /dev/null as standard input.
+///
+/// The guard leads its own process group. So `kill 0` reaches the child, its descendants and the guard, while Ctrl-C in
+/// a terminal reaches none of them.
 const GUARD: &str = r#"
 exec 3<&0 </dev/null
 log=$1; shift
@@ -42,7 +44,7 @@ kill "$watcher"
 exit "$status"
 "#;
 
-/// What went wrong with a child process.
+/// An error of a child process.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProcessError {
@@ -51,34 +53,34 @@ pub enum ProcessError {
     Start {
         /// The program's name.
         name: String,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// It ended although it should have stayed.
+    /// The process exited while it was expected to run.
     #[error("{name} ended early ({status}); its last lines in {}:\n{tail}", log.display())]
     Ended {
         /// The program's name.
         name: String,
-        /// How it ended.
+        /// The exit status.
         status: ExitStatus,
-        /// Where its output is.
+        /// The path of the log file.
         log: PathBuf,
-        /// The end of the output.
+        /// The last lines of the log.
         tail: String,
     },
-    /// It lives but was not ready in time.
+    /// The process runs, but did not become ready in time.
     #[error("{name} was not ready within {deadline:?} ({last}); its last lines in {}:\n{tail}", log.display())]
     NotReady {
         /// The program's name.
         name: String,
-        /// How long it was given.
+        /// The timeout that expired.
         deadline: Duration,
-        /// What the last probe saw.
+        /// The error from the last probe.
         last: String,
-        /// Where its output is.
+        /// The path of the log file.
         log: PathBuf,
-        /// The end of the output.
+        /// The last lines of the log.
         tail: String,
     },
     /// A signal could not be sent.
@@ -86,22 +88,22 @@ pub enum ProcessError {
     Signal {
         /// The program's name.
         name: String,
-        /// Which signal.
+        /// The signal that was to be sent.
         signal: Signal,
-        /// Why: `ESRCH` when the process has ended.
+        /// The underlying error, which is `ESRCH` if the process has exited.
         #[source]
         source: io::Error,
     },
 }
 
 impl ProcessError {
-    /// Whether the child says that somebody else has its port: then another port is worth a try.
+    /// Returns whether the child exited because its port was in use, in which case another port may work.
     pub fn is_port_taken(&self) -> bool {
         matches!(self, Self::Ended { tail, .. } if tail.contains("address already in use"))
     }
 }
 
-/// What to run, and where its output goes.
+/// A program to run, with its arguments, environment and log file.
 #[derive(Debug, Clone)]
 pub struct ProcessSpec {
     name: String,
@@ -112,7 +114,7 @@ pub struct ProcessSpec {
 }
 
 impl ProcessSpec {
-    /// `name` is for people; standard output and standard error are appended to `log`.
+    /// Creates a spec. `name` appears in messages, and standard output and error are appended to `log`.
     pub fn new(name: impl Into<String>, program: impl Into<PathBuf>, log: impl Into<PathBuf>) -> Self {
         Self {
             name: name.into(),
@@ -144,7 +146,7 @@ impl ProcessSpec {
         self
     }
 
-    /// Takes a variable out of the child's environment.
+    /// Removes a variable from the child's environment.
     #[must_use]
     pub fn without_env(mut self, name: impl Into<String>) -> Self {
         self.environment.push((name.into(), None));
@@ -183,7 +185,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts the child. That it could be started does not say that it serves: see [`Process::wait_ready`].
+    /// Starts the child without waiting for it. Use [`Process::wait_ready`] to wait until it serves.
     pub fn spawn(spec: &ProcessSpec) -> Result<Self, ProcessError> {
         let failed = |source| ProcessError::Start {
             name: spec.name.clone(),
@@ -199,22 +201,22 @@ impl Process {
         })
     }
 
-    /// The program's name, for messages.
+    /// Returns the name that messages use for the program.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// The child's own process id (not its guard's).
+    /// Returns the process ID of the child, not of its guard.
     pub fn pid(&self) -> u32 {
         self.pid.as_raw_nonzero().get().unsigned_abs()
     }
 
-    /// The file that holds its output.
+    /// Returns the path of the log file.
     pub fn log_path(&self) -> &Path {
         &self.log
     }
 
-    /// The last `lines` lines of its output.
+    /// Returns the last `lines` lines of the log.
     pub fn log_tail(&self, lines: usize) -> String {
         let bytes = fs::read(&self.log).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);
@@ -222,19 +224,19 @@ impl Process {
         all[all.len().saturating_sub(lines)..].join("\n")
     }
 
-    /// How it ended, or `None` while it runs. A child killed by signal n shows as exit code 128 + n, as in a shell.
+    /// Returns the exit status, or `None` while the child runs. Signal n shows as exit code 128 + n, as in a shell.
     pub fn exit_status(&self) -> Option<ExitStatus> {
         self.guard().try_wait().ok().flatten()
     }
 
-    /// Whether it has not ended. A stopped (SIGSTOP) process runs in this sense.
+    /// Returns whether the child has not exited. A paused (SIGSTOP) child counts as running.
     pub fn is_running(&self) -> bool {
         self.exit_status().is_none()
     }
 
     /// Sends a signal to the child. See [`Process::pause`] for SIGSTOP.
     pub fn signal(&self, signal: Signal) -> Result<(), ProcessError> {
-        // The guard is held while sending: as long as it is not reaped, the child's number belongs to nobody else.
+        // Hold the guard's lock while signalling: until the guard is reaped, the child's PID cannot have been reused.
         let mut guard = self.guard();
         let ended = guard.try_wait().ok().flatten().is_some();
         let sent = if ended {
@@ -249,8 +251,8 @@ impl Process {
         })
     }
 
-    /// SIGSTOP, and returns when it is silent: one of its threads has to be scheduled to take the signal, and until then the
-    /// others go on answering (signal(7): group stop).
+    /// Sends SIGSTOP and waits until all threads have stopped. Until one thread is scheduled to take the signal, the
+    /// others keep serving (signal(7): group stop).
     pub fn pause(&self) -> Result<(), ProcessError> {
         self.signal(Signal::STOP)?;
         self.wait_until(is_stopped);
@@ -264,17 +266,17 @@ impl Process {
         }
     }
 
-    /// SIGCONT.
+    /// Sends SIGCONT.
     pub fn resume(&self) -> Result<(), ProcessError> {
         self.signal(Signal::CONT)
     }
 
-    /// SIGKILL to the child and everything it started, and waits until the child is gone.
+    /// Sends SIGKILL to the child and its descendants, and waits until the child is dead.
     pub fn kill(&self) {
         let mut guard = self.guard();
         if guard.try_wait().ok().flatten().is_none() {
             let group = Pid::from_child(&guard);
-            // It may have ended meanwhile: then there is nothing to kill.
+            // Ignore the error, because the group may have exited already.
             let _ = kill_process_group(group, Signal::KILL);
             let _ = guard.wait();
             // A large child outlives its guard, and holds its ports until then.
@@ -282,16 +284,16 @@ impl Process {
         }
     }
 
-    /// SIGTERM, and SIGKILL when it is still there after `grace`. Returns how it ended by itself, if it did.
+    /// Sends SIGTERM, and SIGKILL after `grace`. Returns the exit status if the child exited within `grace`.
     pub async fn terminate(&self, grace: Duration) -> Option<ExitStatus> {
-        // An error says that it has ended already, which is what was wanted.
+        // Ignore the error, which means that the child has already exited.
         let _ = self.signal(Signal::TERM);
         let ended = self.wait_exit(grace).await;
         self.kill();
         ended
     }
 
-    /// Waits for its end.
+    /// Waits for the child to exit. Returns `None` if it still runs after `deadline`.
     pub async fn wait_exit(&self, deadline: Duration) -> Option<ExitStatus> {
         within(deadline, || async { self.exit_status() }).await.ok()
     }
@@ -305,7 +307,8 @@ impl Process {
         let outcome = within(deadline, || {
             let attempt = probe();
             async move {
-                // Asked first and last: a probe may have been answered by a stranger on the same port.
+                // Check for an exit before and after the probe, because another process on the same port may have
+                // responded.
                 if let Some(ended) = self.ended() {
                     return Ok(Err(ended));
                 }
@@ -353,7 +356,7 @@ fn is_dead(pid: Pid) -> bool {
     all_threads_are(pid, ['Z', 'X'])
 }
 
-/// In one of these states of /proc. Where there is no /proc, nobody can tell.
+/// Returns whether all threads are in one of these `/proc` states. Returns true if `/proc` has no such process.
 fn all_threads_are(pid: Pid, wanted: [char; 2]) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else {
         return true;
@@ -361,7 +364,7 @@ fn all_threads_are(pid: Pid, wanted: [char; 2]) -> bool {
     let mut states = threads
         .flatten()
         .filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
-    // The state follows the name, which is in parentheses and may hold anything.
+    // The state follows the name, which is in parentheses and may contain any character.
     states.all(|stat| {
         let state = stat.rsplit_once(')').map_or("", |(_, rest)| rest.trim_start());
         state.starts_with(wanted)
@@ -373,7 +376,7 @@ fn child_pid(guard: &mut Child) -> io::Result<Pid> {
     let mut line = String::new();
     BufReader::new(stdout).read_line(&mut line)?;
     let number = line.trim().parse().ok().and_then(Pid::from_raw);
-    number.ok_or_else(|| io::Error::other("its guard did not say which process it started"))
+    number.ok_or_else(|| io::Error::other("the guard did not report the child's PID"))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
-//! Answers PromQL: a real Prometheus server that scrapes what a test tells it to.
+//! A real Prometheus server that scrapes the targets that a test registers.
 //!
-//! Targets come and go at run time through files that it watches. Past samples can be given at the start, so that nobody waits
-//! for a `rate(…[5m])` to fill.
+//! Targets are added and removed at run time through file-based discovery. Past samples can be backfilled at the start,
+//! so that tests need not wait for a `rate(…[5m])` window to fill.
 
 mod history;
 
@@ -22,31 +22,32 @@ use crate::scratch::Scratch;
 use crate::wait::eventually;
 use history::History;
 
-/// How often other ports are tried when somebody takes one between our looking and the child's binding.
+/// The number of start attempts. Another process can take a port between the check that it is free and the child's
+/// bind.
 const ATTEMPTS: usize = 3;
 
-/// For [`Prometheus::wait_for`]: many scrapes of one second.
+/// The timeout of [`Prometheus::wait_for`], which covers many one-second scrapes.
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Why there is no Prometheus.
+/// The reason why Prometheus could not be started.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PrometheusError {
     /// A program is missing.
     #[error(transparent)]
     Binary(#[from] BinaryError),
-    /// It did not come up: its last lines say what is wrong with the configuration.
+    /// The server did not start. The quoted log lines show any configuration error.
     #[error(transparent)]
     Process(#[from] ProcessError),
-    /// Its files could not be written, or promtool not be run.
+    /// A file could not be written, or promtool could not be run.
     #[error("failed to set up Prometheus")]
     File(#[from] io::Error),
-    /// promtool refused the past samples.
+    /// promtool rejected the past samples.
     #[error("failed to write past samples: {0}")]
     History(String),
 }
 
-/// What a server scrapes and knows from the start.
+/// The options for starting Prometheus, including its backfilled samples.
 #[derive(Debug, Clone)]
 pub struct PrometheusOptions {
     versions: Versions,
@@ -72,21 +73,21 @@ impl Default for PrometheusOptions {
 }
 
 impl PrometheusOptions {
-    /// A server of these versions.
+    /// Sets the acceptable Prometheus versions.
     #[must_use]
     pub fn with_versions(mut self, versions: Versions) -> Self {
         self.versions = versions;
         self
     }
 
-    /// Instead of one second. Whole milliseconds.
+    /// Sets the scrape interval, in whole milliseconds. The default is one second.
     #[must_use]
     pub fn with_scrape_interval(mut self, interval: Duration) -> Self {
         self.scrape_interval = interval;
         self
     }
 
-    /// A complete configuration file instead of ours. Then [`Prometheus::add_target`] has no effect.
+    /// Replaces the generated configuration file. [`Prometheus::add_target`] then has no effect.
     #[must_use]
     pub fn with_configuration(mut self, text: impl Into<String>) -> Self {
         self.configuration = Some(text.into());
@@ -100,14 +101,15 @@ impl PrometheusOptions {
         self
     }
 
-    /// One more argument, such as `--query.lookback-delta=10s`.
+    /// Adds a command-line argument, such as `--query.lookback-delta=10s`.
     #[must_use]
     pub fn with_arg(mut self, argument: impl Into<String>) -> Self {
         self.arguments.push(argument.into());
         self
     }
 
-    /// Past samples of one series, from `ago` until now, one every `step`; `value` is given the time since the first one.
+    /// Backfills a series from `ago` until now, with a sample every `step`. `value` receives the time since the first
+    /// sample.
     #[must_use]
     pub fn with_history(
         self,
@@ -119,7 +121,7 @@ impl PrometheusOptions {
         self.with_history_until(series, (ago, Duration::ZERO), step, value)
     }
 
-    /// Past samples that end some time ago, without a staleness marker: what an outage of Prometheus itself leaves behind.
+    /// Backfills a series that ended `until` ago without a staleness marker, as after an outage of Prometheus itself.
     #[must_use]
     pub fn with_history_until(
         mut self,
@@ -134,19 +136,19 @@ impl PrometheusOptions {
     }
 }
 
-/// A running server. Dropping it, or the end of the process, ends it and removes its data.
+/// A running Prometheus. It stops and its data is removed when it is dropped or this process exits.
 #[derive(Debug)]
 pub struct Prometheus {
-    /// To stop, pause, kill and restart it, on the same port and with the same data.
+    /// The server process. It keeps its port and data when a test stops, pauses, kills or restarts it.
     pub server: Component,
-    /// The targets that it scrapes.
+    /// The scrape targets.
     pub targets: ScrapeTargets,
     address: SocketAddr,
     _scratch: Scratch,
 }
 
 impl Prometheus {
-    /// Starts a server and returns when it answers queries.
+    /// Starts a server and waits until it serves requests.
     pub async fn start(options: PrometheusOptions) -> Result<Self, PrometheusError> {
         let mut attempt = 1;
         loop {
@@ -175,10 +177,10 @@ impl Prometheus {
             format!("--config.file={}", directory.join("prometheus.yml").display()),
             format!("--storage.tsdb.path={}", data.display()),
             format!("--web.listen-address={address}"),
-            // Hidden, and 5 s by default: how long a new target may have to wait (cmd/prometheus/main.go).
+            // This hidden flag (cmd/prometheus/main.go) limits how long a new target waits. The default is 5 s.
             "--scrape.discovery-reload-interval=100ms".to_owned(),
         ]);
-        // Its own flags name its directory: proof that not a stranger on the same port is talking.
+        // The flags contain this server's data directory, which proves that the response is not from another process.
         let request = client(None).get(format!("http://{address}/api/v1/status/flags"));
         let probe = Probe {
             request,
@@ -194,12 +196,12 @@ impl Prometheus {
         })
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// What to give the operator as `--prometheus-url`.
+    /// Returns the URL to pass to the operator as `--prometheus-url`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
@@ -214,27 +216,27 @@ impl Prometheus {
         self.targets.remove(job, target)
     }
 
-    /// The whole answer to an instant query, an error answer too. `Err` when there is none.
+    /// Returns the full response to an instant query, even an error response. Fails only if no JSON response arrives.
     pub async fn try_query(&self, promql: &str) -> Result<Value, String> {
         let request = client(None)
             .get(format!("{}/api/v1/query", self.url()))
             .query(&[("query", promql)]);
-        let answer = request.send().await.map_err(|error| error.to_string())?;
-        answer.json().await.map_err(|error| error.to_string())
+        let response = request.send().await.map_err(|error| error.to_string())?;
+        response.json().await.map_err(|error| error.to_string())
     }
 
-    /// The whole answer to an instant query.
+    /// Returns the full response to an instant query.
     ///
     /// # Panics
     ///
-    /// When the server does not answer in JSON.
+    /// Panics if the server does not respond with JSON.
     pub async fn query(&self, promql: &str) -> Value {
         self.try_query(promql)
             .await
             .expect("a running Prometheus answers in JSON")
     }
 
-    /// The number, if the answer is exactly one.
+    /// Returns the query's result if it is exactly one number.
     pub async fn value(&self, promql: &str) -> Option<f64> {
         number(&self.try_query(promql).await.ok()?)
     }
@@ -243,13 +245,13 @@ impl Prometheus {
     ///
     /// # Panics
     ///
-    /// When that takes more than half a minute.
+    /// Panics after 30 seconds.
     pub async fn wait_for(&self, promql: &str, predicate: impl Fn(f64) -> bool) -> f64 {
         let attempt = async || {
-            let answer = self.try_query(promql).await?;
-            number(&answer)
+            let response = self.try_query(promql).await?;
+            number(&response)
                 .filter(|value| predicate(*value))
-                .ok_or_else(|| answer.to_string())
+                .ok_or_else(|| response.to_string())
         };
         eventually(promql, DEADLINE, attempt).await
     }
@@ -266,8 +268,8 @@ fn configuration(options: &PrometheusOptions, targets: &ScrapeTargets) -> String
 }
 
 /// Returns the value of a query response that is a scalar, or a vector with one element.
-pub fn number(answer: &Value) -> Option<f64> {
-    let data = &answer["data"];
+pub fn number(response: &Value) -> Option<f64> {
+    let data = &response["data"];
     let sample = match data["resultType"].as_str()? {
         "scalar" => &data["result"],
         _ => match data["result"].as_array()?.as_slice() {

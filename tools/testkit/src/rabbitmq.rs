@@ -1,4 +1,4 @@
-//! Answers: where is RabbitMQ, with the Erlang it runs in? Debian's packages, unpacked into the cache; nothing is installed.
+//! Unpacks Debian's RabbitMQ and Erlang packages into the cache, without installing them.
 
 use std::fs;
 use std::io;
@@ -9,7 +9,7 @@ use crate::binaries::BinaryError;
 use crate::cache;
 use crate::packages::{Manager, PackageError, run};
 
-/// The server, and of Erlang what it needs. Their libraries are on every machine with apt.
+/// The server and the Erlang packages that it needs. Every machine with apt has their shared libraries.
 const PACKAGES: [&str; 18] = [
     "erlang-asn1",
     "erlang-base",
@@ -31,31 +31,31 @@ const PACKAGES: [&str; 18] = [
     "rabbitmq-server",
 ];
 
-/// Finds nodes that run beside each other.
+/// An Erlang port mapper module that finds other nodes on the same machine.
 const EPMD: &str = include_str!("../tools/rabbitmq/pod_epmd.erl");
 
-/// Why there is no RabbitMQ.
+/// The reason why RabbitMQ could not be obtained.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RabbitmqError {
-    /// There is no place for it.
+    /// There is no cache directory.
     #[error(transparent)]
     Cache(#[from] BinaryError),
-    /// It was not unpacked.
+    /// The packages could not be unpacked.
     #[error(
-        "failed to get RabbitMQ from Debian's packages (which needs Debian or Ubuntu, and a package mirror that is reached)"
+        "failed to get RabbitMQ from Debian's packages (this needs Debian or Ubuntu, and a reachable package mirror)"
     )]
     Package(#[from] PackageError),
 }
 
-/// A RabbitMQ that was unpacked.
+/// An unpacked RabbitMQ installation.
 #[derive(Debug, Clone)]
 pub struct Rabbitmq {
     root: PathBuf,
 }
 
 impl Rabbitmq {
-    /// From the cache, or downloaded into it. Blocks.
+    /// Returns the cached installation, downloading it on first use. Blocks the thread.
     pub fn locate() -> Result<Self, RabbitmqError> {
         let cache = cache::directory().ok_or(BinaryError::NoCache)?;
         let folder = cache.join("tools/rabbitmq-debian-1");
@@ -63,7 +63,7 @@ impl Rabbitmq {
         Ok(Self { root })
     }
 
-    /// What a node needs to be found in the `PATH`, with what is there already behind it.
+    /// Returns a `PATH` with Erlang's and RabbitMQ's programs, followed by the current `PATH`.
     pub fn path(&self) -> String {
         let of_server = self.one_in("usr/lib/rabbitmq/lib").join("sbin");
         let behind = std::env::var("PATH").unwrap_or_default();
@@ -74,7 +74,7 @@ impl Rabbitmq {
         )
     }
 
-    /// Where the module `pod_epmd` is.
+    /// Returns the directory of the module `pod_epmd`.
     pub fn modules(&self) -> PathBuf {
         self.root.join("modules")
     }
@@ -93,7 +93,7 @@ impl Rabbitmq {
         run(compile.current_dir(self.modules()))
     }
 
-    /// Its start scripts say where it was meant to be.
+    /// Rewrites the install path in Erlang's start scripts to the unpacked location.
     fn move_erlang(&self) -> io::Result<()> {
         let emulator = self.one_in("usr/lib/erlang/erts-*");
         for directory in [self.erlang(), emulator] {
@@ -105,7 +105,7 @@ impl Rabbitmq {
         Ok(())
     }
 
-    /// The one entry of a directory; with `-*` at the end, the one that begins so.
+    /// Returns the only entry of a directory. If `directory` ends in `-*`, returns the entry with that prefix instead.
     fn one_in(&self, directory: &str) -> PathBuf {
         let (directory, start) = match directory.strip_suffix("-*") {
             Some(pattern) => pattern.rsplit_once('/').unwrap_or((pattern, "")),

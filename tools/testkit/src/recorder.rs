@@ -1,8 +1,8 @@
-//! Answers: who asked which pod for what, when, and what did they hear? A proxy in front of each pod's port, and one log.
+//! Records HTTP calls to pods, with a proxy in front of each pod's port and one shared log.
 //!
-//! The times are the machine's clock, so the log can be joined with the revisions of the API server's store
-//! ([`crate::revisions`]). Calls can be lost before they arrive and after they were carried out, and can be held at the same two
-//! points: the sides of an act at which whoever asked can be killed or paused. The API server can have such a proxy too.
+//! Times come from the machine's clock, so the log can be joined with StatefulSet revisions ([`crate::revisions`]). A
+//! test can drop or hold a call either before it reaches the pod or after the pod has executed it. That lets the test
+//! kill or pause the caller on both sides of an action. The API server can be put behind such a proxy too.
 
 mod api;
 mod port;
@@ -26,7 +26,7 @@ use crate::http_server::{Body, BoxError, Reply};
 pub use api::RecordedApi;
 pub(crate) use port::RecordedPort;
 
-/// Whose port it is.
+/// The pod that receives a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Callee {
     /// The pod's namespace.
@@ -37,61 +37,61 @@ pub struct Callee {
     pub uid: String,
 }
 
-/// What became of a call.
+/// The outcome of a call as the caller saw it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Heard {
-    /// It is still under way, or whoever asked has gone away.
+    /// The call is still in progress, or the caller has disconnected.
     Nothing,
-    /// An answer with this HTTP status.
+    /// A response with this HTTP status.
     Status(u16),
     /// The connection was cut, by the pod or by a [`Loss`].
     Cut,
 }
 
-/// One call.
+/// One recorded HTTP call.
 #[derive(Debug, Clone)]
 pub struct Call {
-    /// When it arrived.
+    /// The time when the call reached the proxy.
     pub at: Timestamp,
-    /// Of whom.
+    /// The pod that was called.
     pub callee: Callee,
-    /// The name that the caller gives itself (`User-Agent`).
+    /// The caller's `User-Agent`.
     pub caller: String,
-    /// `GET`, `POST` and so on.
+    /// The HTTP method.
     pub method: String,
-    /// With the query.
+    /// The path and query string.
     pub path: String,
-    /// The body that it sent.
+    /// The request body.
     pub sent: String,
-    /// The body that it was answered with, of pods only.
+    /// The response body. Recorded only for pods, not for the API server.
     pub said: String,
-    /// Whether it was passed on to the callee: not if it was lost, or held until its caller was gone.
+    /// Whether the call was forwarded to the callee. False if it was dropped, or held until its caller disconnected.
     pub is_passed_on: bool,
-    /// What the caller heard.
+    /// The outcome as the caller saw it.
     pub heard: Heard,
-    /// When the caller heard it.
+    /// The time when the caller got that outcome.
     pub answered: Option<Timestamp>,
 }
 
-/// What is lost of a call.
+/// The part of a call that is dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Loss {
-    /// It never arrives.
+    /// The request never reaches the callee.
     Request,
-    /// It arrives and is carried out, and nobody hears of it.
+    /// The callee executes the request, but the caller gets no response.
     Reply,
 }
 
-/// At which side of its being carried out a call is held.
+/// The point at which a call is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// It has not arrived.
+    /// Before the request reaches the callee.
     Before,
-    /// It was carried out, and the reply is on its way.
+    /// After the callee has executed the request, but before the caller gets the response.
     After,
 }
 
-/// A point at which one call is held, until this is dropped or released, or the caller is gone.
+/// A breakpoint that holds one call until it is released or dropped, or until the caller disconnects.
 #[derive(Debug)]
 pub struct Held {
     reached: watch::Receiver<Option<Call>>,
@@ -104,30 +104,30 @@ impl Held {
         let call = tokio::time::timeout(deadline, self.reached.wait_for(Option::is_some)).await;
         match call {
             Ok(Ok(call)) => Ok(call.clone().expect("waited for one")),
-            Ok(Err(_)) => Err("nobody holds calls any more".to_owned()),
+            Ok(Err(_)) => Err("the breakpoint was removed".to_owned()),
             Err(_) => Err(format!("no call came within {deadline:?}")),
         }
     }
 
-    /// Whether a call is held here, or was.
+    /// Returns whether a call has reached this breakpoint.
     pub fn is_reached(&self) -> bool {
         self.reached.borrow().is_some()
     }
 
-    /// Lets it go on.
+    /// Lets the held call continue.
     pub fn release(&self) {
         self.release.send_replace(true);
     }
 }
 
-/// What happens to a call.
+/// A fault to apply to a call.
 #[derive(Debug, Clone)]
-enum Fate {
+enum Fault {
     Lost(Loss),
     Held(Side, Gate),
 }
 
-/// The other end of [`Held`].
+/// The proxy's end of a [`Held`] breakpoint.
 #[derive(Debug, Clone)]
 struct Gate {
     reached: watch::Sender<Option<Call>>,
@@ -137,7 +137,7 @@ struct Gate {
 impl Gate {
     async fn hold(mut self, call: Call) {
         self.reached.send_replace(Some(call));
-        // Whoever held it may be gone.
+        // An error means that the test has dropped its `Held`, which also releases the call.
         let _ = self.released.wait_for(|released| *released).await;
     }
 }
@@ -146,8 +146,8 @@ type Condition = Box<dyn Fn(&Call) -> bool + Send + Sync>;
 
 struct Rule {
     applies: Condition,
-    fate: Fate,
-    /// How often it still applies.
+    fault: Fault,
+    /// The number of further calls that this rule applies to.
     left: u32,
 }
 
@@ -165,7 +165,8 @@ pub struct CallLog {
 }
 
 impl CallLog {
-    /// A log that is also written to this file, a line of JSON when a call arrives and one when it is answered.
+    /// Creates a log that is also written to this file, with one JSON line when a call arrives and one when it
+    /// completes.
     pub fn create(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().create(true).append(true).open(path)?;
         let log = Self::default();
@@ -173,50 +174,50 @@ impl CallLog {
         Ok(log)
     }
 
-    /// All calls so far, in order of arrival.
+    /// Returns all calls so far, in order of arrival.
     pub fn calls(&self) -> Vec<Call> {
         self.lock().calls.clone()
     }
 
-    /// Of the next calls for which `applies` is true, so many lose this.
+    /// Drops the request or the reply of the next `times` calls for which `applies` is true.
     pub fn lose(&self, loss: Loss, times: u32, applies: impl Fn(&Call) -> bool + Send + Sync + 'static) {
-        self.rule(Fate::Lost(loss), times, applies);
+        self.rule(Fault::Lost(loss), times, applies);
     }
 
-    /// The next call for which `applies` is true is held.
+    /// Holds the next call for which `applies` is true.
     pub fn hold(&self, side: Side, applies: impl Fn(&Call) -> bool + Send + Sync + 'static) -> Held {
-        let ((told, reached), (release, released)) = (watch::channel(None), watch::channel(false));
+        let ((reached_sender, reached), (release, released)) = (watch::channel(None), watch::channel(false));
         let gate = Gate {
-            reached: told,
+            reached: reached_sender,
             released,
         };
-        self.rule(Fate::Held(side, gate), 1, applies);
+        self.rule(Fault::Held(side, gate), 1, applies);
         Held { reached, release }
     }
 
-    fn rule(&self, fate: Fate, left: u32, applies: impl Fn(&Call) -> bool + Send + Sync + 'static) {
+    fn rule(&self, fault: Fault, left: u32, applies: impl Fn(&Call) -> bool + Send + Sync + 'static) {
         let applies = Box::new(applies);
-        self.lock().rules.push(Rule { applies, fate, left });
+        self.lock().rules.push(Rule { applies, fault, left });
     }
 
-    /// Nothing more is lost or held.
+    /// Removes all rules that drop or hold calls.
     pub fn clear(&self) {
         self.lock().rules.clear();
     }
 
-    /// Its number, and what is to happen to it.
-    fn arrived(&self, call: Call) -> (usize, Option<Fate>) {
+    /// Records a new call, and returns its index and the fault to apply to it.
+    fn arrived(&self, call: Call) -> (usize, Option<Fault>) {
         let mut log = self.lock();
         let mut rules = log.rules.iter_mut().rev();
         let rule = rules.find(|rule| rule.left > 0 && (rule.applies)(&call));
-        let fate = rule.map(|rule| {
+        let fault = rule.map(|rule| {
             rule.left -= 1;
-            rule.fate.clone()
+            rule.fault.clone()
         });
         let number = log.calls.len();
         log.write(number, &call);
         log.calls.push(call);
-        (number, fate)
+        (number, fault)
     }
 
     fn passed_on(&self, number: usize) {
@@ -263,44 +264,44 @@ impl Log {
             "answered": call.answered.map(|at| at.to_string()),
         });
         if let Some(file) = &mut self.file {
-            // Whoever joins the log finds out what is missing.
+            // Ignore write errors, because a reader of the file will notice missing lines.
             let _ = writeln!(file, "{line}");
         }
     }
 }
 
-/// The whole of what happens to one call, `carry_out` being all that the callee does.
-async fn attend<F>(log: &CallLog, call: Call, carry_out: impl FnOnce() -> F) -> Reply
+/// Records one call and applies its fault. `carry_out` forwards the call to the callee.
+async fn handle_call<F>(log: &CallLog, call: Call, carry_out: impl FnOnce() -> F) -> Reply
 where
     F: Future<Output = Result<(Response<Body>, Bytes), BoxError>>,
 {
-    let (number, fate) = log.arrived(call.clone());
-    match &fate {
-        Some(Fate::Lost(Loss::Request)) => {
+    let (number, fault) = log.arrived(call.clone());
+    match &fault {
+        Some(Fault::Lost(Loss::Request)) => {
             log.answered(number, Heard::Cut, b"");
             return Reply::HangUp;
         }
-        Some(Fate::Held(Side::Before, gate)) => gate.clone().hold(call.clone()).await,
-        Some(Fate::Lost(Loss::Reply) | Fate::Held(Side::After, _)) | None => {}
+        Some(Fault::Held(Side::Before, gate)) => gate.clone().hold(call.clone()).await,
+        Some(Fault::Lost(Loss::Reply) | Fault::Held(Side::After, _)) | None => {}
     }
     log.passed_on(number);
     let Ok((response, said)) = carry_out().await else {
         log.answered(number, Heard::Cut, b"");
         return Reply::HangUp;
     };
-    match fate {
-        Some(Fate::Lost(_)) => {
+    match fault {
+        Some(Fault::Lost(_)) => {
             log.answered(number, Heard::Cut, &said);
             return Reply::HangUp;
         }
-        Some(Fate::Held(Side::After, gate)) => gate.hold(call).await,
-        Some(Fate::Held(Side::Before, _)) | None => {}
+        Some(Fault::Held(Side::After, gate)) => gate.hold(call).await,
+        Some(Fault::Held(Side::Before, _)) | None => {}
     }
     log.answered(number, Heard::Status(response.status().as_u16()), &said);
     Reply::Send(response)
 }
 
-/// A call as it arrives.
+/// Creates the record of a call that has just arrived.
 fn call(callee: Callee, head: &Parts, body: &Bytes) -> Call {
     let agent = head.headers.get("user-agent").and_then(|agent| agent.to_str().ok());
     Call {

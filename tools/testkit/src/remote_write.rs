@@ -34,7 +34,7 @@ pub async fn write(url: &str, series: &[TimeSeries]) -> Result<(), String> {
     answer(request).await.map(drop)
 }
 
-/// Encodes the labels (1, sorted by name) and the samples (2).
+/// Encodes a `TimeSeries` message: the labels (field 1, sorted by name) and the samples (field 2).
 fn time_series(series: &TimeSeries) -> Vec<u8> {
     let mut message = Vec::new();
     for (name, value) in &series.labels {
@@ -49,7 +49,7 @@ fn time_series(series: &TimeSeries) -> Vec<u8> {
     message
 }
 
-/// A field with a length: text, or a message within a message.
+/// Encodes a length-delimited field, which is a string or a nested message.
 fn field(number: u8, content: &[u8]) -> Vec<u8> {
     [vec![number << 3 | 2], varint(length(content)), content.to_vec()].concat()
 }
@@ -67,7 +67,7 @@ fn varint(mut number: u64) -> Vec<u8> {
     }
 }
 
-/// A Snappy block: the length, and one literal with a length of four bytes.
+/// Wraps `content` in a Snappy block: the total length, then one literal with a four-byte length.
 fn literal(content: &[u8]) -> Vec<u8> {
     let last = u32::try_from(content.len() - 1).expect("a test writes less than 4 GiB");
     [

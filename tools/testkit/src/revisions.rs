@@ -1,7 +1,7 @@
-//! Answers: which sizes has a `StatefulSet` had, revision by revision, and was each shrink preceded by what must precede it?
+//! Records every revision of a StatefulSet's replica count, and checks that each scale-down was safe.
 //!
-//! The sizes come from a watch, which tells every revision that the store had; the calls from [`crate::recorder`]. Joined they
-//! show what no final state shows: that a member went without proof, or two at a time.
+//! The revisions come from a watch, and the calls to members from [`crate::recorder`]. Together they reveal what the
+//! final state cannot: that a pod was removed without proof that its member had left, or that two left at once.
 
 mod ends;
 mod following;
@@ -10,40 +10,41 @@ mod measure;
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::Replicas;
-use autoscaler_core::membership::safety::{Removal, Wrong};
+use autoscaler_core::membership::safety::Removal;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::{Api, WatchParams};
 
 use crate::plane::ControlPlane;
 use crate::recorder::{Call, Heard};
+pub use autoscaler_core::membership::safety::Wrong;
 pub use ends::{PodEnd, PodEnds};
 use following::{Change, Following};
 pub use measure::{RemovalTimes, most_in_transit, removals};
 
-/// One revision of the set.
+/// One revision of the StatefulSet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Revision {
-    /// Of etcd.
+    /// The `resourceVersion`, which is etcd's revision.
     pub revision: String,
-    /// When the watch told of it: no earlier than it was written.
+    /// The time when the watch delivered the revision, which is no earlier than the write.
     pub at: Timestamp,
     /// `spec.replicas`.
     pub replicas: u32,
 }
 
-/// All revisions from now on. Dropping it ends the watch.
+/// A recorder of all future revisions of a StatefulSet. Dropping it ends the watch.
 #[derive(Debug)]
 pub struct Revisions(Following<Revision>);
 
 impl Revisions {
-    /// Starts watching a set that exists.
+    /// Starts watching an existing StatefulSet.
     pub async fn watch(plane: &ControlPlane, namespace: &str, name: &str) -> Result<Self, kube::Error> {
         let sets: Api<StatefulSet> = Api::namespaced(following::client(plane), namespace);
         let first = sets.get(name).await?;
         let version = first.metadata.resource_version.clone().unwrap_or_default();
         let only = WatchParams::default().fields(&format!("metadata.name={name}"));
-        let told = |event: &Change<StatefulSet>| match event {
+        let extract = |event: &Change<StatefulSet>| match event {
             Change::Is(set) | Change::Ended(set) => Some(revision(set)),
         };
         Ok(Self(Following::start(
@@ -51,11 +52,11 @@ impl Revisions {
             only,
             version,
             vec![revision(&first)],
-            told,
+            extract,
         )))
     }
 
-    /// In order. An error says that some may be missing, and then nothing can be said of any.
+    /// Returns the revisions in order. Fails if the watch has ended, because some may then be missing.
     pub fn seen(&self) -> Result<Vec<Revision>, String> {
         self.0.seen()
     }
@@ -70,30 +71,30 @@ fn revision(set: &StatefulSet) -> Revision {
     }
 }
 
-/// How the calls of one system are read.
+/// The rules for interpreting the recorded calls of one clustered system.
 #[derive(Debug, Clone, Copy)]
 pub struct Reading {
-    /// The pod that this call makes leave for good, by name.
+    /// Returns the name of the pod that a call permanently removes from the cluster, if any.
     pub removes: fn(&Call) -> Option<String>,
-    /// Whether this answer of a member tells of clients that are connected to it.
+    /// Returns whether a member's response shows that clients are connected to it.
     pub serves: fn(&Call) -> bool,
-    /// The pods that this answer lists as members.
+    /// Returns the pods that a response lists as members.
     pub lists: fn(&Call) -> Option<BTreeSet<String>>,
-    /// How old a survivor's word may be when the size is lowered, with what a busy machine adds.
+    /// The maximum age of a survivor's member list at a scale-down, including slack for a busy machine.
     pub proof: SignedDuration,
-    /// How often one pod may be told to leave.
+    /// The maximum number of leave calls for one pod.
     pub times: usize,
 }
 
-/// A call that makes a pod leave for good.
+/// A call that permanently removes a pod's member from the cluster.
 struct Leave {
     at: Timestamp,
     pod: String,
-    /// Of the pod that was asked.
+    /// The UID of the pod that received the call.
     uid: String,
 }
 
-/// Every way in which these revisions and calls break the rules of a shrink; `start` is the set's first ordinal.
+/// Describes every violation of the scale-down rules in these revisions and calls. `start` is the set's first ordinal.
 pub fn broken_rules(set: &str, start: u32, revisions: &[Revision], calls: &[Call], reading: &Reading) -> Vec<String> {
     let pod = |ordinal: u32| format!("{set}-{}", start + ordinal);
     let leave = |call: &Call| {
@@ -105,31 +106,31 @@ pub fn broken_rules(set: &str, start: u32, revisions: &[Revision], calls: &[Call
         .filter(|call| call.is_passed_on)
         .filter_map(leave)
         .collect();
-    let shrinks: Vec<_> = revisions
+    let scale_downs: Vec<_> = revisions
         .windows(2)
         .filter(|pair| pair[1].replicas < pair[0].replicas)
         .collect();
     let wrong = |pair: &&[Revision]| {
-        let came = came(pair[1].replicas, pair[1].at, revisions);
-        wrongs_of(pair, pod, &leaves, came, calls, reading)
+        let added_at = added_at(pair[1].replicas, pair[1].at, revisions);
+        violations(pair, pod, &leaves, added_at, calls, reading)
     };
-    let mut broken: Vec<String> = shrinks.iter().flat_map(wrong).collect();
-    broken.extend(overlaps(&leaves, &shrinks, pod));
-    let mut told: BTreeMap<(&String, &String), usize> = BTreeMap::new();
+    let mut broken: Vec<String> = scale_downs.iter().flat_map(wrong).collect();
+    broken.extend(overlaps(&leaves, &scale_downs, pod));
+    let mut leave_counts: BTreeMap<(&String, &String), usize> = BTreeMap::new();
     for Leave { pod, uid, .. } in &leaves {
-        *told.entry((pod, uid)).or_default() += 1;
+        *leave_counts.entry((pod, uid)).or_default() += 1;
     }
-    let too_often = told.into_iter().filter(|(_, times)| *times > reading.times);
+    let too_often = leave_counts.into_iter().filter(|(_, times)| *times > reading.times);
     broken.extend(too_often.map(|((leaver, _), times)| format!("{leaver}: {} ({times} times)", Wrong::ToldTwice)));
     broken
 }
 
-/// All that is wrong with one shrink, by whatever was called before it. Its pod is there since `came`.
-fn wrongs_of(
+/// Describes the violations of one scale-down, based on the calls before it. Its pod has existed since `added_at`.
+fn violations(
     pair: &[Revision],
     pod: impl Fn(u32) -> String,
     leaves: &[Leave],
-    came: Timestamp,
+    added_at: Timestamp,
     calls: &[Call],
     reading: &Reading,
 ) -> Vec<String> {
@@ -140,17 +141,17 @@ fn wrongs_of(
         Some(format!("{survivor} {doubt}"))
     };
     let doubts: Vec<String> = (0..after.replicas).map(pod).filter_map(doubt).collect();
-    let told = leaves
+    let leave_call = leaves
         .iter()
-        .rfind(|leave| leave.pod == member && (came..=after.at).contains(&leave.at));
+        .rfind(|leave| leave.pod == member && (added_at..=after.at).contains(&leave.at));
     let removal = Removal {
         from: Replicas::new(before.replicas),
         to: Replicas::new(after.replicas),
-        is_that_pod: told.is_some(),
+        is_that_pod: leave_call.is_some(),
         is_affirmed: doubts.is_empty(),
-        is_quiet: !told.is_some_and(|told| served(&member, told.at, after.at, calls, reading)),
+        is_quiet: !leave_call.is_some_and(|leave_call| served(&member, leave_call.at, after.at, calls, reading)),
     };
-    let told = |wrong: Wrong| {
+    let describe = |wrong: Wrong| {
         let why = if wrong == Wrong::NotAffirmed {
             format!(": {}", doubts.join(", "))
         } else {
@@ -158,21 +159,22 @@ fn wrongs_of(
         };
         format!("{member} went at {}: {wrong}{why}", after.revision)
     };
-    removal.wrongs().into_iter().map(told).collect()
+    removal.wrongs().into_iter().map(describe).collect()
 }
 
-/// When the pod of this place was last wanted anew before a moment, as far back as the revisions go.
-fn came(place: u32, until: Timestamp, revisions: &[Revision]) -> Timestamp {
+/// Returns the time of the last scale-up before `until` that added the pod at index `place`, or `Timestamp::MIN`.
+fn added_at(place: u32, until: Timestamp, revisions: &[Revision]) -> Timestamp {
     let mut pairs = revisions.windows(2).filter(|pair| pair[1].at < until);
     let grown = pairs.rfind(|pair| pair[0].replicas <= place && pair[1].replicas > place);
     grown.map_or(Timestamp::MIN, |pair| pair[1].at)
 }
 
-/// Whether the leaver told of clients after a survivor had said that it is gone: it was started again, and serves alone.
-fn served(leaver: &str, told: Timestamp, at: Timestamp, calls: &[Call], reading: &Reading) -> bool {
+/// Returns whether the leaver reported clients after a survivor reported it gone, meaning it restarted and serves
+/// alone.
+fn served(leaver: &str, leave_time: Timestamp, at: Timestamp, calls: &[Call], reading: &Reading) -> bool {
     let answers = || calls.iter().filter_map(|call| Some((call.answered?, call)));
     let is_without = |call: &Call| (reading.lists)(call).is_some_and(|listed| !listed.contains(leaver));
-    let gone = answers().filter(|(answered, call)| *answered >= told && is_without(call));
+    let gone = answers().filter(|(answered, call)| *answered >= leave_time && is_without(call));
     let Some(gone) = gone.map(|(answered, _)| answered).min() else {
         return false;
     };
@@ -180,13 +182,13 @@ fn served(leaver: &str, told: Timestamp, at: Timestamp, calls: &[Call], reading:
     later.any(|(_, call)| (reading.serves)(call))
 }
 
-/// The survivor's last word before the shrink must be new, and must not list the leaver.
+/// Checks that the survivor's last member list before the scale-down is recent and does not contain the leaver.
 fn affirms(survivor: &str, leaver: &str, at: Timestamp, calls: &[Call], reading: &Reading) -> Result<(), String> {
-    let words = calls
+    let responses = calls
         .iter()
         .filter(|call| call.callee.pod == survivor && call.heard == Heard::Status(200));
-    let told = words.filter_map(|call| Some((call.answered?, (reading.lists)(call)?)));
-    let last = told
+    let lists = responses.filter_map(|call| Some((call.answered?, (reading.lists)(call)?)));
+    let last = lists
         .filter(|(answered, _)| *answered <= at)
         .max_by_key(|(answered, _)| *answered);
     let (answered, listed) = last.ok_or("was never asked")?;
@@ -200,10 +202,10 @@ fn affirms(survivor: &str, leaver: &str, at: Timestamp, calls: &[Call], reading:
     Ok(())
 }
 
-/// Between the first call that makes a pod leave and the shrink that ends it, no other pod may be told to.
-fn overlaps(leaves: &[Leave], shrinks: &[&[Revision]], pod: impl Fn(u32) -> String) -> Vec<String> {
+/// Describes each leave call sent between another pod's leave call and the scale-down that removed that pod.
+fn overlaps(leaves: &[Leave], scale_downs: &[&[Revision]], pod: impl Fn(u32) -> String) -> Vec<String> {
     let ended = |leave: &Leave| {
-        let of_it = shrinks
+        let of_it = scale_downs
             .iter()
             .filter(|pair| pod(pair[1].replicas) == leave.pod && pair[1].at >= leave.at);
         of_it.map(|pair| pair[1].at).min()

@@ -1,24 +1,24 @@
-//! Answers: which rule of a role allowed this request? Rights as data, to find those that are missing and those never used.
+//! RBAC permissions as data, so that tests can find permissions that are missing or never used.
 
 use serde_json::Value;
 
 use crate::audit::Request;
 
-/// One verb on one resource.
+/// One RBAC permission: a verb on a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Right {
     /// The API group; empty for the core group.
     pub group: String,
-    /// With the subresource: `deployments/scale`.
+    /// The resource, including any subresource, such as `deployments/scale`.
     pub resource: String,
-    /// As in a rule.
+    /// The RBAC verb.
     pub verb: String,
-    /// Of the only object that it is about, or empty.
+    /// The only object name that the permission applies to, or empty for all objects.
     pub name: String,
 }
 
 impl Right {
-    /// On any object.
+    /// Creates a permission that applies to all objects of the resource.
     pub fn new(group: &str, resource: &str, verb: &str) -> Self {
         let [group, resource, verb] = [group, resource, verb].map(str::to_owned);
         let name = String::new();
@@ -30,7 +30,7 @@ impl Right {
         }
     }
 
-    /// All that a Role or `ClusterRole` gives.
+    /// Returns all permissions that a Role or `ClusterRole` grants.
     pub fn in_role(role: &Value) -> Vec<Self> {
         let rules = role["rules"].as_array().into_iter().flatten();
         rules.flat_map(Self::in_rule).collect()
@@ -57,7 +57,7 @@ impl Right {
         rights
     }
 
-    /// Whether this is what allowed a request.
+    /// Returns whether this permission allows `request`.
     pub fn allows(&self, request: &Request) -> bool {
         let resource = match request.subresource.as_str() {
             "" => request.resource.clone(),

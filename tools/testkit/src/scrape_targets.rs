@@ -34,7 +34,7 @@ impl ScrapeTargets {
             all.insert((*name).to_owned(), json!(value));
         }
         let path = self.file(job, target);
-        // The server must not read half a file.
+        // Write and then rename, so that the server never reads a partial file.
         let aside = path.with_extension("new");
         let group = json!([{"targets": [target.to_string()], "labels": all}]);
         fs::write(&aside, group.to_string())?;

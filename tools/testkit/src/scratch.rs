@@ -1,4 +1,4 @@
-//! Answers: where do children keep their logs and data, and is that gone afterwards?
+//! Temporary directories for the logs and data of child processes, which are removed however this process exits.
 
 use std::ffi::OsStr;
 use std::io;
@@ -8,11 +8,11 @@ use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-/// Children are being killed at the same moment and may still be writing: hence more than one try.
+/// The removal script. It retries, because children that are being killed at the same time may still write.
 const REMOVE: &str = r#"read -r _; for _ in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done"#;
 
-/// A temporary directory that is removed when dropped, or else when this process ends, however it ends; unless the environment
-/// variable `TESTKIT_KEEP` is set, for people who want to read the logs afterwards.
+/// A temporary directory that is removed when it is dropped or this process exits for any reason. Setting the
+/// environment variable `TESTKIT_KEEP` keeps it, so that the logs can be read afterwards.
 #[derive(Debug)]
 pub(crate) struct Scratch {
     path: PathBuf,
@@ -39,14 +39,16 @@ impl Scratch {
     }
 }
 
-/// Cleans up when dropped, or when this process ends: the end of a pipe tells it, as it tells the guards of [`crate::process`].
+/// A helper process that runs a cleanup script when it is dropped or this process exits. Like the guards of
+/// [`crate::process`], it detects both by a closed pipe.
 #[derive(Debug)]
 pub(crate) struct Janitor {
     guard: Child,
 }
 
 impl Janitor {
-    /// `script` begins by reading its input. It has a process group of its own, so that Ctrl-C does not reach it.
+    /// Starts `script`, which must first wait for the end of its input. It gets its own process group, to survive
+    /// Ctrl-C.
     pub(crate) fn start(script: &str, arguments: &[&OsStr]) -> io::Result<Self> {
         let mut guard = Command::new("/bin/sh");
         guard.args(["-c", script, "janitor"]).args(arguments).process_group(0);

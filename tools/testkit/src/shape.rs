@@ -1,10 +1,14 @@
-//! Answers: is this JSON what a row of the contract means?
+//! Matches JSON values against the patterns (shapes) that contract tests use.
 
 use serde_json::Value;
 
-/// Whether a body has this shape: an object has at least these keys; `<text>`, `<number>`, `<boolean>` and `<any>` stand for
-/// whatever is of that kind; `{<each>: shape}` is a list that is not empty and all of whose elements fit, `{<some>: shape}` one
-/// of which at least one fits, `{<none>: shape}` one of which none does; `{<begins>: text}` is the beginning of a text.
+/// Returns whether `value` matches the pattern `shape`.
+///
+/// - An object matches any object that has at least its keys, with matching values.
+/// - `<text>`, `<number>`, `<boolean>` and `<any>` match any value of that type.
+/// - `{<each>: shape}` matches a non-empty list in which every element matches.
+/// - `{<some>: shape}` and `{<none>: shape}` match a list in which at least one element matches, or none does.
+/// - `{<begins>: text}` matches a string with this prefix.
 pub fn fits(shape: &Value, value: &Value) -> bool {
     if let Some((kind, of)) = quantified(shape) {
         let elements = || value.as_array().map(Vec::as_slice);
@@ -47,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shapes_fit_what_they_say_and_nothing_else() {
+    fn json_pattern_matches_only_values_of_the_shape_that_it_describes() {
         let table = json!({"type": "table", "table": [{"Node": "x", "Running": true}]});
         assert!(fits(
             &json!({"table": {"<each>": {"Node": "<text>", "Running": "<boolean>"}}}),

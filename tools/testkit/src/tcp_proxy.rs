@@ -1,6 +1,6 @@
-//! Answers: what happens when the network between two programs breaks? Passes bytes on, or not.
+//! A TCP proxy that simulates network failures between two programs.
 //!
-//! Understands nothing of what it carries, so TLS stays end to end.
+//! It does not inspect the bytes, so TLS stays end to end.
 
 use std::net::SocketAddr;
 
@@ -19,7 +19,7 @@ pub struct TcpProxy {
 }
 
 impl TcpProxy {
-    /// Starts passing connections on to `upstream`.
+    /// Starts forwarding connections to `upstream`.
     pub fn start(upstream: SocketAddr) -> Self {
         let (flowing, flows) = watch::channel(true);
         let listener = Listener::start(move |client| {
@@ -33,7 +33,7 @@ impl TcpProxy {
         Self { listener, flowing }
     }
 
-    /// What to connect to instead of the upstream.
+    /// Returns the address to connect to instead of the upstream.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
@@ -43,13 +43,13 @@ impl TcpProxy {
         self.listener.close();
     }
 
-    /// Cuts the connections of this moment; new ones pass.
+    /// Closes all current connections, but keeps accepting new ones.
     pub fn sever(&self) {
         self.listener.sever();
     }
 
-    /// Holds all bytes in both directions, until [`TcpProxy::restore`]: connections stay open and silent, new ones open and stay
-    /// silent too. What was sent meanwhile arrives late, as after a real partition.
+    /// Holds all bytes in both directions until [`TcpProxy::restore`]. Existing and new connections stay open but
+    /// silent. The held bytes arrive late, as after a real partition.
     pub fn black_hole(&self) {
         self.flowing.send_replace(false);
     }
@@ -75,7 +75,7 @@ async fn pass_on(client: TcpStream, server: TcpStream, flows: watch::Receiver<bo
 async fn pump(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut flows: watch::Receiver<bool>) {
     let mut buffer = vec![0; 16 * 1024];
     while let Ok(count @ 1..) = from.read(&mut buffer).await {
-        // An end of the proxy ends its connections too.
+        // `wait_for` fails when the proxy is dropped, which also ends this connection.
         let flowing = flows.wait_for(|flowing| *flowing).await.is_ok();
         if !flowing || to.write_all(&buffer[..count]).await.is_err() {
             break;
@@ -94,7 +94,7 @@ mod tests {
 
     const SOON: Duration = Duration::from_secs(10);
 
-    /// Sends back what it gets.
+    /// Starts an echo server.
     fn echo() -> Listener {
         Listener::start(|stream| {
             Box::pin(async move {
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn bytes_pass_in_both_directions() {
+    async fn proxy_forwards_bytes_in_both_directions() {
         let echo = echo();
         let proxy = TcpProxy::start(echo.address());
         let mut stream = TcpStream::connect(proxy.address()).await.unwrap();
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cut_ends_open_connections_and_refuses_new_ones_until_restored() {
+    async fn cut_proxy_closes_open_connections_and_refuses_new_ones_until_restored() {
         let echo = echo();
         let proxy = TcpProxy::start(echo.address());
         let mut stream = TcpStream::connect(proxy.address()).await.unwrap();
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn severing_ends_open_connections_only() {
+    async fn severed_proxy_closes_open_connections_but_accepts_new_ones() {
         let echo = echo();
         let proxy = TcpProxy::start(echo.address());
         let mut stream = TcpStream::connect(proxy.address()).await.unwrap();
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_black_hole_is_silent_and_what_was_sent_arrives_after_it() {
+    async fn proxy_in_black_hole_mode_holds_back_bytes_until_restored() {
         let echo = echo();
         let proxy = TcpProxy::start(echo.address());
         let mut stream = TcpStream::connect(proxy.address()).await.unwrap();
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_upstream_that_is_away_shows_as_a_connection_that_ends() {
+    async fn proxy_closes_the_client_connection_if_the_upstream_is_unreachable() {
         let echo = echo();
         let proxy = TcpProxy::start(echo.address());
         echo.close();

@@ -12,7 +12,7 @@ use crate::ports::free_address;
 use crate::process::ProcessSpec;
 use crate::prometheus::Prometheus;
 
-/// The two running processes. Dropping it stops them.
+/// A running Thanos Query and its sidecar. Dropping this stops both.
 #[derive(Debug)]
 pub struct Thanos {
     /// The address of the query API.
@@ -43,7 +43,7 @@ impl Thanos {
         ];
         let sidecar = spawn("sidecar", free_address(), store, &arguments)?;
         sidecar.wait_ready().await?;
-        // Strict, as the install guide recommends.
+        // Use a strict endpoint, as the install guide recommends.
         let endpoints = json!({"endpoints": [{"address": store, "strict": true}]});
         let arguments = [format!("--endpoint.sd-config={endpoints}")];
         let query = spawn("query", address, free_address(), &arguments)?;

@@ -1,4 +1,5 @@
-//! VerneMQ from outside: starts nodes of `tools/vernemq-double`, talks to them, and reads the calls that were recorded.
+//! Test support for VerneMQ: starts simulated (`tools/vernemq-double`) or real nodes, calls them, and interprets
+//! recorded calls.
 
 mod broker;
 pub mod clients;

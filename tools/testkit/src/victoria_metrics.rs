@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use serde_json::json;
 
 use crate::binaries::BinaryError;
-use crate::cache::{self, tell};
+use crate::cache::{self, print_progress};
 use crate::component::{Component, Probe};
 use crate::http::client;
 use crate::packages::{Manager, PackageError};
@@ -19,7 +19,7 @@ use crate::scratch::Scratch;
 /// A running server. Dropping it stops the server and removes its data.
 #[derive(Debug)]
 pub struct VictoriaMetrics {
-    /// The process, to stop and restart it.
+    /// The server process, which tests can stop and restart.
     pub server: Component,
     /// The address of its HTTP API.
     pub address: SocketAddr,
@@ -33,7 +33,7 @@ impl VictoriaMetrics {
     pub fn locate() -> anyhow::Result<PathBuf> {
         let cache = cache::directory().ok_or(BinaryError::NoCache)?;
         let root = cache::fill_once::<PackageError>(&cache.join("tools/victoria-metrics-debian"), |root| {
-            tell("unpacking victoria-metrics (first time only; needs Debian or Ubuntu) ...");
+            print_progress("unpacking victoria-metrics (first time only; needs Debian or Ubuntu) ...");
             Manager::Apt.unpack(&["victoria-metrics"], root)
         })?;
         Ok(root.join("usr/bin/victoria-metrics"))
@@ -52,7 +52,7 @@ impl VictoriaMetrics {
             .arg(format!("-httpListenAddr={address}"))
             .arg(format!("-storageDataPath={}", data.display()))
             .arg(format!("-promscrape.config={}", file.display()))
-            // It takes this flag instead of `refresh_interval`, which strict parsing rejects.
+            // VictoriaMetrics uses this flag instead of `refresh_interval`, which its strict parsing rejects.
             .args([
                 "-promscrape.fileSDCheckInterval=1s",
                 "-promscrape.config.strictParse=false",

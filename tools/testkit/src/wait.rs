@@ -1,6 +1,6 @@
-//! Answers: has it happened yet? Polls a condition under a deadline, so that no test ever sleeps for a guessed time.
+//! Polls a condition until a deadline, so that no test sleeps for a guessed time.
 //!
-//! May not decide what a condition means: the last observation is only quoted in the panic message.
+//! This module does not interpret conditions. It only quotes the last observation in the panic message.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -9,21 +9,22 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// How long to rest between the first attempts: short beside anything a control plane does.
+/// The initial polling interval, which is short compared with anything that a control plane does.
 const TICK: Duration = Duration::from_millis(25);
 
-/// A wait that lasts rests for a tenth of its time so far, and up to so long: a dozen tests that ask 40 times a second are load.
+/// The longest polling interval. The interval grows to a tenth of the elapsed time, because a dozen tests that each
+/// poll 40 times a second would load the machine.
 const LONGEST_TICK: Duration = Duration::from_millis(150);
 
-/// The rest where many wait at once for what takes minutes: their looking must not be the load.
+/// The polling interval for waits that take minutes, so that many concurrent waits add little load.
 const SLOW_TICK: Duration = Duration::from_millis(500);
 
-/// What one attempt may return: `Some`, `Ok` and `true` end the wait; an `Err` is quoted when time runs out.
+/// The result of one attempt. `Some`, `Ok` and `true` end the wait, and the last `Err` is quoted on a timeout.
 pub trait Attempt {
-    /// What the wait yields when it succeeds.
+    /// The value that a successful wait returns.
     type Value;
 
-    /// The value, or what was seen instead.
+    /// Returns the value, or a description of what was observed instead.
     fn outcome(self) -> Result<Self::Value, String>;
 }
 
@@ -55,7 +56,7 @@ impl Attempt for bool {
 ///
 /// # Panics
 ///
-/// When `deadline` has passed: the message says what was waited for, where, and what was seen last.
+/// Panics after `deadline`, with `what`, the caller's location and the last observation.
 #[track_caller]
 pub fn eventually<O, F, Fut>(what: &str, deadline: Duration, attempt: F) -> impl Future<Output = O::Value>
 where
@@ -66,13 +67,13 @@ where
     wait(what.to_owned(), deadline, TICK, Location::caller(), attempt)
 }
 
-/// The same for what takes minutes: it looks twice a second.
+/// Polls like [`eventually`], but only twice a second. Use it for conditions that take minutes.
 ///
 /// # Panics
 ///
-/// As [`eventually`] does.
+/// Panics after `deadline`, as [`eventually`] does.
 #[track_caller]
-pub fn patiently<O, F, Fut>(what: &str, deadline: Duration, attempt: F) -> impl Future<Output = O::Value>
+pub fn eventually_slowly<O, F, Fut>(what: &str, deadline: Duration, attempt: F) -> impl Future<Output = O::Value>
 where
     O: Attempt,
     F: FnMut() -> Fut,
@@ -95,11 +96,11 @@ where
 {
     match every(tick, deadline, attempt).await {
         Ok(value) => value,
-        Err(last) => panic!("waited {deadline:?} in vain for {what} (at {caller}); last seen: {last}"),
+        Err(last) => panic!("timed out after {deadline:?} waiting for {what} (at {caller}); last seen: {last}"),
     }
 }
 
-/// Polls `attempt` until it succeeds, or returns what was seen last when `deadline` has passed.
+/// Polls `attempt` until it succeeds, or returns the last observation once `deadline` has passed.
 pub async fn within<O, F, Fut>(deadline: Duration, attempt: F) -> Result<O::Value, String>
 where
     O: Attempt,
@@ -137,7 +138,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_value_of_the_first_attempt_that_succeeds_is_returned() {
+    async fn eventually_returns_the_value_of_the_first_successful_attempt() {
         let mut attempts = 0;
         let value = eventually("the third attempt", Duration::from_secs(5), || {
             attempts += 1;
@@ -148,20 +149,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn when_time_runs_out_the_last_observation_is_quoted() {
+    async fn wait_that_times_out_returns_the_error_of_its_last_attempt() {
         let seen = within(Duration::from_millis(60), || async { Err::<(), _>("2 of 3 pods") }).await;
         assert_eq!(seen, Err("2 of 3 pods".to_owned()));
     }
 
     #[tokio::test]
-    async fn an_attempt_that_never_finishes_does_not_outlast_the_deadline() {
+    async fn wait_times_out_even_if_an_attempt_never_finishes() {
         let seen = within(Duration::from_millis(60), std::future::pending::<Option<()>>).await;
         assert_eq!(seen, Err("nothing; the attempt after that never finished".to_owned()));
     }
 
     #[tokio::test]
-    #[should_panic(expected = "waited 60ms in vain for pods")]
-    async fn the_panic_says_what_was_waited_for() {
+    #[should_panic(expected = "timed out after 60ms waiting for pods")]
+    async fn wait_that_times_out_panics_with_the_name_of_its_condition() {
         eventually("pods", Duration::from_millis(60), || async { false }).await;
     }
 }

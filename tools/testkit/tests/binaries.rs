@@ -1,4 +1,4 @@
-//! Programs are found where people have them, built once where they have not, and asked for in one line when nothing helps.
+//! Tests that programs are found if installed, built once if not, and otherwise reported as missing in one line.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::fs;
@@ -9,7 +9,7 @@ use std::process::{Command, Output, Stdio};
 use autoscaler_testkit::binaries::Program;
 use tempfile::TempDir;
 
-/// A machine with nothing but these two directories.
+/// A fake machine that has only a PATH directory and a cache directory.
 struct Machine {
     path: TempDir,
     cache: TempDir,
@@ -23,7 +23,7 @@ impl Machine {
         }
     }
 
-    /// A compiler that notes each call and "builds" at once.
+    /// Installs a fake Go compiler that records each call and finishes immediately.
     fn with_go(self) -> Self {
         let calls = self.cache.path().join("calls");
         let script = r#"while [ "$1" != -o ]; do shift; done; echo binary >"$2"; echo "$3" >>"#;
@@ -60,7 +60,7 @@ fn lines(bytes: &[u8]) -> Vec<String> {
     String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect()
 }
 
-/// Where `etcd` was found: it is the first line.
+/// Returns the first output line, which has the path of `etcd`.
 fn etcd(output: &Output) -> String {
     lines(&output.stdout).first().cloned().unwrap_or_default()
 }
@@ -70,16 +70,16 @@ fn named(name: &str, directory: &Path) -> String {
 }
 
 #[test]
-fn without_go_one_line_says_what_is_missing_and_how_to_get_it() {
+fn error_names_the_missing_program_and_the_remedies_if_go_is_not_installed() {
     let output = Machine::new().command().output().unwrap();
-    let expected = "Error: etcd 3.5 or newer is missing: install Go >= 1.26.4 and it is built once, or put it on the PATH, \
-                    or set KUBEBUILDER_ASSETS to a directory that has it";
+    let expected = "Error: etcd 3.5 or newer is missing: install Go >= 1.26.4 to have it built, put it on the PATH, \
+                    or set KUBEBUILDER_ASSETS to a directory that contains it";
     assert_eq!(lines(&output.stderr), [expected]);
     assert!(!output.status.success());
 }
 
 #[test]
-fn a_program_in_the_assets_comes_before_one_on_the_path_and_an_old_one_is_passed_over() {
+fn program_in_kubebuilder_assets_is_preferred_to_one_on_the_path_unless_too_old() {
     let (machine, assets) = (Machine::new(), TempDir::new().unwrap());
     program(&machine.path, "etcd", "echo etcd Version: 3.6.8");
     assert_eq!(
@@ -94,18 +94,18 @@ fn a_program_in_the_assets_comes_before_one_on_the_path_and_an_old_one_is_passed
     assert_eq!(etcd(&command.output().unwrap()), named("etcd", machine.path.path()));
 }
 
-/// That of a current envtest.
+/// The test uses Kubernetes 1.34, because a current envtest installs that version.
 #[test]
-fn kubernetes_in_the_assets_for_which_the_tests_are_not_meant_is_passed_over_and_said_to_be() {
+fn untested_kubernetes_version_in_kubebuilder_assets_is_skipped_with_a_warning() {
     let (machine, assets) = (Machine::new().with_go(), TempDir::new().unwrap());
     program(&assets, "etcd", "echo etcd Version: 3.6.4");
     program(&assets, "kube-apiserver", "echo Kubernetes v1.34.1");
     let mut command = machine.command();
     let output = command.env("KUBEBUILDER_ASSETS", assets.path()).output().unwrap();
-    let objection = "kube-apiserver is passed over: it is 1.34, and 1.36 is needed";
+    let warning = "kube-apiserver: its version is 1.34, but 1.36 is required";
     assert_eq!(
         lines(&output.stderr)[0],
-        format!("{}/{objection}", assets.path().display())
+        format!("skipping {}/{warning}", assets.path().display())
     );
     let found = lines(&output.stdout);
     assert_eq!(found[0], named("etcd", assets.path()));
@@ -114,7 +114,7 @@ fn kubernetes_in_the_assets_for_which_the_tests_are_not_meant_is_passed_over_and
 }
 
 #[test]
-fn processes_that_start_at_once_build_each_program_once_and_later_ones_none() {
+fn each_program_is_built_only_once_even_if_several_processes_need_it() {
     let machine = Machine::new().with_go();
     let children = [(); 3].map(|()| machine.command().spawn().unwrap());
     for child in children {
@@ -133,7 +133,7 @@ fn processes_that_start_at_once_build_each_program_once_and_later_ones_none() {
 }
 
 #[test]
-fn a_build_that_fails_is_reported_with_the_compilers_words_and_leaves_nothing_behind() {
+fn failed_build_reports_the_compiler_output_and_caches_nothing() {
     let machine = Machine::new();
     program(
         &machine.path,
@@ -141,13 +141,13 @@ fn a_build_that_fails_is_reported_with_the_compilers_words_and_leaves_nothing_be
         "echo go: downloading x v1 >&2; echo package y is not in std >&2; exit 1",
     );
     let output = machine.command().output().unwrap();
-    let said = lines(&output.stderr);
+    let stderr = lines(&output.stderr);
     assert_eq!(
-        said[0],
+        stderr[0],
         "building etcd v3.6.8 from Go modules (first time only, about a minute) ..."
     );
     assert_eq!(
-        said[1],
+        stderr[1],
         "Error: failed to build etcd from Go modules (exit status: 1): package y is not in std"
     );
     program(&machine.path, "etcd", "echo etcd Version: 3.6.8");

@@ -1,4 +1,4 @@
-//! Whatever a command does that runs alone, nothing of it is left when it has ended, however it ended.
+//! Tests that an isolated command leaves nothing behind, however it ends.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::fs;
@@ -16,7 +16,7 @@ use rustix::process::{Pid, geteuid, kill_process, kill_process_group};
 
 const DEADLINE: Duration = Duration::from_mins(1);
 
-/// Does to a machine what a node would, and tells the name of its cgroup and a number to find its orphan by.
+/// A script that changes the machine as a node would, leaves an orphan that sleeps `$0` seconds, and prints its cgroup.
 const INTRUDER: &str = r#"
 for directory in /sys/fs/cgroup/"$TESTKIT_CGROUP" /sys/fs/cgroup/*/"$TESTKIT_CGROUP"; do
     [ -d "$directory" ] && mkdir "$directory/pods" "$directory/pods/one"
@@ -28,14 +28,14 @@ setsid sleep "$0" &
 echo "$TESTKIT_CGROUP"
 "#;
 
-/// The seconds that an orphan of one of these tests sleeps, which are how it is found: two runs at once see each other.
+/// Returns a unique sleep duration that identifies a test's orphan, even when two test runs overlap.
 fn orphan(test: u32) -> u64 {
     u64::from(process::id()) * 1_000 + 71_000_000_000_000 + u64::from(test)
 }
 
 fn isolated(orphan: u64, ending: &str) -> Child {
     let script = format!("{INTRUDER}{ending}");
-    // Whoever runs the tests in the background of a script ignores SIGINT, and so would all below.
+    // Reset SIGINT, because a test run in the background of a script ignores it and passes that on to its children.
     let mut command = Command::new("env");
     command.args(["--default-signal=INT", env!("CARGO_BIN_EXE_testkit")]);
     command.args(["isolated", "sh", "-c", &script, &orphan.to_string()]);
@@ -47,8 +47,8 @@ fn isolated(orphan: u64, ending: &str) -> Child {
     command.spawn().unwrap()
 }
 
-/// The line that the intruder says when it has done everything; nothing without root.
-fn said(child: &mut Child) -> String {
+/// Reads the cgroup name that the script prints once it has made all its changes.
+fn read_cgroup(child: &mut Child) -> String {
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap())
         .read_line(&mut line)
@@ -56,18 +56,18 @@ fn said(child: &mut Child) -> String {
     line.trim().to_owned()
 }
 
-/// Without root nothing can be isolated, and that is said.
-fn is_refused(child: &mut Child) -> bool {
+/// Returns true if the test does not run as root, after asserting that the error message mentions root.
+fn lacks_root(child: &mut Child) -> bool {
     if geteuid().is_root() {
         return false;
     }
-    let mut words = String::new();
-    child.stderr.take().unwrap().read_to_string(&mut words).unwrap();
-    assert!(words.contains("that needs root"), "{words}");
+    let mut stderr = String::new();
+    child.stderr.take().unwrap().read_to_string(&mut stderr).unwrap();
+    assert!(stderr.contains("root (sudo)"), "{stderr}");
     true
 }
 
-/// Its end, which must come.
+/// Waits for the runner to exit, and panics if it does not.
 async fn ended(child: &mut Child) -> ExitStatus {
     let child = Mutex::new(child);
     eventually("the runner ends", DEADLINE, || async {
@@ -109,42 +109,42 @@ fn processes_with(orphan: u64) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn of_a_command_that_ends_nothing_is_left_but_its_code() {
+async fn isolated_command_leaves_no_processes_or_files_after_it_exits() {
     let orphan = orphan(1);
     let mut child = isolated(orphan, "exit 3");
-    if is_refused(&mut child) {
+    if lacks_root(&mut child) {
         return;
     }
-    let cgroup = said(&mut child);
+    let cgroup = read_cgroup(&mut child);
     assert_eq!(ended(&mut child).await.code(), Some(3));
-    // At once: the runner ends after everything else.
+    // No wait is needed here, because the runner exits last.
     assert_eq!(processes_with(orphan), Vec::<String>::new());
     assert!(!Path::new("/var/lib/intruder").exists());
     nothing_is_left(&cgroup, orphan).await;
 }
 
 #[tokio::test]
-async fn of_a_command_whose_runner_is_killed_nothing_is_left() {
+async fn isolated_command_leaves_no_processes_after_its_runner_is_killed() {
     let orphan = orphan(2);
     let mut child = isolated(orphan, r#"sleep "$0""#);
-    if is_refused(&mut child) {
+    if lacks_root(&mut child) {
         return;
     }
-    let cgroup = said(&mut child);
+    let cgroup = read_cgroup(&mut child);
     kill_process(Pid::from_child(&child), Signal::KILL).unwrap();
     ended(&mut child).await;
     nothing_is_left(&cgroup, orphan).await;
 }
 
 #[tokio::test]
-async fn of_a_command_that_is_interrupted_nothing_is_left() {
+async fn isolated_command_leaves_no_processes_after_an_interrupt() {
     let orphan = orphan(3);
     let mut child = isolated(orphan, r#"sleep "$0""#);
-    if is_refused(&mut child) {
+    if lacks_root(&mut child) {
         return;
     }
-    let cgroup = said(&mut child);
-    // As Ctrl-C does in a terminal.
+    let cgroup = read_cgroup(&mut child);
+    // Signal the whole process group, as Ctrl-C does in a terminal.
     kill_process_group(Pid::from_child(&child), Signal::INT).unwrap();
     ended(&mut child).await;
     nothing_is_left(&cgroup, orphan).await;

@@ -1,4 +1,5 @@
-//! Metrics are served through the real aggregator, in the words that Kubernetes' clients understand.
+//! Tests that the simulated metrics APIs work through the real aggregator, in the format that Kubernetes clients
+//! expect.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use autoscaler_testkit::metrics_api::{Answer, Measured, MetricsApi, PodUsage, Subject, contract};
@@ -19,7 +20,7 @@ async fn get(plane: &ControlPlane, path: &str) -> Result<Value, String> {
 }
 
 #[tokio::test]
-async fn what_is_served_arrives_and_is_kept() {
+async fn fake_metrics_api_is_reachable_through_the_api_server() {
     let plane = ControlPlane::start(PlaneOptions::default()).await.unwrap();
     let metrics = MetricsApi::start(&plane, |asked| match (&asked.subject, asked.metric.as_str()) {
         (Subject::External, "queue" | "my-external-metric") => Answer::value("1500m"),
@@ -51,8 +52,8 @@ async fn what_is_served_arrives_and_is_kept() {
         .await
         .unwrap();
     assert_eq!(pods["items"][0]["describedObject"]["name"], "web-0");
-    let refused = get(&plane, &format!("{external}/unknown")).await.unwrap_err();
-    assert!(refused.contains("nothing for unknown"), "{refused}");
+    let error = get(&plane, &format!("{external}/unknown")).await.unwrap_err();
+    assert!(error.contains("nothing for unknown"), "{error}");
 
     let served = metrics.served();
     let asked: Vec<&str> = served.iter().map(|served| served.asked.metric.as_str()).collect();

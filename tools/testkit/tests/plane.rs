@@ -1,4 +1,4 @@
-//! The control plane is real, complete, breakable on purpose, and leaves nothing behind.
+//! Tests that the control plane works, can be broken on purpose, and leaves nothing behind.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::fs;
@@ -20,7 +20,7 @@ use tokio::time::timeout;
 
 const SOON: Duration = Duration::from_secs(30);
 
-/// Shared, and never dropped: also a test of that.
+/// Returns the shared control plane. It is never dropped, which also exercises cleanup without destructors.
 async fn plane() -> &'static ControlPlane {
     static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
     PLANE
@@ -57,25 +57,25 @@ async fn ready(sets: &Api<StatefulSet>) -> Option<i32> {
 }
 
 #[tokio::test]
-async fn pods_of_a_stateful_set_with_claims_become_ready_and_go_when_it_shrinks() {
+async fn stateful_set_pods_become_ready_and_are_removed_on_scale_down() {
     let plane = plane().await;
     let namespace = plane.namespace("ready").await.unwrap();
-    let said = plane
+    let output = plane
         .kubectl_with_input(&["apply", "-n", &namespace, "-f", "-"], DATABASE)
         .await
         .unwrap();
-    assert!(said.success, "{}", said.stderr);
+    assert!(output.success, "{}", output.stderr);
 
     let sets: Api<StatefulSet> = Api::namespaced(plane.client_as_admin(), &namespace);
     let pods: Api<Pod> = Api::namespaced(plane.client_as_admin(), &namespace);
     eventually("three ready pods", SOON, || async { ready(&sets).await == Some(3) }).await;
     assert!(pods.get("db-2").await.unwrap().status.unwrap().pod_ip.is_some());
 
-    let said = plane
+    let output = plane
         .kubectl(&["scale", "-n", &namespace, "statefulset/db", "--replicas=1"])
         .await
         .unwrap();
-    assert!(said.success, "{}", said.stderr);
+    assert!(output.success, "{}", output.stderr);
     eventually("one pod", SOON, || async {
         pods.list(&ListParams::default()).await.unwrap().items.len() == 1
     })
@@ -83,7 +83,7 @@ async fn pods_of_a_stateful_set_with_claims_become_ready_and_go_when_it_shrinks(
 }
 
 #[tokio::test]
-async fn a_service_account_has_no_rights_until_given_and_the_audit_log_says_who_asked() {
+async fn service_account_without_permissions_is_denied_and_audited() {
     let plane = plane().await;
     let namespace = plane.namespace("rights").await.unwrap();
     let accounts: Api<ServiceAccount> = Api::namespaced(plane.client_as_admin(), &namespace);
@@ -109,14 +109,14 @@ async fn a_service_account_has_no_rights_until_given_and_the_audit_log_says_who_
     let log = AuditLog::new(plane.audit_log_path());
     let mark = log.mark().unwrap();
     let pods: Api<Pod> = Api::namespaced(plane.client_for_token(&token), &namespace);
-    let refused = pods.list(&ListParams::default()).await.unwrap_err();
+    let error = pods.list(&ListParams::default()).await.unwrap_err();
     assert!(
-        matches!(&refused, kube::Error::Api(status) if status.code == 403),
-        "{refused}"
+        matches!(&error, kube::Error::Api(status) if status.code == 403),
+        "{error}"
     );
 
     let user = format!("system:serviceaccount:{namespace}:operator");
-    let seen = eventually("the refusal in the log", SOON, || async {
+    let seen = eventually("the denied request in the audit log", SOON, || async {
         log.since(mark)
             .unwrap()
             .into_iter()
@@ -130,20 +130,20 @@ async fn a_service_account_has_no_rights_until_given_and_the_audit_log_says_who_
 }
 
 #[tokio::test]
-async fn what_the_api_server_refuses_comes_back_as_it_said_it() {
-    let refused = plane()
+async fn rejected_apply_returns_the_api_servers_message() {
+    let error = plane()
         .await
         .apply("apiVersion: v1\nkind: Namespace\nmetadata: {name: Bad_Name}")
         .await
         .unwrap_err();
     assert!(
-        matches!(&refused, PlaneError::Kubectl { stderr, .. } if stderr.contains("RFC 1123")),
-        "{refused}"
+        matches!(&error, PlaneError::Kubectl { stderr, .. } if stderr.contains("RFC 1123")),
+        "{error}"
     );
 }
 
 #[tokio::test]
-async fn a_kubeconfig_by_way_of_a_proxy_works_until_the_proxy_is_cut() {
+async fn kubeconfig_via_a_proxy_works_until_the_proxy_is_cut() {
     let plane = plane().await;
     let proxy = TcpProxy::start(plane.api_server_address());
     let directory = tempfile::TempDir::new().unwrap();
@@ -155,12 +155,12 @@ async fn a_kubeconfig_by_way_of_a_proxy_works_until_the_proxy_is_cut() {
     let arguments = [kubeconfig.as_str(), "get", "namespace", "default", "-o", "name"];
     assert_eq!(plane.kubectl(&arguments).await.unwrap().stdout, "namespace/default\n");
     proxy.cut();
-    let said = plane.kubectl(&arguments).await.unwrap();
-    assert!(said.stderr.contains("refused"), "{}", said.stderr);
+    let output = plane.kubectl(&arguments).await.unwrap();
+    assert!(output.stderr.contains("refused"), "{}", output.stderr);
 }
 
 #[tokio::test]
-async fn the_api_server_can_be_killed_frozen_and_brought_back_with_its_data() {
+async fn api_server_keeps_its_data_across_kill_pause_and_restart() {
     let plane = ControlPlane::start(PlaneOptions::default()).await.unwrap();
     let namespace = plane.namespace("kept").await.unwrap();
     let read = || async {
@@ -189,7 +189,7 @@ async fn the_api_server_can_be_killed_frozen_and_brought_back_with_its_data() {
 }
 
 #[tokio::test]
-async fn nothing_is_left_when_the_process_that_started_it_is_killed() {
+async fn control_plane_is_cleaned_up_when_its_parent_process_is_killed() {
     let mut parent = Command::new(env!("CARGO_BIN_EXE_testkit"));
     let mut parent = parent
         .arg("up")
@@ -197,7 +197,7 @@ async fn nothing_is_left_when_the_process_that_started_it_is_killed() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    // Kept open: a line that cannot be printed would end the parent before we do.
+    // Keep the pipe open, because a failed print would end the parent before the test kills it.
     let mut output = BufReader::new(parent.stdout.take().unwrap());
     let mut line = String::new();
     output.read_line(&mut line).unwrap();
@@ -223,7 +223,7 @@ async fn wait_all_gone(directory: &Path) {
     .await;
 }
 
-/// Command lines of living processes that name `directory`, except the janitor, which outlives the others to remove it.
+/// Returns the command lines of live processes that mention `directory`, except the janitor that removes it last.
 fn processes_of(directory: &Path) -> Vec<String> {
     let entries = fs::read_dir("/proc").unwrap().flatten();
     let lines = entries.filter_map(|entry| fs::read_to_string(entry.path().join("cmdline")).ok());

@@ -1,4 +1,4 @@
-//! Prometheus is real: it scrapes the exporter, remembers, and misbehaves only when a proxy makes it.
+//! Tests the real Prometheus with the exporter, backfilled samples and the fault proxy.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::time::Duration;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-/// Shared: tests differ by job.
+/// Returns the shared Prometheus. Each test uses its own job name.
 async fn prometheus() -> &'static Prometheus {
     static PROMETHEUS: OnceCell<Prometheus> = OnceCell::const_new();
     PROMETHEUS
@@ -19,7 +19,7 @@ async fn prometheus() -> &'static Prometheus {
 }
 
 #[tokio::test]
-async fn the_rate_of_a_scraped_counter_is_what_was_set() {
+async fn scraped_counter_has_the_configured_rate() {
     let (prometheus, exporter) = (prometheus().await, Exporter::start());
     let series = r#"mqtt_publish_received{node="VerneMQ@10.0.0.1",mqtt_version="4"}"#;
     exporter.set_rate(series, 120.0);
@@ -27,7 +27,7 @@ async fn the_rate_of_a_scraped_counter_is_what_was_set() {
         .add_target("rate", exporter.address(), &[("namespace", "messaging")])
         .unwrap();
     let query = r#"sum(rate(mqtt_publish_received{job="rate",namespace="messaging"}[4s]))"#;
-    // Scrape times jitter by milliseconds, the counter does not.
+    // Allow a tolerance, because scrape times jitter by milliseconds.
     let rate = prometheus.wait_for(query, |rate| (rate - 120.0).abs() < 2.0).await;
     assert!(rate > 0.0);
 
@@ -38,7 +38,7 @@ async fn the_rate_of_a_scraped_counter_is_what_was_set() {
 }
 
 #[tokio::test]
-async fn a_target_that_fails_or_is_removed_goes_stale() {
+async fn series_go_stale_when_their_scrape_target_fails_or_is_removed() {
     let (prometheus, exporter) = (prometheus().await, Exporter::start());
     exporter.set("fake_load", 30.0);
     prometheus.add_target("stale", exporter.address(), &[]).unwrap();
@@ -59,7 +59,7 @@ async fn a_target_that_fails_or_is_removed_goes_stale() {
 }
 
 #[tokio::test]
-async fn the_past_that_was_given_can_be_asked_for_at_once() {
+async fn backfilled_history_can_be_queried_immediately() {
     let hour = Duration::from_hours(1);
     let options = PrometheusOptions::default()
         .with_history(
@@ -75,11 +75,15 @@ async fn the_past_that_was_given_can_be_asked_for_at_once() {
     let rate = prometheus.value("sum(rate(http_requests_total[30m]))").await.unwrap();
     assert!((rate - 7.0).abs() < 0.1, "{rate}");
     assert_eq!(prometheus.value("count(http_requests_total)").await, Some(2.0));
-    assert_eq!(prometheus.value("http_requests_total").await, None, "two are not one");
+    assert_eq!(
+        prometheus.value("http_requests_total").await,
+        None,
+        "two series do not give a single value"
+    );
 }
 
 #[tokio::test]
-async fn it_comes_back_on_the_same_port_with_its_data() {
+async fn restarted_prometheus_keeps_its_port_and_its_data() {
     let prometheus = Prometheus::start(PrometheusOptions::default()).await.unwrap();
     let exporter = Exporter::start();
     exporter.set("kept", 5.0);
@@ -95,14 +99,14 @@ async fn it_comes_back_on_the_same_port_with_its_data() {
     assert!(prometheus.value("count_over_time(kept[10m])").await.unwrap() >= 1.0);
 
     prometheus.server.pause().unwrap();
-    let asked = timeout(Duration::from_millis(300), prometheus.try_query("kept")).await;
-    assert!(asked.is_err(), "{asked:?}");
+    let result = timeout(Duration::from_millis(300), prometheus.try_query("kept")).await;
+    assert!(result.is_err(), "{result:?}");
     prometheus.server.resume().unwrap();
     prometheus.wait_for("vector(1)", |value| value > 0.0).await;
 }
 
 #[tokio::test]
-async fn a_configuration_it_does_not_understand_is_reported_with_its_own_words() {
+async fn invalid_configuration_is_reported_with_the_servers_error() {
     let options = PrometheusOptions::default().with_configuration("scrape_configs: [{job: a}]");
     let error = Prometheus::start(options).await.unwrap_err();
     assert!(matches!(error, PrometheusError::Process(_)), "{error}");
@@ -110,7 +114,7 @@ async fn a_configuration_it_does_not_understand_is_reported_with_its_own_words()
 }
 
 #[tokio::test]
-async fn a_whole_configuration_can_be_given() {
+async fn custom_configuration_replaces_the_generated_one() {
     let exporter = Exporter::start();
     exporter.set(r#"huaweicloud_sys_elb_m7_in_Bps{lbaas_listener_id="a1b2"}"#, 3500.0);
     let text = format!(
@@ -129,7 +133,7 @@ async fn a_whole_configuration_can_be_given() {
 }
 
 #[tokio::test]
-async fn a_proxy_in_front_of_it_is_invisible_until_it_makes_trouble() {
+async fn fault_proxy_is_transparent_until_a_fault_is_injected() {
     let prometheus = prometheus().await;
     let proxy = FaultProxy::start(prometheus.address());
     let ask = async || {

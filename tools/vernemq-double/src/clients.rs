@@ -1,6 +1,6 @@
-//! Plays the MQTT clients: who connects, publishes and reads, and what the broker does with it.
+//! Simulates MQTT clients that connect, publish and receive, and the broker's handling of them.
 //!
-//! A message counts as acknowledged when [`publish`] says so, as a PUBACK would.
+//! A message counts as acknowledged (PUBACK) when [`publish`] returns `Ok`.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use crate::node::Node;
 use crate::peers::Message;
 
-/// Why a broker did not take something.
+/// The reason why a broker rejected a client's action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
-    /// No listener for it runs.
+    /// No MQTT listener is running.
     #[error("connection refused")]
     NoListener,
     /// A member is down (CONNACK code 3, or no acknowledgement).
@@ -23,7 +23,7 @@ pub enum Refusal {
     NotConnected,
 }
 
-/// Connects a client here. Its queue comes from wherever it was. Whether there was one is told.
+/// Connects a client to this node, and moves its queue here. Returns whether the client resumed a session.
 pub(crate) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> Result<bool, Refusal> {
     let holder = {
         let mut state = node.state();
@@ -39,11 +39,11 @@ pub(crate) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> R
     };
     let is_known = holder.is_some();
     if let Some(holder) = holder.filter(|holder| holder != node.name()) {
-        // From a node that does not answer nothing comes: what it stored stays there.
+        // If the old node is unreachable, its stored messages stay there.
         let message = Message::Drain {
             client: client.to_owned(),
         };
-        let drained = node.ask(&holder, &message).await.ok();
+        let drained = node.call(&holder, &message).await.ok();
         let messages = drained.and_then(|messages| serde_json::from_value(messages).ok());
         node.change_queue(client, |state| state.enqueue(client, messages.unwrap_or_default()));
     }
@@ -59,7 +59,7 @@ pub(crate) async fn connect(node: &Arc<Node>, client: &str, is_clean: bool) -> R
     Ok(is_known && !is_clean)
 }
 
-/// Ends its connection.
+/// Disconnects a client, and removes its subscription if the session was clean.
 pub(crate) async fn disconnect(node: &Arc<Node>, client: &str) {
     let is_gone = node.change_queue(client, |state| {
         state.disconnect(client) && !state.queues.contains_key(client)
@@ -69,8 +69,8 @@ pub(crate) async fn disconnect(node: &Arc<Node>, client: &str) {
     }
 }
 
-/// Somebody connected here publishes for a subscriber, wherever that one is. An acknowledgement says that the broker took it,
-/// not that there is anybody at the place where the subscription points.
+/// Publishes messages at this node for a subscriber on any node. `Ok` means only that the broker accepted them: they
+/// are dropped if the subscriber's node is unreachable.
 pub(crate) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String>) -> Result<(), Refusal> {
     let holder = {
         let mut state = node.state();
@@ -88,7 +88,7 @@ pub(crate) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String
                 client: client.to_owned(),
                 messages,
             };
-            node.ask(&holder, &message).await.is_ok()
+            node.call(&holder, &message).await.is_ok()
         }
         Some(_) => {
             node.change_queue(client, |state| state.enqueue(client, messages));
@@ -102,7 +102,7 @@ pub(crate) async fn publish(node: &Arc<Node>, client: &str, messages: Vec<String
     Ok(())
 }
 
-/// The client reads and acknowledges all that waits for it.
+/// Returns and acknowledges all messages that wait for a connected client.
 pub(crate) fn receive(node: &Node, client: &str) -> Result<Vec<String>, Refusal> {
     node.change_queue(client, |state| {
         let queue = state.queues.get_mut(client).filter(|queue| queue.is_online);

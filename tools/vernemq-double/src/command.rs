@@ -1,14 +1,14 @@
-//! Answers: which command is that, with which arguments and flags? The reading of clique, VerneMQ's library for it.
+//! Parses commands, arguments and flags as VerneMQ's CLI library clique does.
 //!
-//! Of clique's `clique_parser.erl`: words first, then `key=value`, then flags (:59-71); whatever follows the first flag is a
-//! flag or the value of the flag before it (:92-121). So the order of a query string matters.
+//! In `clique_parser.erl`, words come first, then `key=value` arguments, then flags (:59-71). Every token after the
+//! first flag is a flag or a flag's value (:92-121). The order of query parameters therefore matters.
 
-/// A command that could not be read: 400, or what the command line says of it.
+/// A parse error. The HTTP API returns it as status 400, and the command line as a message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("failed to read the command: {0}")]
 pub(crate) struct Malformed(pub(crate) String);
 
-/// What was typed, in parts.
+/// A parsed command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Command {
     pub(crate) words: Vec<String>,
@@ -17,8 +17,8 @@ pub(crate) struct Command {
 }
 
 impl Command {
-    /// Of the path below `/api/v1/` and the query (`vmq_http_mgmt_api.erl:89-124`).
-    pub(crate) fn of_url(path: &str, query: &str) -> Result<Self, Malformed> {
+    /// Parses a command from the path below `/api/v1/` and the query string (`vmq_http_mgmt_api.erl:89-124`).
+    pub(crate) fn from_url(path: &str, query: &str) -> Result<Self, Malformed> {
         let mut tokens: Vec<String> = alias(path.split('/').filter(|word| !word.is_empty()).collect());
         for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
             let decoded = form_urlencoded::parse(parameter.as_bytes()).next();
@@ -27,15 +27,15 @@ impl Command {
             match (key.starts_with("--"), has_value) {
                 (true, false) => tokens.push(key.into_owned()),
                 (_, true) => tokens.push(format!("{key}={value}")),
-                // A parameter without a value is the atom `true`, of which no text can be made.
+                // In VerneMQ a parameter without a value is the atom `true`, which cannot be converted to a string.
                 (false, false) => return Err(Malformed(key.into_owned())),
             }
         }
-        Self::of_tokens(&tokens)
+        Self::from_tokens(&tokens)
     }
 
-    /// Of a command line, without the program's name.
-    pub(crate) fn of_tokens(tokens: &[String]) -> Result<Self, Malformed> {
+    /// Parses a command line without the program's name.
+    pub(crate) fn from_tokens(tokens: &[String]) -> Result<Self, Malformed> {
         let is_word = |token: &&String| !token.starts_with('-') && !token.contains('=');
         let words: Vec<String> = tokens.iter().take_while(is_word).cloned().collect();
         let rest = &tokens[words.len()..];
@@ -51,12 +51,13 @@ impl Command {
         })
     }
 
-    /// The words, to match on.
+    /// Returns the command's words as string slices, for pattern matching.
     pub(crate) fn words(&self) -> Vec<&str> {
         self.words.iter().map(String::as_str).collect()
     }
 
-    /// Refuses what the command does not know (`clique_parser.erl:161-245`). A flag has a long and maybe a short name.
+    /// Rejects arguments and flags that are not listed (`clique_parser.erl:161-245`). Each flag is (long name, short
+    /// name).
     pub(crate) fn only(&self, keys: &[&str], flags: &[(&str, char)]) -> Result<(), Malformed> {
         let unknown = self.arguments.iter().find(|(key, _)| !keys.contains(&key.as_str()));
         if let Some((key, _)) = unknown {
@@ -69,12 +70,12 @@ impl Command {
         }
     }
 
-    /// Whether a flag is set.
+    /// Returns whether a flag is set.
     pub(crate) fn has(&self, long: &str, short: char) -> bool {
         self.flags.iter().any(|(name, _)| is_called((long, short), name))
     }
 
-    /// What a flag is set to. The last one counts, as of a list that was turned over.
+    /// Returns a flag's value. If the flag is repeated the last one wins, because clique reverses its list.
     pub(crate) fn value_of(&self, long: &str, short: char) -> Option<&str> {
         let mut named = self.flags.iter().filter(|(name, _)| is_called((long, short), name));
         named.next_back().and_then(|(_, value)| value.as_deref())
@@ -85,7 +86,8 @@ fn is_called((long, short): (&str, char), name: &str) -> bool {
     name == long || name.strip_prefix('-').is_some_and(|letter| letter == short.to_string())
 }
 
-/// `vmq_http_mgmt_api.erl:117-124`. The first one leads nowhere since `cluster status` is gone.
+/// Expands path aliases (`vmq_http_mgmt_api.erl:117-124`). The first is dead, because `cluster status` no longer
+/// exists.
 fn alias(words: Vec<&str>) -> Vec<String> {
     let replaced: Vec<&str> = match words.as_slice() {
         ["cluster"] => vec!["cluster", "status"],
@@ -98,12 +100,12 @@ fn alias(words: Vec<&str>) -> Vec<String> {
     replaced.into_iter().map(str::to_owned).collect()
 }
 
-/// Negative numbers are none (`clique_parser.erl:305-318`).
+/// Returns whether a token is a flag. Negative numbers are not flags (`clique_parser.erl:305-318`).
 fn is_flag(token: &str) -> bool {
     token.starts_with('-') && token.parse::<i64>().is_err()
 }
 
-/// Erlang's `string:tokens` knows of no empty parts.
+/// Splits `key=value`. Empty parts are dropped, as by Erlang's `string:tokens`.
 fn key_and_value(token: &str) -> Result<(String, String), Malformed> {
     let parts: Vec<&str> = token.split('=').filter(|part| !part.is_empty()).collect();
     match parts.as_slice() {
@@ -112,7 +114,7 @@ fn key_and_value(token: &str) -> Result<(String, String), Malformed> {
     }
 }
 
-/// A short flag is kept with its dash, a long one without.
+/// Parses flags and their values. A short flag's name keeps its dash, and a long flag's does not.
 fn read_flags(tokens: &[String]) -> Result<Vec<(String, Option<String>)>, Malformed> {
     let mut flags: Vec<(String, Option<String>)> = Vec::new();
     let mut may_take_value = false;
@@ -144,11 +146,11 @@ mod tests {
     use super::*;
 
     fn url(query: &str) -> Result<Command, Malformed> {
-        Command::of_url("cluster/leave", query)
+        Command::from_url("cluster/leave", query)
     }
 
     #[test]
-    fn arguments_come_before_flags() {
+    fn command_parses_arguments_that_are_followed_by_flags() {
         let command = url("node=a&--kill_sessions&--timeout=5").unwrap();
         assert_eq!(command.arguments, [("node".to_owned(), "a".to_owned())]);
         assert!(command.has("kill_sessions", 'k') && command.value_of("kill_sessions", 'k').is_none());
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn an_argument_after_a_flag_is_that_flags_value_or_an_error() {
+    fn argument_after_a_flag_is_either_read_as_the_flags_value_or_rejected() {
         let command = url("--kill_sessions&node=a").unwrap();
         assert!(command.arguments.is_empty());
         assert_eq!(command.value_of("kill_sessions", 'k'), Some("node=a"));
@@ -164,20 +166,20 @@ mod tests {
     }
 
     #[test]
-    fn a_short_flag_in_a_query_is_an_error_and_on_a_command_line_is_none() {
+    fn short_flag_is_rejected_in_a_url_but_accepted_on_the_command_line() {
         assert!(url("node=a&-k").is_err());
         let line: Vec<String> = "cluster leave node=a -k -i 1 -t 30"
             .split(' ')
             .map(str::to_owned)
             .collect();
-        let command = Command::of_tokens(&line).unwrap();
+        let command = Command::from_tokens(&line).unwrap();
         assert!(command.has("kill_sessions", 'k') && command.value_of("kill_sessions", 'k').is_none());
         assert_eq!(command.value_of("summary-interval", 'i'), Some("1"));
         assert_eq!(command.value_of("timeout", 't'), Some("30"));
     }
 
     #[test]
-    fn what_a_command_does_not_know_is_refused() {
+    fn unknown_arguments_and_flags_are_rejected() {
         let command = url("node=a&--force").unwrap();
         assert!(command.only(&["node"], &[("kill_sessions", 'k')]).is_err());
         assert!(command.only(&["node"], &[("force", 'f')]).is_ok());

@@ -1,4 +1,4 @@
-//! Carries commands out, and tells it in clique's JSON (`vmq_cli_json_writer.erl:56-135`).
+//! Executes commands, and renders their results in clique's JSON format (`vmq_cli_json_writer.erl:56-135`).
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use crate::membership::{JoinError, join};
 use crate::node::Node;
 use crate::state::{ListenerRow, Metadata};
 
-/// What a command came to.
+/// The result of executing a command.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Outcome {
-    Said(Value),
-    /// Whoever carried it out has crashed.
+    Output(Value),
+    /// The Erlang process that executed the command crashed.
     Crashed,
 }
 
@@ -24,10 +24,10 @@ impl From<Crash> for Outcome {
     }
 }
 
-/// A command that exists and was called with what it knows, but not carried out yet: a caller without a key learns from a 400
-/// that there is no such command, and only then that it needs a key.
+/// A validated command that has not been executed yet. Validation is a separate step because VerneMQ returns 400 for an
+/// invalid command before it checks the API key.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Known {
+pub(crate) enum ValidCommand {
     ClusterShow,
     ClusterLeave {
         node: Vec<String>,
@@ -67,7 +67,7 @@ pub(crate) enum Verb {
 const LEAVE: [(&str, char); 3] = [("kill_sessions", 'k'), ("summary-interval", 'i'), ("timeout", 't')];
 const NONE: char = '\0';
 
-impl Known {
+impl ValidCommand {
     pub(crate) fn read(command: &Command) -> Result<Self, Malformed> {
         let plain = |known| command.only(&[], &[]).map(|()| known);
         let all = |key: &str| {
@@ -111,39 +111,40 @@ impl Known {
 
     pub(crate) async fn run(self, node: &Arc<Node>) -> Outcome {
         match self {
-            Self::ClusterShow => Outcome::Said(cluster_show(node)),
+            Self::ClusterShow => Outcome::Output(cluster_show(node)),
             Self::ClusterLeave { node: names, flags } => run_leave(node, &names, flags).await,
             Self::ClusterJoin { discovery } => run_join(node, &discovery).await,
             Self::NodeStatus => {
                 let status = crate::status::node_status(&node.state());
                 let rows = status.iter().map(|(key, value)| json!({"Status": key, "Value": value}));
-                Outcome::Said(table(rows))
+                Outcome::Output(table(rows))
             }
-            Self::NodeHistory => Outcome::Said(text("existing_state")),
+            Self::NodeHistory => Outcome::Output(text("existing_state")),
             Self::NodeStop => {
                 node.begin_stop();
-                Outcome::Said(text("Done"))
+                Outcome::Output(text("Done"))
             }
             Self::ListenerShow => {
                 let state = node.state();
                 let online = state.online();
-                Outcome::Said(table(state.listeners.iter().map(|row| row.row(online))))
+                Outcome::Output(table(state.listeners.iter().map(|row| row.row(online))))
             }
             Self::Listener { verb, at, kind, kill } => change_listener(node, verb, at, kind, kill),
-            Self::SessionShow => Outcome::Said(session_show(node)),
+            Self::SessionShow => Outcome::Output(session_show(node)),
             Self::SessionDisconnect { client } => match client {
                 Some(client) => {
                     crate::clients::disconnect(node, &client).await;
-                    Outcome::Said(text("Done"))
+                    Outcome::Output(text("Done"))
                 }
-                None => Outcome::Said(alert("You have to provide a client-id")),
+                None => Outcome::Output(alert("You have to provide a client-id")),
             },
             Self::KeyAdd { key, scope } => add_key(node, key, &scope).await,
         }
     }
 }
 
-/// An interval that is no number passes the check in a form that nothing can be divided by (`vmq_server_cli.erl:350`).
+/// Parses the flags of `cluster leave`. The inner error is a non-numeric interval, which passes VerneMQ's validation
+/// and then crashes a division (`vmq_server_cli.erl:350`).
 fn leave_flags(command: &Command) -> Result<Result<Flags, ()>, Malformed> {
     let defaults = Flags::default();
     let seconds = |value: &str| value.parse::<u64>().ok().filter(|seconds| *seconds > 0);
@@ -163,7 +164,7 @@ fn leave_flags(command: &Command) -> Result<Result<Flags, ()>, Malformed> {
     }))
 }
 
-fn listener(command: &Command, verb: &str) -> Result<Known, Malformed> {
+fn listener(command: &Command, verb: &str) -> Result<ValidCommand, Malformed> {
     let (verb, flags): (Verb, &[(&str, char)]) = match verb {
         "start" => (
             Verb::Start,
@@ -201,10 +202,10 @@ fn listener(command: &Command, verb: &str) -> Result<Known, Malformed> {
         (true, true) => "mqttwss",
     };
     let kill = command.has("kill_sessions", 'k');
-    Ok(Known::Listener { verb, at, kind, kill })
+    Ok(ValidCommand::Listener { verb, at, kind, kill })
 }
 
-/// In no order, as of an unordered table.
+/// Renders the member table in reverse, because VerneMQ guarantees no order.
 fn cluster_show(node: &Node) -> Value {
     let state = node.state();
     let rows = state.readiness.members.iter().rev();
@@ -213,23 +214,24 @@ fn cluster_show(node: &Node) -> Value {
 
 async fn run_leave(node: &Arc<Node>, names: &[String], flags: Result<Flags, ()>) -> Outcome {
     match (names, flags) {
-        ([], _) => Outcome::Said(alert("You have to provide a node")),
+        ([], _) => Outcome::Output(alert("You have to provide a node")),
         ([name], Ok(flags)) => match leave(node, name, flags).await {
-            Ok(said) => Outcome::Said(text(&said)),
+            Ok(message) => Outcome::Output(text(&message)),
             Err(crash) => crash.into(),
         },
         (_, _) => Outcome::Crashed,
     }
 }
 
-/// A refusal is a term that the writer of JSON has no clause for (`vmq_server_cli.erl:544`, `clique_status.erl`).
+/// Executes `cluster join`. A failed join crashes, because the JSON writer has no clause for its error term
+/// (`vmq_server_cli.erl:544`, `clique_status.erl`).
 async fn run_join(node: &Arc<Node>, discovery: &[String]) -> Outcome {
     match discovery {
-        [] => Outcome::Said(alert(
+        [] => Outcome::Output(alert(
             "You have to provide a discovery node (example discovery-node=vernemq1@127.0.0.1)",
         )),
         [discovery] => match join(node, discovery).await {
-            Ok(()) => Outcome::Said(text("Done")),
+            Ok(()) => Outcome::Output(text("Done")),
             Err(JoinError::SelfJoin | JoinError::NonEmptyNode | JoinError::NotReachable) => Outcome::Crashed,
         },
         _ => Outcome::Crashed,
@@ -238,7 +240,7 @@ async fn run_join(node: &Arc<Node>, discovery: &[String]) -> Outcome {
 
 fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'static str, kill: bool) -> Outcome {
     let Some((address, port)) = at else {
-        return Outcome::Said(alert("Usage: vmq-admin listener <sub-command>"));
+        return Outcome::Output(alert("Usage: vmq-admin listener <sub-command>"));
     };
     let mut state = node.state();
     let found = state
@@ -246,7 +248,7 @@ fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'s
         .iter()
         .position(|row| row.address == address && row.port == port);
     match (verb, found) {
-        (Verb::Start, Some(_)) => return Outcome::Said(alert("can't start listener due to 'eaddrinuse'")),
+        (Verb::Start, Some(_)) => return Outcome::Output(alert("can't start listener due to 'eaddrinuse'")),
         (Verb::Start, None) => state.listeners.push(ListenerRow {
             kind,
             address,
@@ -254,7 +256,7 @@ fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'s
             is_running: true,
         }),
         (Verb::Delete, None) => {}
-        // Nobody of that name is supervised, and whoever asks crashes.
+        // In VerneMQ the supervisor has no such child, which crashes the caller.
         (Verb::Stop | Verb::Restart, None) => return Outcome::Crashed,
         (Verb::Stop, Some(at)) if !kill => state.listeners[at].is_running = false,
         (Verb::Restart, Some(at)) => state.listeners[at].is_running = true,
@@ -267,10 +269,10 @@ fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'s
             }
         }
     }
-    Outcome::Said(text("Done"))
+    Outcome::Output(text("Done"))
 }
 
-/// At most a hundred rows, as by default.
+/// Renders the session table, with VerneMQ's default limit of 100 rows.
 fn session_show(node: &Node) -> Value {
     let state = node.state();
     let rows = state.queues.iter().take(100).map(|(client, queue)| {
@@ -281,27 +283,27 @@ fn session_show(node: &Node) -> Value {
 
 async fn add_key(node: &Arc<Node>, key: Option<String>, scope: &str) -> Outcome {
     let Some(key) = key else {
-        return Outcome::Said(alert("You have to provide a key"));
+        return Outcome::Output(alert("You have to provide a key"));
     };
     node.write_metadata(|metadata| {
         metadata.keys.put(&key, scope.to_owned());
         Metadata {
-            keys: metadata.keys.word_on(&key),
+            keys: metadata.keys.delta(&key),
             ..Metadata::default()
         }
     })
     .await;
     let mut state = node.state();
     state.cached_keys = Some(state.metadata.keys.clone());
-    Outcome::Said(text("Done"))
+    Outcome::Output(text("Done"))
 }
 
 pub(crate) fn text(text: &str) -> Value {
     json!({"type": "text", "text": text})
 }
 
-fn alert(said: &str) -> Value {
-    json!({"type": "alert", "alert": [text(said)]})
+fn alert(message: &str) -> Value {
+    json!({"type": "alert", "alert": [text(message)]})
 }
 
 fn table(rows: impl Iterator<Item = Value>) -> Value {

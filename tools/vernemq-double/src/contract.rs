@@ -1,7 +1,7 @@
-//! The contract of the double as one table: what is asked in which state, what comes back, and what is so afterwards.
+//! The simulator's contract. Each row of `contract.yaml` has a starting state, a request, its response and its effects.
 //!
-//! Each row names its place in the source of VerneMQ 2.2.0 (commit 90ebd3e), of clique, or of docker-vernemq (84855d5). The
-//! simulator is checked against every row, and the brokers of a real release against those that are `verified`.
+//! Each row cites the source of VerneMQ 2.2.0 (commit 90ebd3e), clique, or docker-vernemq (84855d5). The simulator is
+//! checked against every row, and a real release against the rows that are `verified`.
 
 mod real;
 
@@ -21,28 +21,28 @@ use real::Clients;
 const TABLE: &str = include_str!("contract.yaml");
 const SOON: Duration = Duration::from_mins(1);
 
-/// One row.
+/// One row of the contract.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Row {
-    /// A sentence.
+    /// The behaviour that the row describes, as a sentence.
     pub name: String,
-    /// Where that is so.
+    /// The places in the upstream source that implement this behaviour.
     pub source: Vec<String>,
-    /// Whether real brokers were seen to keep the row.
+    /// Whether real brokers have passed this row.
     pub verified: bool,
-    /// How many nodes form the cluster; called a, b, c and so on.
+    /// The number of nodes in the cluster, which are named a, b, c and so on.
     #[serde(default = "one")]
     nodes: u8,
-    /// Flags of all of them.
+    /// The flags for all nodes.
     #[serde(default)]
     flags: Vec<String>,
-    /// What happens before.
+    /// The steps that set up the starting state.
     #[serde(default)]
     given: Vec<Step>,
-    /// The request that the row is about.
+    /// The request under test, with its expected response.
     ask: Ask,
-    /// What is so afterwards, in this order, each at last.
+    /// The steps that follow the request, in order. Each must eventually succeed.
     #[serde(default)]
     later: Vec<Step>,
 }
@@ -51,31 +51,31 @@ fn one() -> u8 {
     1
 }
 
-/// A request and its answer.
+/// A request and its expected response.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Ask {
-    /// Of which node.
+    /// The node that receives the request.
     #[serde(default = "first")]
     of: String,
-    /// `GET` if nothing is said.
+    /// The HTTP method. Defaults to `GET`.
     #[serde(default)]
     method: Option<String>,
-    /// With the query; `{a}` is the name of node a.
+    /// The path and query string. `{a}` stands for the name of node a.
     path: String,
-    /// A key for the API.
+    /// The API key to send.
     #[serde(default)]
     key: Option<String>,
-    /// The HTTP status.
+    /// The expected HTTP status.
     #[serde(default)]
     status: Option<u16>,
-    /// The shape of the body.
+    /// The pattern that the JSON body must match.
     #[serde(default)]
     json: Option<Value>,
-    /// What the body contains.
+    /// The substrings that the body must contain.
     #[serde(default)]
     contains: Vec<String>,
-    /// The connection is cut without an answer; if there is a status or a body too, either may come.
+    /// Whether the connection is expected to close without a response. If `status` is set too, either outcome passes.
     #[serde(default)]
     cut: bool,
 }
@@ -84,78 +84,78 @@ fn first() -> String {
     "a".to_owned()
 }
 
-/// Something that is done, or that comes to be.
+/// An action to perform, or a condition to wait for.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 enum Step {
-    /// A client connects to a node and goes again, so that its queue stays there.
+    /// Connects a client to a node and disconnects it, which leaves its queue there.
     Session { at: String, client: String },
-    /// A client connects to a node and stays.
+    /// Connects a client to a node and keeps it connected.
     Online { at: String, client: String },
-    /// Somebody publishes at a node, and it is acknowledged.
+    /// Publishes messages at a node, and expects an acknowledgement.
     Publish {
         at: String,
         client: String,
         messages: Vec<String>,
     },
-    /// What somebody publishes at a node is refused.
+    /// Publishes at a node, and expects a rejection.
     PublishRefused { at: String, client: String },
-    /// A node is killed.
+    /// Kills a node.
     Kill(String),
-    /// A node is told to end; its exit code.
+    /// Sends SIGTERM to a node, and expects this exit code.
     Terminate { node: String, code: i32 },
-    /// A node that has ended starts again on its data.
+    /// Starts a stopped node on its existing data.
     Start(String),
-    /// What a node that has ended has stored is removed.
+    /// Removes the data of a stopped node.
     Wipe(String),
-    /// Knobs of a node are turned.
+    /// Changes a node's knobs.
     Turn { node: String, knobs: Value },
-    /// A request whose answer is not waited for.
+    /// Sends a request without waiting for the response.
     Send { of: String, path: String },
-    /// A request, again and again until the answer fits.
+    /// Repeats a request until the response matches.
     Ask(Ask),
-    /// A node ends by itself; its exit code.
+    /// Waits for a node to exit by itself with this code.
     Exits { node: String, code: i32 },
-    /// These messages, and no others, are still at the nodes that run.
+    /// Expects exactly these messages on the running nodes.
     Messages(Vec<String>),
-    /// At least one of these messages is at no node that runs.
+    /// Expects that at least one of these messages is on no running node.
     Lost(Vec<String>),
-    /// `vmq-admin` at a node.
+    /// Runs `vmq-admin` on a node.
     Admin { of: String, words: String },
-    /// The running nodes list each other, and nobody else.
+    /// Expects the running nodes to list exactly each other as members.
     Agree,
 }
 
-/// Why a row does not hold.
+/// The reason why a row failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Broken {
-    /// There were no nodes to ask.
+    /// The nodes could not be started.
     #[error(transparent)]
     Nodes(#[from] NodesError),
-    /// A step before or after the request did not come true.
+    /// A step before or after the request failed.
     #[error("failed at {step}: {seen}")]
     Step {
-        /// Which one.
+        /// The step that failed.
         step: String,
-        /// What was seen instead.
+        /// The actual observation.
         seen: String,
     },
-    /// The answer is another one.
-    #[error("failed to get the answer of the contract: {0}")]
+    /// The response did not match the contract.
+    #[error("the response does not match the contract: {0}")]
     Answer(String),
 }
 
-/// All rows.
+/// Returns all rows of the contract.
 ///
 /// # Panics
 ///
-/// When the table cannot be read: it is part of this program.
+/// Panics if the embedded `contract.yaml` cannot be parsed.
 pub fn rows() -> Vec<Row> {
     serde_saphyr::from_str(TABLE).unwrap_or_else(|error| panic!("contract.yaml: {error}"))
 }
 
-/// Checks a row against nodes of the double that are made for it.
+/// Checks a row against newly started simulated nodes.
 pub async fn check(row: &Row, nodes: Nodes) -> Result<(), Broken> {
     run(row, nodes, None).await
 }
@@ -170,18 +170,18 @@ async fn run(row: &Row, mut nodes: Nodes, real: Option<&Clients<'_>>) -> Result<
     nodes = nodes.with_flags(&flags);
     nodes.form(row.nodes).await?;
     for step in &row.given {
-        take(step, &mut nodes, real).await?;
+        run_step(step, &mut nodes, real).await?;
     }
-    asked(&row.ask, &nodes.broker(&row.ask.of), &all_names())
+    check_response(&row.ask, &nodes.broker(&row.ask.of), &all_names())
         .await
         .map_err(Broken::Answer)?;
     for step in &row.later {
-        take(step, &mut nodes, real).await?;
+        run_step(step, &mut nodes, real).await?;
     }
     Ok(())
 }
 
-async fn asked(ask: &Ask, broker: &Broker, names: &BTreeMap<String, String>) -> Result<(), String> {
+async fn check_response(ask: &Ask, broker: &Broker, names: &BTreeMap<String, String>) -> Result<(), String> {
     let method = ask
         .method
         .as_deref()
@@ -196,7 +196,9 @@ async fn asked(ask: &Ask, broker: &Broker, names: &BTreeMap<String, String>) -> 
     match answer {
         Err(_) if ask.cut => Ok(()),
         Err(error) => Err(error),
-        Ok(answer) if ask.cut && ask.status.is_none() => Err(format!("answered {answer:?}")),
+        Ok(answer) if ask.cut && ask.status.is_none() => {
+            Err(format!("expected a closed connection, but got {answer:?}"))
+        }
         Ok(answer) => compare(ask, &answer, names),
     }
 }
@@ -213,7 +215,7 @@ fn compare(ask: &Ask, answer: &Answer, names: &BTreeMap<String, String>) -> Resu
     (status_fits && shape_fits && text_fits).then_some(()).ok_or_else(seen)
 }
 
-async fn take(step: &Step, nodes: &mut Nodes, real: Option<&Clients<'_>>) -> Result<(), Broken> {
+async fn run_step(step: &Step, nodes: &mut Nodes, real: Option<&Clients<'_>>) -> Result<(), Broken> {
     let outcome = match step {
         Step::Kill(node) => {
             nodes.kill(node);
@@ -231,7 +233,7 @@ async fn take(step: &Step, nodes: &mut Nodes, real: Option<&Clients<'_>>) -> Res
     })
 }
 
-/// Steps that can be tried again.
+/// Makes one attempt at a step that can be retried.
 async fn attempt(step: &Step, nodes: &Nodes, real: Option<&Clients<'_>>) -> Result<(), String> {
     if let Some(clients) = real
         && let Some(outcome) = clients.attempt(step, nodes).await
@@ -258,12 +260,12 @@ async fn attempt(step: &Step, nodes: &Nodes, real: Option<&Clients<'_>>) -> Resu
             tokio::spawn(async move { broker.get(&path).await });
             Ok(())
         }
-        Step::Ask(ask) => asked(ask, &nodes.broker(&ask.of), &all_names()).await,
+        Step::Ask(ask) => check_response(ask, &nodes.broker(&ask.of), &all_names()).await,
         Step::Messages(expected) => same(&nodes.messages().await?, expected),
         Step::Lost(published) => {
             let kept = nodes.messages().await?;
             let is_lost = published.iter().any(|message| !kept.contains(message));
-            is_lost.then_some(()).ok_or_else(|| "all are there".to_owned())
+            is_lost.then_some(()).ok_or_else(|| "no message was lost".to_owned())
         }
         Step::Admin { of, words } => {
             let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
@@ -271,7 +273,7 @@ async fn attempt(step: &Step, nodes: &Nodes, real: Option<&Clients<'_>>) -> Resu
         }
         Step::Agree => nodes.agree().await.map_err(|error| error.to_string()),
         Step::Kill(_) | Step::Terminate { .. } | Step::Start(_) | Step::Wipe(_) | Step::Exits { .. } => {
-            Err("cannot be tried again".to_owned())
+            Err("this step cannot be retried".to_owned())
         }
     }
 }
@@ -290,7 +292,7 @@ fn all_names() -> BTreeMap<String, String> {
         .collect()
 }
 
-/// `{a}` for the name of node a.
+/// Replaces placeholders such as `{a}` with the nodes' names.
 fn filled(text: &str, names: &BTreeMap<String, String>) -> String {
     let replace = |text: String, (short, name): (&String, &String)| text.replace(&format!("{{{short}}}"), name);
     names.iter().fold(text.to_owned(), replace)
@@ -315,7 +317,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_has_a_source_and_a_name_of_its_own() {
+    fn every_contract_case_cites_a_source_and_has_a_unique_name() {
         let rows = rows();
         let names: std::collections::BTreeSet<_> = rows.iter().map(|row| row.name.clone()).collect();
         assert_eq!(names.len(), rows.len());

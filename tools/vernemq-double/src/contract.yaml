@@ -1,12 +1,12 @@
-# What VerneMQ's HTTP management API answers, row by row: see contract.rs.
-# Sources: "file:lines" below apps/vmq_server/src of vernemq/vernemq 90ebd3e (2.2.0) unless a folder says otherwise; clique/ is
-# vernemq/clique 0.3.8-verne; docker/ is vernemq/docker-vernemq 84855d5.
+# The responses of VerneMQ's HTTP management API, with one behaviour per row. contract.rs defines the format.
+# Sources are "file:lines" under apps/vmq_server/src of vernemq/vernemq 90ebd3e (2.2.0), unless a folder is given. clique/ is
+# vernemq/clique 0.3.8-verne, and docker/ is vernemq/docker-vernemq 84855d5.
 #
-# `verified: true` means that real brokers of 2.1.1 and 2.2.0 keep the row; `make test-vernemq` runs these rows. The others need a
-# fault that only the simulator can produce, or an older version, and were only read in the sources.
+# `verified: true` means that real 2.1.1 and 2.2.0 brokers pass the row; `make test-vernemq` runs these rows. The others
+# need a fault that only the simulator can produce, or an older version, and are based only on reading the sources.
 
-# The form of requests.
-- name: the members are a table of names and whether they run
+# Request syntax.
+- name: cluster show returns a table of member names and whether each is running
   source: ["vmq_server_cli.erl:175-195", "vmq_cli_json_writer.erl:57-63"]
   verified: true
   ask: {path: /api/v1/cluster/show, status: 200, json: {type: table, table: {<each>: {Node: "<text>", Running: "<boolean>"}}}}
@@ -14,7 +14,7 @@
   source: ["apps/vmq_swc/src/vmq_swc_peer_service_manager.erl:136-140"]
   verified: true
   ask: {path: /api/v1/cluster/show, status: 200, json: {table: [{Node: "{a}", Running: true}]}}
-- name: nothing but GET, HEAD and OPTIONS is taken, even for what changes things
+- name: only GET, HEAD and OPTIONS are accepted, even for commands that change state
   source: ["vmq_http_mgmt_api.erl:41-42"]
   verified: true
   ask: {method: POST, path: /api/v1/cluster/show, status: 405}
@@ -22,11 +22,11 @@
   source: ["vmq_http_mgmt_api.erl:65-77", "clique/clique_command.erl:111-120"]
   verified: true
   ask: {path: /api/v1/cluster/explode, status: 400}
-- name: the alias for the cluster's status leads to a command that is gone
+- name: the cluster alias points to a command that no longer exists
   source: ["vmq_http_mgmt_api.erl:117", "vmq_server_cli.erl:176"]
   verified: true
   ask: {path: /api/v1/cluster, status: 400}
-- name: an argument that the command does not know is a bad request
+- name: an unknown argument is a bad request
   source: ["clique/clique_parser.erl:168-188"]
   verified: true
   ask: {path: "/api/v1/cluster/show?node=x", status: 400}
@@ -34,7 +34,7 @@
   source: ["clique/clique_parser.erl:58-71", "clique/clique_parser.erl:120-121"]
   verified: true
   ask: {path: "/api/v1/cluster/leave?--kill_sessions&--timeout=5&node=nobody@nowhere", status: 400}
-- name: an argument after a flag without a value is taken for that value
+- name: an argument after a flag without a value becomes that flag's value
   source: ["clique/clique_parser.erl:118-119", "vmq_server_cli.erl:368-370"]
   verified: true
   ask: {path: "/api/v1/cluster/leave?--kill_sessions&node=nobody@nowhere", status: 200, json: {type: alert, alert: [{type: text, text: You have to provide a node}]}}
@@ -46,11 +46,11 @@
   source: ["vmq_server_cli.erl:368-370", "vmq_cli_json_writer.erl:78-82"]
   verified: true
   ask: {path: /api/v1/cluster/leave, status: 200, json: {type: alert, alert: [{type: text, text: You have to provide a node}]}}
-- name: a timeout that is no number is a bad request
+- name: a non-numeric timeout is a bad request
   source: ["vmq_server_cli.erl:357-364"]
   verified: true
   ask: {path: "/api/v1/cluster/leave?node=nobody@nowhere&--timeout=soon", status: 400}
-- name: an interval that is no number crashes whoever divides by it
+- name: a non-numeric interval crashes the request
   source: ["vmq_server_cli.erl:345-352", "vmq_server_cli.erl:377"]
   verified: true
   ask: {path: "/api/v1/cluster/leave?node={a}&--summary-interval=soon", status: 500}
@@ -59,31 +59,31 @@
   verified: true
   ask: {path: /api/v1/cluster/join, status: 200, json: {type: alert, alert: {<each>: {type: text, text: {<begins>: You have to provide a discovery node}}}}}
 
-# Keys.
-- name: without a key nobody is answered
+# API keys.
+- name: a request without a key is rejected
   source: ["vmq_auth_apikey.erl:133-137", "vmq_auth_apikey.erl:126-132"]
   verified: true
   flags: ["--auth-mode=apikey"]
   ask: {path: /api/v1/cluster/show, status: 401}
-- name: a wrong key is no key
+- name: a request with a wrong key is rejected
   source: ["vmq_auth_apikey.erl:107-117"]
   verified: true
   flags: ["--auth-mode=apikey", "--api-key=right"]
   given: [{ask: {path: /api/v1/cluster/show, key: right, status: 200}}]
   ask: {path: /api/v1/cluster/show, key: wrong, status: 401}
-- name: whether a command is known is looked at before the key
+- name: the command is validated before the key is checked
   source: ["vmq_http_mgmt_api.erl:57-77"]
   verified: true
   flags: ["--auth-mode=apikey"]
   ask: {path: /api/v1/cluster/explode, status: 400}
-- name: a key that one node was given is good at a node that has not read its keys yet
+- name: a key added at one node works at a node that has not read its keys yet
   source: ["vmq_auth_apikey.erl:56-58"]
   verified: true
   nodes: 2
   flags: ["--auth-mode=apikey", '--knobs={"hears_keys_after_seconds": 0}']
   given:
   - admin: {of: a, words: api-key add key=right scope=mgmt}
-  # A later subscription shows that the key has arrived, without a request that carries it.
+  # A later subscription proves that the key has replicated, without sending a request that carries the key.
   - session: {at: a, client: c1}
   - ask: {of: b, path: /metrics, contains: ['router_subscriptions{node="{b}"} 1']}
   ask: {of: b, path: /api/v1/cluster/show, key: right, status: 200}
@@ -112,7 +112,7 @@
   - session: {at: a, client: c1}
   - ask: {of: b, path: /metrics, contains: ['router_subscriptions{node="{b}"} 1']}
   ask: {of: b, path: /api/v1/cluster/show, key: right, status: 200}
-- name: a key of another scope opens nothing here
+- name: a key with another scope is rejected
   source: ["vmq_auth_apikey.erl:107-117", "vmq_http_mgmt_api.erl:60"]
   verified: true
   flags: ["--auth-mode=apikey"]
@@ -125,11 +125,11 @@
   ask: {path: /health/ping, status: 200, json: {status: OK}}
 
 # Health, status, metrics.
-- name: a ping says nothing but that the process is there
+- name: a ping only shows that the process is running
   source: ["vmq_health_http.erl:35-36"]
   verified: true
   ask: {path: /health/ping, status: 200, json: {status: OK}}
-- name: the health of a node that runs is fine
+- name: a running node is healthy
   source: ["vmq_health_http.erl:37-46"]
   verified: true
   ask: {path: /health, status: 200, json: {status: OK}}
@@ -138,21 +138,21 @@
   verified: true
   given: [{ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
   ask: {path: /health/listeners, status: 503, json: {status: DOWN, reason: {<some>: 76}}}
-- name: a suspended listener is a reason for the whole node to be down
+- name: a suspended listener makes the whole node unhealthy
   source: ["vmq_health_http.erl:37-46"]
   verified: true
   given: [{ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
   ask: {path: /health, status: 503, json: {status: DOWN, reasons: {<some>: {<begins>: Listeners are not ready}}}}
-- name: the numbers of one node are a table too
+- name: node status returns a table
   source: ["vmq_info.erl:46-83"]
   verified: true
   ask: {path: /api/v1/node/status, status: 200, json: {type: table, table: {<some>: {Status: num_online, Value: 0}}}}
-- name: a status that cannot be put together is an error without a body
+- name: a failing status endpoint returns an error without a body
   source: ["vmq_status_http.erl:67-88"]
   verified: false
   flags: ['--knobs={"status_fails": true}']
   ask: {path: /status.json, status: 500}
-- name: a node of which a member is down finds itself healthy
+- name: a node stays healthy while another member is down
   source: ["vmq_health_http.erl:93-109"]
   verified: true
   nodes: 2
@@ -164,7 +164,7 @@
   nodes: 2
   given: [{kill: b}, {ask: {path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{b}", Running: false}}}}}]
   ask: {path: /health/listeners_full_cluster, status: 503, json: {status: DOWN, reasons: [At least one node is offline]}}
-- name: the status tells of the node that was asked first, and of its listeners
+- name: the status reports the queried node first, with its listeners
   source: ["vmq_status_http.erl:67-88", "vmq_info.erl:46-83"]
   verified: true
   ask:
@@ -172,12 +172,12 @@
     status: 200
     json: [{"{a}": {num_online: "<number>", num_offline: "<number>", queue_in: "<number>", version: "<text>", mystatus: "<any>",
             listeners: {<each>: {type: "<text>", status: "<text>", ip: "<text>", port: "<number>"}}}}]
-- name: the status tells of every node that can be reached
+- name: the status reports every reachable node
   source: ["vmq_status_http.erl:68-77"]
   verified: true
   nodes: 2
   ask: {path: /status.json, status: 200, json: [{"{a}": {mystatus: [{"{a}": true, "{b}": true}]}, "{b}": {num_online: 0}}]}
-- name: metrics have the prefix of 2.0, the node as label, and a series per version of MQTT
+- name: metrics have the 2.0 prefix, a node label, and one series per MQTT version
   source: ["vmq_metrics_http.erl:112-150", "apps/vmq_server/priv/vmq_server.schema:2145-2155"]
   verified: true
   ask:
@@ -185,29 +185,29 @@
     status: 200
     contains: ['vernemq_mqtt_publish_received{node="{a}",mqtt_version="4"} ', 'vernemq_mqtt_publish_received{node="{a}",mqtt_version="5"} ',
                'vernemq_netsplit_detected{node="{a}"} ', 'vernemq_queue_processes{node="{a}"} ']
-- name: metrics of a 1.x have no prefix
+- name: metrics of version 1.x have no prefix
   source: ["vmq_metrics_http.erl:54", "apps/vmq_server/priv/vmq_server.schema:2145-2155"]
   verified: false
   flags: ["--prometheus-namespace="]
   ask: {path: /metrics, status: 200, contains: ["\nmqtt_publish_received{node="]}
 
 # Listeners.
-- name: listeners are told with their port as text
+- name: listener ports are reported as strings
   source: ["vmq_listener_cli.erl:435-444", "vmq_ranch_config.erl:205"]
   verified: true
   ask: {path: /api/v1/listener/show, status: 200, json: {type: table, table: {<each>: {type: "<text>", status: "<text>", address: "<text>", port: "<text>", mountpoint: "<text>", max_conns: "<any>", active_conns: "<number>", all_conns: "<number>"}}}}
-- name: a listener that nobody has cannot be restarted, and whoever tries crashes
+- name: restarting an unknown listener crashes the request
   source: ["vmq_ranch_config.erl:87-90"]
   verified: true
   ask: {path: "/api/v1/listener/restart?address=127.0.0.1&port=1", status: 500}
-- name: a listener can be made anew
+- name: a listener can be recreated
   source: ["vmq_listener_cli.erl:280-303"]
   verified: true
   ask: {path: "/api/v1/listener/start?address=127.0.0.1&port=1884", status: 200, json: {type: text, text: Done}}
   later: [{ask: {path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, port: "1884", status: running}}}}}]
 
-# Leaving, softly.
-- name: a leave without teardown suspends the listeners of the member, and no more
+# Leave without --kill_sessions.
+- name: a leave without teardown only suspends the member's listeners
   source: ["vmq_server_cli.erl:436-440", "vmq_ranch_config.erl:82-85"]
   verified: true
   nodes: 2
@@ -217,14 +217,14 @@
   - ask: {of: b, path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, status: suspended, active_conns: 1}}}}
   - ask: {of: b, path: /api/v1/listener/show, json: {table: {<some>: {type: http, status: running}}}}
   - agree
-- name: a suspended listener is restarted where it was
+- name: a suspended listener restarts on the same address
   source: ["vmq_listener_cli.erl:374-400"]
   verified: true
   given: [{ask: {path: "/api/v1/listener/start?address=127.0.0.1&port=1884", status: 200}}, {ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}}]
   ask: {path: "/api/v1/listener/restart?address=127.0.0.1&port=1884", status: 200, json: {type: text, text: Done}}
   later: [{ask: {path: /api/v1/listener/show, json: {table: {<some>: {port: "1884", status: running}}}}}]
 
-# Leaving for good.
+# Leave with --kill_sessions.
 - name: a leave with teardown moves every queue, removes the member, and stops its node
   source: ["vmq_server_cli.erl:392-421", "apps/vmq_swc/src/vmq_swc_plugin.erl:72-91"]
   verified: true
@@ -236,27 +236,27 @@
   - publish: {at: b, client: c2, messages: [m3]}
   ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions&--summary-interval=1&--timeout=5", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: c, code: 0}}, agree, {messages: [m1, m2, m3]}]
-- name: a clean leave is no netsplit for the survivors
+- name: survivors do not count a clean leave as a netsplit
   source: ["vmq_cluster.erl:247-262", "apps/vmq_server/test/vmq_cluster_SUITE.erl:471-527"]
   verified: true
   nodes: 3
   ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions", status: 200}
   later: [{exits: {node: c, code: 0}}, agree, {ask: {of: a, path: /metrics, contains: ['netsplit_detected{node="{a}"} 0']}}]
-- name: a leave can be asked of any member
+- name: a leave can be sent to any member
   source: ["vmq_server_cli.erl:427-429"]
   verified: true
   nodes: 2
   given: [{session: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
   ask: {of: a, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: b, code: 0}}, agree, {messages: [m1]}]
-- name: connected clients are cut, and their queues moved
+- name: connected clients are disconnected, and their queues are moved
   source: ["vmq_server_cli.erl:398-404"]
   verified: true
   nodes: 2
   given: [{online: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: b, code: 0}}, {messages: [m1]}]
-- name: a session that does not end fails the leave, with status 200, and the member stays without listeners
+- name: a stuck session fails the leave with status 200, and the member stays without listeners
   source: ["vmq_server_cli.erl:416-420", "vmq_server_cli.erl:503-520"]
   verified: false
   nodes: 2
@@ -265,10 +265,10 @@
   later:
   - agree
   - ask: {of: b, path: /api/v1/listener/show, json: {table: {<none>: {type: mqtt}}}}
-  # The deleted listener is no concern of anybody's.
+  # A deleted listener does not affect the health check.
   - ask: {of: b, path: /health/listeners, status: 200}
-# With two survivors cut off from each other, real brokers answered 500 after 8 and 13 s, and touched nothing.
-- name: a member that is not ready holds a leave, or crashes it
+# With two survivors partitioned from each other, real brokers returned 500 after 8 and 13 s, and changed nothing.
+- name: a member that is not ready blocks or crashes a leave
   source: ["vmq_server_cli.erl:490-501"]
   verified: false
   nodes: 3
@@ -277,9 +277,9 @@
   ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions&--timeout=1", status: 500, cut: true}
   later:
   - agree
-  # The first phase has not ended, so nothing has been touched.
+  # The leave is still in its first phase, so it has changed nothing.
   - ask: {of: c, path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, status: running, active_conns: 1}}}}
-- name: a member that is down holds a leave, or crashes it
+- name: a member that is down blocks or crashes a leave
   source: ["vmq_server_cli.erl:490-501"]
   verified: true
   nodes: 3
@@ -287,7 +287,7 @@
   given: [{kill: b}]
   ask: {of: c, path: "/api/v1/cluster/leave?node={c}&--kill_sessions", status: 500, cut: true}
   later: [{ask: {of: a, path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{c}", Running: true}}}}}]
-- name: a reply that takes longer than a minute is cut, and the leave goes on
+- name: a reply that takes longer than a minute is cut off, but the leave continues
   source: ["vmq_ranch_config.erl:415-444", "vmq_server_cli.erl:427"]
   verified: false
   nodes: 2
@@ -295,7 +295,7 @@
   given: [{session: {at: b, client: c1}}, {publish: {at: a, client: c1, messages: [m1]}}]
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", cut: true}
   later: [{exits: {node: b, code: 0}}, agree, {messages: [m1]}]
-- name: the last node cuts its clients and then fails
+- name: the last node disconnects its clients and then fails to leave
   source: ["vmq_reg.erl:780-781", "vmq_server_cli.erl:455-456"]
   verified: true
   given: [{online: {at: a, client: c1}}]
@@ -303,7 +303,7 @@
   later:
   - ask: {path: /api/v1/listener/show, json: {table: {<none>: {type: mqtt}}}}
   - ask: {path: /metrics, contains: ['active_mqtt_connections{node="{a}"} 0']}
-- name: a second call is not told that one is under way
+- name: a second leave is not rejected while one is in progress
   source: ["vmq_server_cli.erl:422-435"]
   verified: false
   nodes: 2
@@ -316,7 +316,7 @@
   - ask: {of: b, path: /api/v1/listener/show, json: {table: {<none>: {type: mqtt}}}}
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{ask: {of: a, path: /api/v1/cluster/show, json: {table: [{Node: "{a}"}]}}}, {messages: [m1]}]
-- name: of two that leave at once the one sends to the other, with whom it ends
+- name: if two nodes leave at once, queues moved from one to the other are lost
   source: ["vmq_server_cli.erl:378", "vmq_reg.erl:803-827"]
   verified: false
   nodes: 3
@@ -363,7 +363,7 @@
   - ask: {of: c, path: /api/v1/listener/show, json: {table: {<none>: {type: mqtt}}}}
   ask: {of: b, path: "/api/v1/cluster/leave?node={b}&--kill_sessions", status: 200, json: {type: text, text: Done}}
   later: [{exits: {node: c, code: 0}}, {kill: b}, {lost: [m10, m11, m12, m13, m14, m15, m16, m17, m18, m19, m20, m21, m22, m23, m24, m25, m26, m27]}]
-- name: survivors that hear late of a removal still list the member
+- name: survivors that learn of a removal late still list the member
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:79-81", "apps/vmq_swc/src/vmq_swc_peer_service_gossip.erl:80-108"]
   verified: false
   nodes: 3
@@ -375,7 +375,7 @@
   later: [{exits: {node: c, code: 0}}, agree]
 
 # After a leave.
-- name: a node that starts again on its data is alone, healthy, and serves clients
+- name: a node that restarts on its old data is alone, healthy, and serves clients
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:84-87", "apps/vmq_swc/src/vmq_swc_peer_service.erl:57-66"]
   verified: true
   nodes: 2
@@ -389,7 +389,7 @@
   - ask: {of: b, path: /api/v1/cluster/show, json: {table: [{Node: "{b}", Running: true}]}}
   - ask: {of: a, path: /api/v1/cluster/show, json: {table: [{Node: "{a}", Running: true}]}}
   - online: {at: b, client: c9}
-- name: a node with a history may not join
+- name: a node with a history cannot join
   source: ["apps/vmq_swc/src/vmq_swc_peer_service.erl:52-66", "vmq_server_cli.erl:543-544"]
   verified: true
   nodes: 2
@@ -398,7 +398,7 @@
   - exits: {node: b, code: 0}
   - start: b
   ask: {of: b, path: "/api/v1/cluster/join?discovery-node={a}", status: 500}
-- name: a node that starts on nothing joins again by itself
+- name: a node that starts without data rejoins by itself
   source: ["docker/bin/vernemq.sh:173-188", "docker/bin/join_cluster.sh:1-40"]
   verified: true
   nodes: 2
@@ -415,7 +415,7 @@
   ask: {path: /api/v1/node/history, status: 200, json: {type: text, text: existing_state}}
 
 # A member that is down.
-- name: a node that is told to end never leaves, and is a netsplit for the others
+- name: a node stopped by SIGTERM does not leave, and the others see a netsplit
   source: ["docker/bin/vernemq.sh:383-417", "vmq_cluster.erl:255-257"]
   verified: true
   nodes: 2
@@ -425,7 +425,7 @@
   - ask: {of: a, path: /api/v1/cluster/show, json: {table: {<some>: {Node: "{b}", Running: false}}}}
   - ask: {of: a, path: /metrics, contains: ['netsplit_detected{node="{a}"} 1', 'netsplit_resolved{node="{a}"} 0']}
   - publishRefused: {at: a, client: c1}
-- name: a member that comes back with its data is a member, with its messages
+- name: a member that restarts with its data keeps its membership and messages
   source: ["apps/vmq_swc/src/vmq_swc_peer_service_manager.erl:233-251", "vmq_cluster.erl:252-254"]
   verified: true
   nodes: 2
@@ -437,7 +437,7 @@
   - start: b
   ask: {of: b, path: /health, status: 200}
   later: [agree, {messages: [m1]}, {ask: {of: a, path: /metrics, contains: ['netsplit_resolved{node="{a}"} 1']}}]
-- name: a member that is down is written off by the same call, and what it stored is lost
+- name: the same leave call removes a member that is down, and its stored messages are lost
   source: ["vmq_server_cli.erl:381-391", "vmq_reg.erl:934-998", "apps/vmq_server/test/vmq_cluster_SUITE.erl:547-600"]
   verified: true
   nodes: 3
@@ -449,10 +449,10 @@
   later:
   - agree
   - messages: []
-  # The queue is there anew, on a survivor.
+  # The queue was recreated on a survivor.
   - publish: {at: b, client: c1, messages: [m2]}
   - messages: [m2]
-- name: a member that the asked node cannot reach is written off though it lives and serves
+- name: a member that the queried node cannot reach is removed although it is still serving
   source: ["vmq_server_cli.erl:380-384"]
   verified: false
   nodes: 3
@@ -461,13 +461,13 @@
   later:
   - ask: {of: b, path: /api/v1/cluster/show, json: {table: {<none>: {Node: "{c}"}}}}
   - ask: {of: c, path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, status: running}}}}
-- name: a name that nobody has is written off with the same word
+- name: removing an unknown name returns the same success response
   source: ["vmq_server_cli.erl:384", "vmq_server_cli.erl:482-488"]
   verified: true
   nodes: 2
   ask: {of: a, path: "/api/v1/cluster/leave?node=VerneMQ@nobody", status: 200, json: {type: text, text: Done}}
   later: [agree]
-- name: of two dead members the first is removed and its queues are not repaired
+- name: with two dead members, the first is removed but its queues are not repaired
   source: ["vmq_server_cli.erl:384-391", "vmq_server_cli.erl:490-501"]
   verified: true
   nodes: 3
@@ -477,7 +477,7 @@
   later:
   - ask: {of: a, path: /api/v1/cluster/show, json: {table: {<none>: {Node: "{b}"}}}}
   - ask: {of: a, path: /api/v1/session/show, json: {table: {<none>: {client_id: c1}}}}
-- name: whoever writes a member off forgets its own members on disk
+- name: the node that removes a dead member deletes its own member list on disk
   source: ["apps/vmq_swc/src/vmq_swc_plugin.erl:84-87"]
   verified: false
   nodes: 3

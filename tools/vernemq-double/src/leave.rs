@@ -1,6 +1,8 @@
-//! `cluster leave`, which is three things under one name (`vmq_server_cli.erl:324-457`): it suspends, it moves everything
-//! away and stops, or it writes a member off with what it stored; which of them depends on the flag and on whether the node
-//! that was asked can reach the one that is to go.
+//! Simulates `cluster leave` (`vmq_server_cli.erl:324-457`), which does one of three things:
+//!
+//! - If the leaving node is unreachable, it is removed and its stored messages are lost.
+//! - Otherwise, without `--kill_sessions`, its MQTT listeners are suspended.
+//! - With `--kill_sessions`, it migrates its queues, leaves the cluster and stops.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,14 +14,14 @@ use crate::membership::{Removal, any, remove};
 use crate::node::Node;
 use crate::peers::Message;
 
-/// Of a queue whose target does not answer.
-const TRY_AGAIN: f64 = 1.0;
-/// Between two rounds of `migrate` (`vmq_server_cli.erl:476`).
+/// The seconds before retrying a queue migration whose target is unreachable.
+const MIGRATION_RETRY: f64 = 1.0;
+/// The seconds between two rounds of `migrate` (`vmq_server_cli.erl:476`).
 const ROUND: f64 = 0.1;
-/// Between two questions to a member that is not ready (`vmq_server_cli.erl:495`).
-const ASK_AGAIN: f64 = 1.0;
+/// The seconds between two readiness checks of a member that is not ready (`vmq_server_cli.erl:495`).
+const READINESS_RETRY: f64 = 1.0;
 
-/// The flags, with their defaults.
+/// The flags of `cluster leave`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Flags {
     pub(crate) kill: bool,
@@ -37,12 +39,13 @@ impl Default for Flags {
     }
 }
 
-/// The process that carries the command out has crashed: of HTTP a 500, of the command line a stack trace.
+/// A crash of the Erlang process that executes a command. HTTP clients see a 500, and the command line a stack trace.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("crashed: {0}")]
 pub(crate) struct Crash(pub(crate) &'static str);
 
-/// What it answers. Dropping this future gives up what runs in the process that was asked, and leaves alone what was spawned.
+/// Executes `cluster leave`, and returns its response text. Dropping the future cancels the request handler's part, but
+/// not the work spawned on the leaving node.
 pub(crate) async fn leave(node: &Arc<Node>, name: &str, flags: Flags) -> Result<String, Crash> {
     let mut targets = node.members();
     targets.retain(|target| target != name);
@@ -53,7 +56,7 @@ pub(crate) async fn leave(node: &Arc<Node>, name: &str, flags: Flags) -> Result<
         suspend(node, name).await;
         return Ok("Done! Use -k to teardown and migrate existing sessions!".to_owned());
     }
-    // The guard of :423 looks for a name that nobody registers, so a second call gets as far as the first.
+    // A second call is not rejected, because the guard at :423 checks a process name that is never registered.
     until_consistent(node, &targets).await?;
     let polls = (flags.timeout_seconds / flags.interval_seconds).max(1);
     let order = Message::Leave {
@@ -64,16 +67,16 @@ pub(crate) async fn leave(node: &Arc<Node>, name: &str, flags: Flags) -> Result<
     if name == node.name() {
         return Ok(spawn(node, order).await.unwrap_or_else(|_| unknown("killed")));
     }
-    match node.ask(name, &order).await {
+    match node.call(name, &order).await {
         Ok(Value::String(text)) => Ok(text),
         Ok(_) | Err(_) => Ok(unknown("noconnection")),
     }
 }
 
-/// The third row: the member does not answer.
+/// Removes an unreachable member, and replaces its queues with empty ones on the survivors.
 async fn forget(node: &Arc<Node>, name: &str, targets: &[String]) -> Result<String, Crash> {
     match remove(node, name).await {
-        // :384 does not look at what it got, so a name that nobody has is as good as any.
+        // VerneMQ ignores the result (:384), so removing an unknown name succeeds too.
         Removal::Removed | Removal::NotPresent => {}
     }
     until_consistent(node, targets).await?;
@@ -88,13 +91,13 @@ async fn forget(node: &Arc<Node>, name: &str, targets: &[String]) -> Result<Stri
             .map(|(client, _)| client.clone())
             .collect()
     };
-    // Round robin over the survivors: the queues are new and empty (`vmq_reg.erl:934`).
+    // Assign new, empty queues to the survivors round-robin (`vmq_reg.erl:934`).
     for (client, target) in dead.into_iter().zip(targets.iter().cycle()) {
-        its_turn(node).await;
+        throttle(node).await;
         let message = Message::ReplaceDeadQueue { client: client.clone() };
         if target == node.name() {
             node.change_queue(&client, |state| state.enqueue(&client, Vec::new()));
-        } else if node.ask(target, &message).await.is_err() {
+        } else if node.call(target, &message).await.is_err() {
             continue;
         }
         node.remap(&client, Some(target)).await;
@@ -106,8 +109,8 @@ async fn suspend(node: &Arc<Node>, name: &str) {
     if name == node.name() {
         suspend_here(node);
     } else {
-        // What the call returns is not looked at (:439).
-        let _ = node.ask(name, &Message::Suspend).await;
+        // VerneMQ ignores the result of this call (:439).
+        let _ = node.call(name, &Message::Suspend).await;
     }
 }
 
@@ -118,27 +121,27 @@ pub(crate) fn suspend_here(node: &Node) {
     }
 }
 
-/// Every target must say that it is ready. One that says no is asked again, for ever: the clause that would give up is never
-/// reached (:490-501). One that does not answer crashes whoever asks.
+/// Waits until every target is ready. As in VerneMQ, the wait has no limit, because the clause that gives up is
+/// unreachable (:490-501). An unreachable target crashes the caller.
 async fn until_consistent(node: &Arc<Node>, targets: &[String]) -> Result<(), Crash> {
     for target in targets {
         loop {
             let is_ready = if target == node.name() {
                 Value::Bool(node.state().is_ready())
             } else {
-                let asked = node.ask(target, &Message::IsReady).await;
-                asked.map_err(|_| Crash("badrpc, nodedown"))?
+                let response = node.call(target, &Message::IsReady).await;
+                response.map_err(|_| Crash("badrpc, nodedown"))?
             };
             if is_ready == true {
                 break;
             }
-            node.sleep(ASK_AGAIN).await;
+            node.sleep(READINESS_RETRY).await;
         }
     }
     Ok(())
 }
 
-/// `LeaveFun` (:395-421), on the leaving node itself and linked to nobody.
+/// Spawns the work of `LeaveFun` (:395-421). It runs on the leaving node, unlinked from the caller.
 pub(crate) fn spawn(node: &Arc<Node>, order: Message) -> oneshot::Receiver<String> {
     let (sender, done) = oneshot::channel();
     let node = Arc::clone(node);
@@ -152,7 +155,7 @@ pub(crate) fn spawn(node: &Arc<Node>, order: Message) -> oneshot::Receiver<Strin
             return;
         };
         node.state().cut_clients();
-        keep_all_queues(&node);
+        save_all_queues(&node);
         if !until_offline(&node, interval_seconds, polls).await {
             let _ = sender.send("error, still online queues, check the logs, and retry!".to_owned());
             return;
@@ -182,12 +185,12 @@ async fn until_offline(node: &Node, interval_seconds: f64, polls: u64) -> bool {
     false
 }
 
-/// The queues of this moment, each to a random one of the members of the moment of the call (`vmq_reg.erl:803-827`). What
-/// comes in later, such as from another node that is leaving, is not seen.
+/// Moves each current queue to a random one of `targets` (`vmq_reg.erl:803-827`). Queues that arrive later, such as
+/// from another leaving node, are missed.
 async fn migrate(node: &Arc<Node>, targets: &[String]) {
     let candidates: Vec<String> = node.state().queues.keys().cloned().collect();
     for client in candidates {
-        its_turn(node).await;
+        throttle(node).await;
         let Some(target) = any(targets) else {
             return;
         };
@@ -196,8 +199,8 @@ async fn migrate(node: &Arc<Node>, targets: &[String]) {
     node.sleep(ROUND).await;
 }
 
-/// Waits until the next queue may move; the knob may be turned meanwhile.
-async fn its_turn(node: &Node) {
+/// Waits until the knob `queues_per_second` allows the next queue to move. The knob may change during the wait.
+async fn throttle(node: &Node) {
     let began = Instant::now();
     let has_come = |rate: f64| began.elapsed().as_secs_f64() * rate >= 1.0;
     while !node.state().knobs.queues_per_second.is_none_or(has_come) {
@@ -205,11 +208,11 @@ async fn its_turn(node: &Node) {
     }
 }
 
-/// The subscription first, then the messages (`vmq_reg.erl:894-909`). A target that does not answer is waited for.
+/// Moves the subscription and then the messages (`vmq_reg.erl:894-909`). Retries while the target is unreachable.
 async fn move_queue(node: &Arc<Node>, client: &str, target: &str) {
     node.remap(client, Some(target)).await;
     loop {
-        // It may have gone to where its client went.
+        // The queue may have followed its client to another node.
         let Some(queue) = node.state().queues.get(client).cloned() else {
             return;
         };
@@ -218,15 +221,15 @@ async fn move_queue(node: &Arc<Node>, client: &str, target: &str) {
             client: client.to_owned(),
             messages: queue.messages,
         };
-        if node.ask(target, &message).await.is_err() {
-            node.sleep(TRY_AGAIN).await;
+        if node.call(target, &message).await.is_err() {
+            node.sleep(MIGRATION_RETRY).await;
             continue;
         }
         let is_empty = node.change_queue(client, |state| {
             let Some(queue) = state.queues.get_mut(client) else {
                 return true;
             };
-            // What has come meanwhile is sent by the next round.
+            // Messages that arrived in the meantime are sent in the next round.
             queue.messages.drain(..moved.min(queue.messages.len()));
             let is_empty = queue.messages.is_empty();
             if is_empty {
@@ -240,7 +243,7 @@ async fn move_queue(node: &Arc<Node>, client: &str, target: &str) {
     }
 }
 
-fn keep_all_queues(node: &Node) {
+fn save_all_queues(node: &Node) {
     let clients: Vec<String> = node.state().metadata.subscribers.keys();
     for client in clients {
         node.change_queue(&client, |_| ());

@@ -1,12 +1,13 @@
-//! A double of VerneMQ as an operator sees it: its HTTP API, its membership, and the sessions and messages that can be lost.
+//! A VerneMQ simulator with the parts that an operator sees: the HTTP API, the membership, and the sessions and
+//! messages that can be lost.
 //!
-//! No package registry has VerneMQ, so this stands in for it in CI and in fault tests. Each pod runs one `vernemq-double`
-//! process with its own data directory. The processes share nothing: they gossip, lose sight of one another and contradict
-//! each other as real nodes do. `contract.yaml` lists what they answer, each row with its place in VerneMQ's source (2.2.0,
-//! commit 90ebd3e), and `make test-vernemq` runs the verified rows against real brokers.
+//! No package registry has VerneMQ, so the simulator replaces it in CI and in fault tests. Each pod runs one
+//! `vernemq-double` process with its own data directory. The processes share no state: they gossip, lose contact and
+//! disagree as real nodes do. `contract.yaml` lists their responses, each with its place in VerneMQ's source (2.2.0,
+//! commit 90ebd3e). `make test-vernemq` runs the verified rows against real brokers.
 //!
-//! What is not doubled: MQTT itself (clients are played over HTTP), TLS, plugins, retained messages, other scopes of keys.
-//! Tests start nodes and talk to them with [`autoscaler_testkit::vernemq`].
+//! Not simulated: the MQTT protocol (clients are driven over HTTP), TLS, plugins, retained messages, and API key scopes
+//! other than `mgmt`. Tests start and call nodes with [`autoscaler_testkit::vernemq`].
 
 mod clients;
 mod command;
@@ -34,12 +35,13 @@ use node::Node;
 pub use clients::Refusal;
 pub use options::{AuthMode, Knobs, NodeOptions};
 
-/// How a node's process ends.
+/// The reason why a node's process exits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
-    /// By its own leave, or by `node stop`: exit code 0.
+    /// The node left the cluster or received `node stop`. The exit code is 0.
     ByItself,
-    /// By SIGTERM: the image's script exits with 143, and never leaves the cluster (docker-vernemq, bin/vernemq.sh:383-417).
+    /// The node received SIGTERM. The image's script then exits with 143 without leaving the cluster (docker-vernemq,
+    /// bin/vernemq.sh:383-417).
     Terminated,
 }
 
@@ -63,13 +65,13 @@ pub async fn run(options: NodeOptions) -> io::Result<End> {
     }
 }
 
-/// bin/vernemq.sh:371: a minute after the start, whether it has joined by then or not.
+/// Adds the API key a minute after the start, whether or not the node has joined by then (bin/vernemq.sh:371).
 fn add_key_later(node: &Arc<Node>) {
     let node = Arc::clone(node);
     if let Some(key) = node.options.api_key.clone() {
         tokio::spawn(async move {
             node.sleep(60.0).await;
-            commands::Known::KeyAdd {
+            commands::ValidCommand::KeyAdd {
                 key: Some(key),
                 scope: "mgmt".to_owned(),
             }

@@ -1,5 +1,5 @@
-//! A node of the double of VerneMQ, as a pod's process; its `vmq-admin`; and the check of a real broker.
-#![expect(clippy::print_stdout, reason = "vmq-admin talks to a person, or to a hook")]
+//! The simulator's CLI: runs a node, acts as its `vmq-admin`, or checks real brokers against the contract.
+#![expect(clippy::print_stdout, reason = "vmq-admin prints for the user or a preStop hook")]
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -12,15 +12,15 @@ use clap::Parser;
 use futures::StreamExt;
 use vernemq_double::{End, NodeOptions, contract, run};
 
-/// Stands in for VerneMQ in tests.
+/// A VerneMQ simulator for tests.
 #[derive(Debug, Parser)]
 #[command(name = "vernemq-double")]
 enum Command {
-    /// Be a node.
+    /// Run a node.
     Node(NodeOptions),
-    /// Ask the node of this pod, as `vmq-admin` does: `admin --node 127.0.0.1:44053 -- cluster leave node=N -k`.
+    /// Send a command to a node, as `vmq-admin` does: `admin --node 127.0.0.1:44053 -- cluster leave node=N -k`.
     Admin {
-        /// Its port for the other nodes.
+        /// The node's peer address.
         #[arg(long)]
         node: SocketAddr,
         /// The command.
@@ -31,7 +31,7 @@ enum Command {
     Verify {
         /// The directory of the release.
         release: PathBuf,
-        /// Only the rows with this in their name.
+        /// Check only the rows whose name contains this text.
         #[arg(default_value = "")]
         filter: String,
     },
@@ -43,15 +43,17 @@ fn main() -> anyhow::Result<ExitCode> {
         match Command::parse() {
             Command::Node(options) => {
                 let name = options.name.clone();
-                let end = run(options).await.with_context(|| format!("failed to be {name}"))?;
+                let end = run(options)
+                    .await
+                    .with_context(|| format!("failed to run node {name}"))?;
                 Ok(match end {
                     End::ByItself => ExitCode::SUCCESS,
                     End::Terminated => ExitCode::from(143),
                 })
             }
             Command::Admin { node, words } => match Broker::new(node, node).vmq_admin(&words).await {
-                Ok(said) => {
-                    println!("{said}");
+                Ok(output) => {
+                    println!("{output}");
                     Ok(ExitCode::SUCCESS)
                 }
                 Err(error) => {
@@ -91,6 +93,6 @@ async fn verify(directory: &Path, filter: &str) -> anyhow::Result<()> {
         count(Some(false)),
         count(None)
     );
-    anyhow::ensure!(count(Some(false)) == 0, "the release does not keep the contract");
+    anyhow::ensure!(count(Some(false)) == 0, "the release violates the contract");
     Ok(())
 }

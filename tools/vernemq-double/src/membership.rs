@@ -1,7 +1,7 @@
-//! Answers: who belongs to the cluster, and how do the others hear of a change?
+//! Maintains the member list, and propagates changes to the other nodes.
 //!
-//! By multicast at once and by gossip with one random member every 15 s (`vmq_swc_peer_service_gossip.erl:27`, `:100`), as
-//! the nodes of the real one do; so two survivors may well differ for a while.
+//! As in VerneMQ, a change is multicast at once, and gossiped to one random member every 15 s
+//! (`vmq_swc_peer_service_gossip.erl:27`, `:100`). Two survivors can therefore disagree for a while.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -15,17 +15,17 @@ use crate::peers::Message;
 use crate::state::Metadata;
 use crate::versioned::Members;
 
-/// `vmq_swc_peer_service_gossip.erl:27`.
+/// The gossip interval in seconds (`vmq_swc_peer_service_gossip.erl:27`).
 const GOSSIP: f64 = 15.0;
-/// How often a node looks whether all members run, while they do and while they do not.
+/// The seconds between checks that all members are running. The shorter interval below applies while one is down.
 const RECHECK: f64 = 10.0;
 const RECHECK_WHILE_NOT_READY: f64 = 2.0;
-/// docker-vernemq, `bin/join_cluster.sh`: for ever.
-const JOIN_AGAIN: f64 = 2.0;
-/// `vmq_swc_plugin.erl:96-98`.
+/// The seconds between join attempts, which never stop (docker-vernemq, `bin/join_cluster.sh`).
+const JOIN_RETRY: f64 = 2.0;
+/// The seconds that a node sleeps after multicasting a removal (`vmq_swc_plugin.erl:96-98`).
 const MULTICAST: f64 = 1.0;
 
-/// Why a node did not join (`vmq_swc_peer_service.erl:47-79`).
+/// The reason why a join failed (`vmq_swc_peer_service.erl:47-79`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum JoinError {
     #[error("self_join")]
@@ -36,14 +36,15 @@ pub(crate) enum JoinError {
     NotReachable,
 }
 
-/// Whoever removed a member, or was told that there is none of that name (`vmq_swc_plugin.erl:76`).
+/// The result of removing a member (`vmq_swc_plugin.erl:76`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Removal {
     Removed,
     NotPresent,
 }
 
-/// Merges the other's state into everybody's. What comes of it is not waited for.
+/// Joins the cluster of `discovery` by merging its state, and sends the result to all members. Does not wait for them
+/// to converge.
 pub(crate) async fn join(node: &Arc<Node>, discovery: &str) -> Result<(), JoinError> {
     if discovery == node.name() {
         return Err(JoinError::SelfJoin);
@@ -55,68 +56,68 @@ pub(crate) async fn join(node: &Arc<Node>, discovery: &str) -> Result<(), JoinEr
     if has_history {
         return Err(JoinError::NonEmptyNode);
     }
-    let theirs: Members = told(node, discovery, &Message::SendMembers).await?;
-    let metadata: Metadata = told(node, discovery, &Message::SendMetadata).await?;
+    let theirs: Members = fetch(node, discovery, &Message::SendMembers).await?;
+    let metadata: Metadata = fetch(node, discovery, &Message::SendMetadata).await?;
     members.merge(theirs);
     let delay = node.options.scaled(node.state().knobs.hears_keys_after_seconds);
     node.state().keys_arrive = Some(Instant::now() + delay);
-    // A name that was removed once is added anew by its owner.
+    // A node that was removed earlier adds itself again.
     if !members.contains(node.name()) {
         members.put(node.name(), true);
     }
     let all = members.keys();
-    node.tell(&all, &Message::Members(members.clone())).await;
-    hear(node, members).await;
-    node.hear_metadata(metadata);
-    let ours = node.state().metadata.clone();
-    node.tell(&all, &Message::Metadata(ours)).await;
+    node.broadcast(&all, &Message::Members(members.clone())).await;
+    receive_members(node, members).await;
+    node.merge_metadata(metadata);
+    let merged = node.state().metadata.clone();
+    node.broadcast(&all, &Message::Metadata(merged)).await;
     Ok(())
 }
 
-async fn told<T: serde::de::DeserializeOwned>(node: &Node, name: &str, message: &Message) -> Result<T, JoinError> {
-    let answer = node.ask(name, message).await.map_err(|_| JoinError::NotReachable)?;
-    serde_json::from_value(answer).map_err(|_| JoinError::NotReachable)
+async fn fetch<T: serde::de::DeserializeOwned>(node: &Node, name: &str, message: &Message) -> Result<T, JoinError> {
+    let response = node.call(name, message).await.map_err(|_| JoinError::NotReachable)?;
+    serde_json::from_value(response).map_err(|_| JoinError::NotReachable)
 }
 
-/// `vmq_swc_plugin.erl:72-91`: told to everybody, a second's sleep, and then the state file of *this* node is deleted,
-/// whoever it was that left.
+/// Removes a member as `vmq_swc_plugin.erl:72-91` does: multicasts the change, sleeps a second, and then deletes *this*
+/// node's state file, whichever node left.
 pub(crate) async fn remove(node: &Arc<Node>, name: &str) -> Removal {
-    let (everybody, members) = {
+    let (recipients, members) = {
         let state = node.state();
         if !state.members.contains(name) {
             return Removal::NotPresent;
         }
-        let everybody = state.members.keys();
+        let recipients = state.members.keys();
         let mut members = state.members.clone();
         members.remove(name);
-        (everybody, members)
+        (recipients, members)
     };
-    node.tell(&everybody, &Message::Members(members.clone())).await;
-    hear_now(node, members).await;
+    node.broadcast(&recipients, &Message::Members(members.clone())).await;
+    merge_members(node, members).await;
     node.sleep(MULTICAST).await;
     node.forget_members_on_disk();
     Removal::Removed
 }
 
-/// Merges what another node says of the membership, as late as this node hears of it.
-pub(crate) async fn hear(node: &Arc<Node>, members: Members) {
+/// Merges a member list from another node, after the delay in the knob `hears_after_seconds`.
+pub(crate) async fn receive_members(node: &Arc<Node>, members: Members) {
     let late = node.state().knobs.hears_after_seconds;
     if late > 0.0 {
         let node = Arc::clone(node);
         tokio::spawn(async move {
             node.sleep(late).await;
-            hear_now(&node, members).await;
+            merge_members(&node, members).await;
         });
     } else {
-        hear_now(node, members).await;
+        merge_members(node, members).await;
     }
 }
 
-async fn hear_now(node: &Arc<Node>, members: Members) {
+async fn merge_members(node: &Arc<Node>, members: Members) {
     let changed = node.change_members(|state| {
         let changed = state.members.merge(members);
         if changed {
-            // `vmq_cluster.erl:199-217`: whoever is no member any more is not supervised any more.
+            // Stop monitoring nodes that are no longer members (`vmq_cluster.erl:199-217`).
             let listed = state.members.clone();
             state.readiness.members.retain(|name, _| listed.contains(name));
         }
@@ -128,7 +129,7 @@ async fn hear_now(node: &Arc<Node>, members: Members) {
     }
 }
 
-/// The tasks that a node runs for as long as it lives.
+/// Spawns the node's background tasks.
 pub(crate) fn run(node: &Arc<Node>) {
     watch_members(node);
     tokio::spawn(gossip(Arc::clone(node)));
@@ -148,8 +149,8 @@ async fn gossip(node: Arc<Node>) {
         let others: Vec<_> = members.keys().into_iter().filter(|name| name != node.name()).collect();
         if let Some(one) = any(&others) {
             let one = [one.clone()];
-            node.tell(&one, &Message::Members(members)).await;
-            node.tell(&one, &Message::Metadata(metadata)).await;
+            node.broadcast(&one, &Message::Members(members)).await;
+            node.broadcast(&one, &Message::Metadata(metadata)).await;
         }
     }
 }
@@ -163,23 +164,23 @@ async fn recheck(node: Arc<Node>) {
     }
 }
 
-/// bin/vernemq.sh:173-188: the first pod that is not this one, chosen once.
+/// Keeps trying to join the first other pod, which is chosen only once (bin/vernemq.sh:173-188).
 async fn join_for_ever(node: Arc<Node>) {
     let Some(host) = node.peers.neighbours().into_iter().next() else {
         return;
     };
     let discovery = format!("VerneMQ@{host}");
     loop {
-        // What it says is in the real one's log only.
+        // Ignore the result, which the real image only logs.
         let _ = join(&node, &discovery).await;
-        node.rest(JOIN_AGAIN).await;
+        node.rest(JOIN_RETRY).await;
     }
 }
 
-/// Erlang's `nodedown`: a connection to every member, whose end is looked into at once.
+/// Simulates Erlang's `nodedown`: keeps a connection to each member, and rechecks readiness as soon as one closes.
 fn watch_members(node: &Arc<Node>) {
     for name in node.members() {
-        if name != node.name() && node.peers.watches(&name) {
+        if name != node.name() && node.peers.start_watching(&name) {
             tokio::spawn(watch(Arc::clone(node), name));
         }
     }
@@ -191,16 +192,16 @@ async fn watch(node: Arc<Node>, name: String) {
             && let Ok(mut stream) = TcpStream::connect(address).await
         {
             node.check_ready().await;
-            // Nothing is ever said on it.
+            // No data is ever sent, so the read returns only when the connection closes.
             let _ = stream.read(&mut [0]).await;
             node.check_ready().await;
         }
         node.rest(RECHECK_WHILE_NOT_READY).await;
     }
-    node.peers.watches_no_more(&name);
+    node.peers.stop_watching(&name);
 }
 
-/// One of them, at random.
+/// Returns a random element.
 pub(crate) fn any<T>(of: &[T]) -> Option<&T> {
     let length = u64::try_from(of.len()).ok().filter(|length| *length > 0)?;
     let drawn = RandomState::new().hash_one(0) % length;

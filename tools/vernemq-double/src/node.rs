@@ -1,6 +1,6 @@
-//! One node: its state behind a lock, its directory, and its way to the other members.
+//! One simulated node: its locked state, its data directory and its connections to other members.
 //!
-//! Everything that changes what must outlive the process goes through here, and is on disk before anybody is told.
+//! All changes to persistent state go through this module, and are written to disk before other nodes are notified.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,29 +14,29 @@ use tokio::sync::Notify;
 use crate::options::NodeOptions;
 use crate::peers::{Message, Peers, Unreachable};
 use crate::state::{Metadata, State};
-use crate::store::{Kept, Store};
+use crate::store::{Persisted, Store};
 
-/// What all handlers and tasks of one node share.
+/// The state shared by all handlers and tasks of one node.
 #[derive(Debug)]
 pub(crate) struct Node {
     pub(crate) options: NodeOptions,
     pub(crate) peers: Peers,
     state: Mutex<State>,
     store: Store,
-    /// Notified when the process is to end.
+    /// A notification that the process should exit.
     pub(crate) stop: Notify,
 }
 
 impl Node {
-    /// As the data directory left it.
+    /// Restores a node from its data directory.
     pub(crate) fn open(options: NodeOptions) -> io::Result<Arc<Self>> {
         let store = Store::open(&options.data_directory)?;
         let mut state = State::new(&options);
         match store.members()? {
             Some(members) => state.members = members,
-            None => store.keep_members(&state.members)?,
+            None => store.save_members(&state.members)?,
         }
-        let Kept { has_history, metadata } = store.kept()?;
+        let Persisted { has_history, metadata } = store.kept()?;
         (state.has_history, state.metadata) = (has_history, metadata);
         state.queues = store.queues()?;
         let peers = Peers::new(&options)?;
@@ -57,12 +57,12 @@ impl Node {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A time of VerneMQ's, as long as it is here.
+    /// Sleeps for one of VerneMQ's durations, scaled by `--time-scale`.
     pub(crate) async fn sleep(&self, seconds: f64) {
         tokio::time::sleep(self.options.scaled(seconds)).await;
     }
 
-    /// Between two rounds of what a node does for as long as it lives: many nodes share a machine, and none may do nothing else.
+    /// Sleeps between two rounds of a background task. There is a minimum, because many nodes share one machine.
     pub(crate) async fn rest(&self, seconds: f64) {
         const LEAST: Duration = Duration::from_millis(400);
         tokio::time::sleep(self.options.scaled(seconds).max(LEAST)).await;
@@ -72,60 +72,60 @@ impl Node {
         self.state().members.keys()
     }
 
-    /// Whether that node answers. A node always answers itself.
+    /// Returns whether the named node is reachable. A node can always reach itself.
     pub(crate) async fn pings(&self, name: &str) -> bool {
-        name == self.name() || self.ask(name, &Message::Ping).await.is_ok()
+        name == self.name() || self.call(name, &Message::Ping).await.is_ok()
     }
 
-    /// Whether its broker runs, and is not stopping.
+    /// Returns whether the named node is reachable and not stopping.
     async fn runs(&self, name: &str) -> bool {
         if name == self.name() {
             return !self.state().is_stopping;
         }
-        self.ask(name, &Message::Ping).await.is_ok_and(|runs| runs == true)
+        self.call(name, &Message::Ping).await.is_ok_and(|runs| runs == true)
     }
 
-    /// Asks another node.
-    pub(crate) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
+    /// Sends a message to another node, and returns its response.
+    pub(crate) async fn call(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
         let cut_off = self.state().knobs.unreachable.contains(name);
         if cut_off {
             return Err(Unreachable::cut_off(name));
         }
-        self.peers.ask(name, message).await
+        self.peers.call(name, message).await
     }
 
-    /// Tells others, and does not care whether they hear it.
-    pub(crate) async fn tell(&self, names: &[String], message: &Message) {
+    /// Sends a message to the other nodes in `names`, and ignores failures.
+    pub(crate) async fn broadcast(&self, names: &[String], message: &Message) {
         let others = names.iter().filter(|name| *name != self.name());
-        join_all(others.map(|name| self.ask(name, message))).await;
+        join_all(others.map(|name| self.call(name, message))).await;
     }
 
-    /// Changes the membership list, and what is on disk of it.
+    /// Changes the member list, and persists it.
     pub(crate) fn change_members<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state();
         let changed = change(&mut state);
-        self.kept(self.store.keep_members(&state.members));
+        self.kept(self.store.save_members(&state.members));
         changed
     }
 
-    /// The next start is that of a lone node; this run still knows its members.
+    /// Deletes the persisted member list. This process keeps its members, but the next start is that of a lone node.
     pub(crate) fn forget_members_on_disk(&self) {
         self.kept(self.store.forget_members());
     }
 
-    /// Something of our own is written into the metadata and told to everybody.
+    /// Changes the metadata, persists it, and sends the delta that `change` returns to all members.
     pub(crate) async fn write_metadata(&self, change: impl FnOnce(&mut Metadata) -> Metadata) {
-        let (news, members) = {
+        let (delta, members) = {
             let mut state = self.state();
             state.has_history = true;
-            let news = change(&mut state.metadata);
-            self.keep_metadata(&state);
-            (news, state.members.keys())
+            let delta = change(&mut state.metadata);
+            self.save_metadata(&state);
+            (delta, state.members.keys())
         };
-        self.tell(&members, &Message::Metadata(news)).await;
+        self.broadcast(&members, &Message::Metadata(delta)).await;
     }
 
-    /// Which node has the queue of this client from now on.
+    /// Records which node holds this client's queue, or with `None` that no node does.
     pub(crate) async fn remap(&self, client: &str, to: Option<&str>) {
         self.write_metadata(|metadata| {
             match to {
@@ -133,30 +133,30 @@ impl Node {
                 None => metadata.subscribers.remove(client),
             }
             Metadata {
-                subscribers: metadata.subscribers.word_on(client),
+                subscribers: metadata.subscribers.delta(client),
                 ..Metadata::default()
             }
         })
         .await;
     }
 
-    /// Hears what somebody else has written.
-    pub(crate) fn hear_metadata(&self, news: Metadata) {
+    /// Merges and persists metadata from another node.
+    pub(crate) fn merge_metadata(&self, delta: Metadata) {
         let mut state = self.state();
-        state.metadata.merge(news);
+        state.metadata.merge(delta);
         state.has_history = true;
-        self.keep_metadata(&state);
+        self.save_metadata(&state);
     }
 
-    /// Changes the queue of one client, and what is on disk of it.
+    /// Changes one client's queue, and persists it.
     pub(crate) fn change_queue<T>(&self, client: &str, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state();
         let changed = change(&mut state);
-        self.kept(self.store.keep_queue(client, state.queues.get(client)));
+        self.kept(self.store.save_queue(client, state.queues.get(client)));
         changed
     }
 
-    /// The look of `vmq_cluster:check_ready`: every member is asked whether it runs.
+    /// Checks whether every member is running, as `vmq_cluster:check_ready` does.
     pub(crate) async fn check_ready(&self) {
         let members = self.members();
         let found = members.into_iter().map(|name| async move {
@@ -165,30 +165,30 @@ impl Node {
         });
         let found: BTreeMap<String, bool> = join_all(found).await.into_iter().collect();
         let mut state = self.state();
-        // Whoever left while we asked does not count.
+        // Ignore members that left during the check.
         let found = found
             .into_iter()
             .filter(|(name, _)| state.members.contains(name))
             .collect();
-        state.looked(found);
+        state.record_check(found);
     }
 
-    fn keep_metadata(&self, state: &State) {
-        let kept = Kept {
+    fn save_metadata(&self, state: &State) {
+        let kept = Persisted {
             has_history: state.has_history,
             metadata: state.metadata.clone(),
         };
         self.kept(self.store.keep(&kept));
     }
 
-    /// A node that cannot write does not go on as if it had.
+    /// Panics if a write failed, so that the node does not continue with unsaved state.
     fn kept(&self, outcome: io::Result<()>) {
         if let Err(error) = outcome {
             panic!("failed to write to {}: {error}", self.options.data_directory.display());
         }
     }
 
-    /// Ends this process after the time that an orderly stop takes.
+    /// Makes this process exit after the duration of a graceful stop.
     pub(crate) fn begin_stop(self: &Arc<Self>) {
         let node = Arc::clone(self);
         let seconds = {

@@ -1,4 +1,4 @@
-//! Answers: what is this node called, where does it listen, and how does it misbehave?
+//! A node's command-line options and fault settings (knobs).
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -9,53 +9,53 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// How one node runs. The ports are VerneMQ's own.
+/// The options of one node. The default ports are VerneMQ's.
 #[derive(Debug, Clone, Args)]
 pub struct NodeOptions {
-    /// The name among the members: `VerneMQ@<host name>`.
+    /// The node's name in the cluster: `VerneMQ@<host name>`.
     #[arg(long)]
     pub name: String,
     /// The pod's address.
     #[arg(long, env = "POD_IP")]
     pub address: IpAddr,
-    /// Of the HTTP API.
+    /// The port of the HTTP API.
     #[arg(long, default_value_t = 8888)]
     pub api_port: u16,
-    /// Of everything between the members, which are several ports in VerneMQ, and of what plays the clients.
+    /// The port for all traffic between members (several ports in VerneMQ) and for simulated clients.
     #[arg(long, default_value_t = 44053)]
     pub peer_port: u16,
-    /// Where state and messages are kept.
+    /// The directory for the node's state and messages.
     #[arg(long)]
     pub data_directory: PathBuf,
-    /// A directory with a file per host name that holds its address: stands in for the names of a headless Service.
+    /// A directory with one file per host name, containing its address. It stands in for a headless Service's DNS.
     #[arg(long, env = "HOSTS")]
     pub hosts: PathBuf,
-    /// Joins the first other host of the same Service, and tries for ever, as VerneMQ's image does.
+    /// Keep trying to join the first other host of the same Service, as VerneMQ's image does.
     #[arg(long)]
     pub discover: bool,
-    /// So much longer than VerneMQ's own is every time here.
+    /// The factor by which all of VerneMQ's durations are multiplied.
     #[arg(long, default_value_t = 1.0)]
     pub time_scale: f64,
-    /// Added to the cluster's keys a minute after the start, as the image does with `API_KEY`.
+    /// An API key that is added to the cluster a minute after the start, as the image does with `API_KEY`.
     #[arg(long)]
     pub api_key: Option<String>,
-    /// Whether the API wants a key (`http_module.vmq_http_mgmt_api.auth.mode`).
+    /// Whether the API requires a key (`http_module.vmq_http_mgmt_api.auth.mode`).
     #[arg(long, value_enum, default_value_t = AuthMode::Apikey)]
     pub auth_mode: AuthMode,
-    /// What every metric's name begins with: `vernemq_` since 2.0, nothing before.
+    /// The prefix of every metric name: `vernemq_` since VerneMQ 2.0, and empty before.
     #[arg(long, default_value = "vernemq_")]
     pub prometheus_namespace: String,
-    /// Misbehaviour from the start, as JSON.
+    /// The initial fault settings, as JSON.
     #[arg(long, default_value = "{}", value_parser = Knobs::parse)]
     pub knobs: Knobs,
 }
 
-/// VerneMQ's own words.
+/// The authentication mode of the management API, named as in VerneMQ.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum AuthMode {
-    /// One of the cluster's keys, with scope `mgmt`.
+    /// Require one of the cluster's keys with scope `mgmt`.
     Apikey,
-    /// Nobody needs a key.
+    /// Require no key.
     Noauth,
 }
 
@@ -68,40 +68,41 @@ impl NodeOptions {
         (self.address, self.peer_port).into()
     }
 
-    /// A time of VerneMQ's as long as it is here.
+    /// Converts one of VerneMQ's durations to the simulator's time scale.
     pub(crate) fn scaled(&self, seconds: f64) -> Duration {
         Duration::try_from_secs_f64(seconds * self.time_scale).unwrap_or(Duration::MAX)
     }
 }
 
-/// Misbehaviours, set while it runs by the control endpoint. Times are VerneMQ's own, before scaling.
+/// Fault and timing settings, which tests can change at run time through `/knobs`. Durations are before time scaling.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a knob of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is an independent setting")]
 pub struct Knobs {
-    /// How many queues a second a leave moves, or replaces, unscaled: none with 0, as fast as it goes if unset.
+    /// The number of queues that a leave moves or replaces per second, without time scaling. 0 blocks it, and unset
+    /// means unlimited.
     pub queues_per_second: Option<f64>,
-    /// It says of itself that it is not ready: whoever leaves waits for it for ever.
+    /// Whether the node reports that it is not ready, which blocks another node's leave indefinitely.
     pub not_ready: bool,
     /// Clients whose sessions survive the loss of their listener.
     pub stuck: BTreeSet<String>,
-    /// So late it hears of changes of the membership.
+    /// The delay before the node applies membership changes from other nodes.
     pub hears_after_seconds: f64,
-    /// How long after its join it gets the cluster's API keys. Real brokers took 6 to 13 seconds.
+    /// The delay after a join until the node has the cluster's API keys. Real brokers took 6 to 13 seconds.
     pub hears_keys_after_seconds: f64,
-    /// How long a reply may take before the connection is cut; the work goes on.
+    /// The time after which the API closes the connection without a reply. Work on the leaving node continues.
     pub reply_cut_seconds: f64,
-    /// Replies of the API are lost after the work is done.
+    /// Whether the API drops its replies after executing the command.
     pub loses_replies: bool,
-    /// Nodes that it cannot reach, and that cannot reach it.
+    /// The nodes that are partitioned from this one, in both directions.
     pub unreachable: BTreeSet<String>,
-    /// After a leave it does not stop.
+    /// Whether the node keeps running after it has left the cluster.
     pub lingers: bool,
-    /// How long it takes to stop.
+    /// The duration of a graceful stop.
     pub stop_seconds: f64,
-    /// `/status.json` fails.
+    /// Whether `/status.json` returns an error.
     pub status_fails: bool,
-    /// Clients are served while a member is down (`allow_*_during_netsplit`).
+    /// Whether clients are served while a member is down (`allow_*_during_netsplit`).
     pub allow_during_netsplit: bool,
 }
 
@@ -129,7 +130,7 @@ impl Knobs {
         serde_json::from_str(text)
     }
 
-    /// The same with what `change` says otherwise.
+    /// Returns these knobs with the fields in the JSON object `change` overridden.
     pub(crate) fn changed(&self, change: Value) -> Result<Self, serde_json::Error> {
         let mut all = serde_json::to_value(self)?;
         if let (Some(all), Value::Object(change)) = (all.as_object_mut(), change) {

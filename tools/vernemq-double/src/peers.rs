@@ -1,7 +1,7 @@
-//! Answers: how do nodes talk to each other? JSON over HTTP on one port, where VerneMQ has Erlang's distribution and its own
-//! channel for messages.
+//! Node-to-node messaging, as JSON over HTTP on one port. It replaces Erlang distribution and VerneMQ's message
+//! channel.
 //!
-//! Who is where is found by host name, in files: the headless Service of a pod that has no DNS.
+//! Host names are resolved from files, which stand in for a headless Service's DNS.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -18,47 +18,47 @@ use crate::options::NodeOptions;
 use crate::state::Metadata;
 use crate::versioned::Members;
 
-/// What one node says to another.
+/// A message from one node to another.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Message {
-    /// Are you there?
+    /// Checks that the receiver is reachable. The response is false while it is stopping.
     Ping,
-    /// Are you ready (`vmq_cluster:is_ready`)?
+    /// Requests the receiver's readiness (`vmq_cluster:is_ready`).
     IsReady,
-    /// A new state of the membership.
+    /// Delivers a member list to merge.
     Members(Members),
-    /// Tell me yours.
+    /// Requests the receiver's member list.
     SendMembers,
-    /// A new word of the metadata.
+    /// Delivers metadata to merge.
     Metadata(Metadata),
-    /// Tell me all of yours.
+    /// Requests all of the receiver's metadata.
     SendMetadata,
-    /// Suspend the MQTT listeners.
+    /// Suspends the receiver's MQTT listeners.
     Suspend,
-    /// Leave: what is spawned on the leaving node.
+    /// Makes the receiver migrate its queues and leave the cluster.
     Leave {
         targets: Vec<String>,
         interval_seconds: f64,
         polls: u64,
     },
-    /// Take these messages into the queue of a client.
+    /// Appends these messages to a client's queue.
     Enqueue { client: String, messages: Vec<String> },
-    /// Give me the queue of a client, who has come to me.
+    /// Takes over the queue of a client that has reconnected to the sender.
     Drain { client: String },
-    /// Make a queue in place of one that died with its node.
+    /// Creates an empty queue to replace one that was lost with its node.
     ReplaceDeadQueue { client: String },
-    /// What of `/status.json` is about you.
+    /// Requests the receiver's part of `/status.json`.
     Status,
 }
 
-/// The envelope: a node that is cut off from another does not hear it either.
+/// A message with its sender, so that the receiver can drop messages from partitioned nodes.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Letter {
+pub(crate) struct Envelope {
     pub(crate) from: String,
     pub(crate) message: Message,
 }
 
-/// A node does not answer.
+/// The error for a node that does not respond.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to reach {name}: {reason}")]
 pub(crate) struct Unreachable {
@@ -75,24 +75,24 @@ impl Unreachable {
     }
 }
 
-/// The other nodes.
+/// A client for the other nodes.
 #[derive(Debug)]
 pub(crate) struct Peers {
     name: String,
     hosts: Hosts,
     port: u16,
-    patience: Duration,
+    timeout: Duration,
     client: Client,
     watched: Mutex<BTreeSet<String>>,
 }
 
 impl Peers {
-    /// Whether nobody did before.
-    pub(crate) fn watches(&self, name: &str) -> bool {
+    /// Marks a member as monitored. Returns false if it already was.
+    pub(crate) fn start_watching(&self, name: &str) -> bool {
         self.watched().insert(name.to_owned())
     }
 
-    pub(crate) fn watches_no_more(&self, name: &str) {
+    pub(crate) fn stop_watching(&self, name: &str) {
         self.watched().remove(name);
     }
 
@@ -105,29 +105,29 @@ impl Peers {
             name: options.name.clone(),
             hosts: Hosts::open(&options.hosts)?,
             port: options.peer_port,
-            // `erpc:multicall` waits 5 s for each; never less than a busy machine needs.
-            patience: options.scaled(5.0).max(Duration::from_secs(10)),
-            client: autoscaler_testkit::http::client_of_a_process(),
+            // `erpc:multicall` waits 5 s per node. The minimum allows for a busy machine.
+            timeout: options.scaled(5.0).max(Duration::from_secs(10)),
+            client: autoscaler_testkit::http::pooled_client(),
             watched: Mutex::default(),
         })
     }
 
-    /// Where this node is, if its host has an address.
+    /// Returns the peer address of the named node, if its host name resolves.
     pub(crate) fn address(&self, name: &str) -> Option<SocketAddr> {
         let host = name.split_once('@').map_or(name, |(_, host)| host);
-        // A name comes from a request, and must not lead out of the directory.
+        // The name comes from a request, so prevent path traversal.
         let is_plain = !host.is_empty() && !host.contains('/') && !host.starts_with('.');
         let ip = is_plain.then(|| self.hosts.get(host)).flatten()?;
         Some((ip, self.port).into())
     }
 
-    /// The hosts of the same Service, in order: what the image gets by listing pods.
+    /// Returns the other hosts of the same Service, sorted. The real image gets them by listing pods.
     pub(crate) fn neighbours(&self) -> Vec<String> {
         let own = self.name.split_once('@').map_or("", |(_, host)| host);
         self.hosts.neighbours(own)
     }
 
-    pub(crate) async fn ask(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
+    pub(crate) async fn call(&self, name: &str, message: &Message) -> Result<Value, Unreachable> {
         let failed = |reason: String| Unreachable {
             name: name.to_owned(),
             reason,
@@ -135,21 +135,21 @@ impl Peers {
         let address = self
             .address(name)
             .ok_or_else(|| failed("its host has no address".to_owned()))?;
-        let letter = Letter {
+        let envelope = Envelope {
             from: self.name.clone(),
             message: message.clone(),
         };
         let request = self
             .client
             .post(format!("http://{address}/peer"))
-            .json(&letter)
-            .timeout(self.patience(message));
+            .json(&envelope)
+            .timeout(self.timeout(message));
         let body = autoscaler_testkit::http::answer(request).await.map_err(failed)?;
         serde_json::from_str(&body).map_err(|error| failed(error.to_string()))
     }
 
-    /// A leave is waited for until it is done, as a monitored process is.
-    fn patience(&self, message: &Message) -> Duration {
+    /// Returns the timeout for a message. A leave is awaited practically forever, like a monitored Erlang process.
+    fn timeout(&self, message: &Message) -> Duration {
         match message {
             Message::Leave { .. } => Duration::from_hours(1),
             Message::Ping
@@ -162,7 +162,7 @@ impl Peers {
             | Message::Enqueue { .. }
             | Message::Drain { .. }
             | Message::ReplaceDeadQueue { .. }
-            | Message::Status => self.patience,
+            | Message::Status => self.timeout,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The two ports of a node: VerneMQ's HTTP API, and the one between the nodes, where tests play clients and turn knobs too.
+//! The handlers of a node's two ports: VerneMQ's HTTP API, and the peer port, which also serves test clients and knobs.
 
 use std::sync::Arc;
 
@@ -12,27 +12,28 @@ use serde_json::{Value, json};
 
 use crate::clients;
 use crate::command::Command;
-use crate::commands::{Known, Outcome, text};
+use crate::commands::{Outcome, ValidCommand, text};
 use crate::leave::{spawn, suspend_here};
-use crate::membership::hear;
+use crate::membership::receive_members;
 use crate::node::Node;
 use crate::options::AuthMode;
-use crate::peers::{Letter, Message};
+use crate::peers::{Envelope, Message};
 use crate::status;
 
 const JSON: &str = "application/json";
 const API: &str = "/api/v1/";
 
-/// The API, as the world sees it: replies that take too long, or that are to be lost, never come.
+/// Handles an API request. Closes the connection instead of replying if the reply is too slow or `loses_replies` is
+/// set.
 pub(crate) async fn api(node: Arc<Node>, request: Request<Incoming>) -> Reply {
-    let patience = {
+    let timeout = {
         let seconds = node.state().knobs.reply_cut_seconds;
         node.options.scaled(seconds)
     };
-    let answer = tokio::time::timeout(patience, route(&node, &request)).await;
+    let reply = tokio::time::timeout(timeout, route(&node, &request)).await;
     let loses = request.uri().path().starts_with(API) && node.state().knobs.loses_replies;
-    match answer {
-        Ok(answer) if !loses => answer,
+    match reply {
+        Ok(reply) if !loses => reply,
         Ok(_) | Err(_) => Reply::HangUp,
     }
 }
@@ -53,7 +54,7 @@ async fn route(node: &Arc<Node>, request: &Request<Incoming>) -> Reply {
     }
 }
 
-/// The order of cowboy's REST handlers: the method, then the form, then the key.
+/// Handles a management request. As in cowboy's REST handlers, it checks the method, then the syntax, then the key.
 async fn management(node: &Arc<Node>, request: &Request<Incoming>, path: &str) -> Reply {
     if request.method() == Method::OPTIONS {
         return empty(StatusCode::OK);
@@ -62,7 +63,7 @@ async fn management(node: &Arc<Node>, request: &Request<Incoming>, path: &str) -
         return empty(StatusCode::METHOD_NOT_ALLOWED);
     }
     let query = request.uri().query().unwrap_or_default();
-    let known = Command::of_url(path, query).and_then(|command| Known::read(&command));
+    let known = Command::from_url(path, query).and_then(|command| ValidCommand::read(&command));
     let Ok(known) = known else {
         return empty(StatusCode::BAD_REQUEST);
     };
@@ -70,12 +71,12 @@ async fn management(node: &Arc<Node>, request: &Request<Incoming>, path: &str) -
         return unauthorized();
     }
     match known.run(node).await {
-        Outcome::Said(said) => respond(StatusCode::OK, JSON, said.to_string()),
+        Outcome::Output(body) => respond(StatusCode::OK, JSON, body.to_string()),
         Outcome::Crashed => empty(StatusCode::INTERNAL_SERVER_ERROR),
     }
 }
 
-/// `vmq_auth_apikey.erl:119-137`: the user of basic authentication, or the header `x-api-key`.
+/// Checks the API key, which is the basic auth user or the header `x-api-key` (`vmq_auth_apikey.erl:119-137`).
 fn is_authorized(node: &Node, request: &Request<Incoming>) -> bool {
     if node.options.auth_mode == AuthMode::Noauth {
         return true;
@@ -88,7 +89,7 @@ fn is_authorized(node: &Node, request: &Request<Incoming>) -> bool {
     key.is_some_and(|key| node.state().keys().get(&key).is_some_and(|scope| scope == "mgmt"))
 }
 
-/// The user of `base64(user:password)`.
+/// Extracts the user from `base64(user:password)`.
 fn user_of(credentials: &str) -> Option<String> {
     let alphabet = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let digits = credentials.trim().trim_end_matches('=').bytes();
@@ -116,25 +117,25 @@ fn empty(status: StatusCode) -> Reply {
     respond(status, JSON, "")
 }
 
-/// The port between the nodes: `/peer` for them, `/admin` for the command line, the rest for tests.
+/// Handles the peer port: `/peer` for other nodes, `/admin` for the command line, and all other paths for tests.
 pub(crate) async fn inside(node: Arc<Node>, request: Request<Incoming>) -> Reply {
     let path = request.uri().path().to_owned();
     let body = match request.into_body().collect().await {
         Ok(body) => body.to_bytes(),
-        Err(error) => return said(Err(error.to_string())),
+        Err(error) => return to_reply(Err(error.to_string())),
     };
-    said(match path.as_str() {
+    to_reply(match path.as_str() {
         "/peer" => match parse(&body) {
-            Ok(letter) => heard(&node, letter).await,
+            Ok(letter) => handle_message(&node, letter).await,
             Err(error) => Err(error),
         },
         "/admin" => match parse(&body) {
             Ok(tokens) => admin(&node, tokens).await,
             Err(error) => Err(error),
         },
-        "/knobs" => parse(&body).and_then(|change| turn(&node, change)),
-        "/state" => Ok(everything(&node)),
-        _ => play(&node, &path, &body).await,
+        "/knobs" => parse(&body).and_then(|change| set_knobs(&node, change)),
+        "/state" => Ok(dump_state(&node)),
+        _ => simulate_client(&node, &path, &body).await,
     })
 }
 
@@ -142,14 +143,14 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
     serde_json::from_slice(body).map_err(|error| error.to_string())
 }
 
-fn said(outcome: Result<Value, String>) -> Reply {
+fn to_reply(outcome: Result<Value, String>) -> Reply {
     match outcome {
         Ok(value) => respond(StatusCode::OK, JSON, value.to_string()),
         Err(error) => respond(StatusCode::CONFLICT, "text/plain", error),
     }
 }
 
-async fn heard(node: &Arc<Node>, Letter { from, message }: Letter) -> Result<Value, String> {
+async fn handle_message(node: &Arc<Node>, Envelope { from, message }: Envelope) -> Result<Value, String> {
     if node.state().knobs.unreachable.contains(&from) {
         return Err("cut off".to_owned());
     }
@@ -157,12 +158,12 @@ async fn heard(node: &Arc<Node>, Letter { from, message }: Letter) -> Result<Val
         Message::Ping => json!(!node.state().is_stopping),
         Message::IsReady => json!(node.state().is_ready()),
         Message::Members(members) => {
-            hear(node, members).await;
+            receive_members(node, members).await;
             Value::Null
         }
         Message::SendMembers => json!(node.state().members),
-        Message::Metadata(news) => {
-            node.hear_metadata(news);
+        Message::Metadata(delta) => {
+            node.merge_metadata(delta);
             Value::Null
         }
         Message::SendMetadata => json!(node.state().metadata),
@@ -187,28 +188,27 @@ async fn heard(node: &Arc<Node>, Letter { from, message }: Letter) -> Result<Val
     })
 }
 
-/// `vmq-admin`: the same commands, with short flags, and a limit of 60 s that it does not tell the work of
-/// (`files/nodetool:20-26`).
+/// Executes a `vmq-admin` command. It times out after 60 s without cancelling the work (`files/nodetool:20-26`).
 async fn admin(node: &Arc<Node>, tokens: Vec<String>) -> Result<Value, String> {
-    let known = Command::of_tokens(&tokens).and_then(|command| Known::read(&command));
+    let known = Command::from_tokens(&tokens).and_then(|command| ValidCommand::read(&command));
     let known = known.map_err(|error| error.to_string())?;
     let running = Arc::clone(node);
     let run = tokio::spawn(async move { known.run(&running).await });
     match tokio::time::timeout(node.options.scaled(60.0), run).await {
-        Ok(Ok(Outcome::Said(said))) => Ok(said),
+        Ok(Ok(Outcome::Output(output))) => Ok(output),
         Ok(Ok(Outcome::Crashed) | Err(_)) => Err("RPC to the node failed: crashed".to_owned()),
         Err(_) => Err("RPC to the node failed: timeout".to_owned()),
     }
 }
 
-fn turn(node: &Node, change: Value) -> Result<Value, String> {
+fn set_knobs(node: &Node, change: Value) -> Result<Value, String> {
     let mut state = node.state();
     state.knobs = state.knobs.changed(change).map_err(|error| error.to_string())?;
     Ok(json!(state.knobs))
 }
 
-/// For tests: what a broker never tells in one piece.
-fn everything(node: &Node) -> Value {
+/// Returns the node's internal state for tests. A real broker has no such endpoint.
+fn dump_state(node: &Node) -> Value {
     let state = node.state();
     json!({
         "name": node.name(),
@@ -222,9 +222,9 @@ fn everything(node: &Node) -> Value {
     })
 }
 
-/// What a client does.
+/// The request body of a simulated client's action.
 #[derive(Debug, Deserialize)]
-struct Play {
+struct ClientAction {
     client: String,
     #[serde(default)]
     is_clean: bool,
@@ -232,8 +232,8 @@ struct Play {
     messages: Vec<String>,
 }
 
-async fn play(node: &Arc<Node>, path: &str, body: &[u8]) -> Result<Value, String> {
-    let Play {
+async fn simulate_client(node: &Arc<Node>, path: &str, body: &[u8]) -> Result<Value, String> {
+    let ClientAction {
         client,
         is_clean,
         messages,
@@ -255,6 +255,6 @@ async fn play(node: &Arc<Node>, path: &str, body: &[u8]) -> Result<Value, String
         "/receive" => clients::receive(node, &client)
             .map(|messages| json!(messages))
             .map_err(refused),
-        _ => Err(format!("no such thing: {path}")),
+        _ => Err(format!("unknown path: {path}")),
     }
 }

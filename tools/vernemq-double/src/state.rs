@@ -1,4 +1,4 @@
-//! Answers: what does one node know and hold at this moment? Data only: nobody is asked and nothing is waited for.
+//! The in-memory state of one node. This module does no I/O and never waits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -9,19 +9,19 @@ use serde_json::{Value, json};
 use crate::options::{Knobs, NodeOptions};
 use crate::versioned::{Members, Versioned};
 
-/// What a client left at its broker.
+/// A client's session and its undelivered messages.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Queue {
-    /// A client is connected to it. Never true after a start.
+    /// Whether the client is connected. Always false after a restart.
     #[serde(skip)]
     pub(crate) is_online: bool,
-    /// It ends with its connection.
+    /// Whether the session ends with the connection.
     pub(crate) is_clean: bool,
-    /// Ids of messages, oldest first.
+    /// The message IDs, oldest first.
     pub(crate) messages: Vec<String>,
 }
 
-/// A row of `listener show`. One that was deleted has none.
+/// A row of `listener show`. A deleted listener has no row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ListenerRow {
     pub(crate) kind: &'static str,
@@ -35,7 +35,7 @@ impl ListenerRow {
         self.kind.starts_with("mqtt")
     }
 
-    /// `vmq_listener_cli.erl:435`: the port is text, the limits are numbers.
+    /// Renders the row as `vmq_listener_cli.erl:435` does, with the port as a string and the limits as numbers.
     pub(crate) fn row(&self, connections: usize) -> Value {
         let connections = if self.kind == "mqtt" { connections } else { 0 };
         json!({
@@ -49,12 +49,12 @@ impl ListenerRow {
     }
 }
 
-/// What is replicated to every member, and merged when it is heard.
+/// The metadata that is replicated to every member.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Metadata {
-    /// Which node has the queue of a client.
+    /// The node that holds each client's queue.
     pub(crate) subscribers: Versioned<String>,
-    /// Who may use the API.
+    /// The API keys, with their scopes.
     pub(crate) keys: Versioned<String>,
 }
 
@@ -65,7 +65,8 @@ impl Metadata {
     }
 }
 
-/// What the netsplit counters and `/health` are made of (`vmq_cluster.erl:221`).
+/// The result of the last check of all members, which backs the netsplit counters and `/health`
+/// (`vmq_cluster.erl:221`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Readiness {
     pub(crate) members: BTreeMap<String, bool>,
@@ -74,7 +75,7 @@ pub(crate) struct Readiness {
     pub(crate) netsplits_resolved: u64,
 }
 
-/// Since the start.
+/// The node's counters since its start.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Counters {
     pub(crate) published: u64,
@@ -86,16 +87,16 @@ pub(crate) struct Counters {
     pub(crate) closed: u64,
 }
 
-/// All of it.
+/// The complete state of a node.
 #[derive(Debug, Clone)]
 pub(crate) struct State {
     pub(crate) members: Members,
     pub(crate) metadata: Metadata,
-    /// Something was ever written here, or heard from a cluster: it may not join another one.
+    /// Whether the node has ever written or received metadata. If so, it cannot join another cluster.
     pub(crate) has_history: bool,
-    /// When the keys of the cluster that it has joined arrive.
+    /// The time at which the API keys of a newly joined cluster become visible.
     pub(crate) keys_arrive: Option<Instant>,
-    /// The keys as it first read them. Only a key that is added at this node replaces them (`get_env` in `vmq_config.erl`).
+    /// The API keys as first read. Only adding a key at this node refreshes them (`get_env` in `vmq_config.erl`).
     pub(crate) cached_keys: Option<Versioned<String>>,
     pub(crate) queues: BTreeMap<String, Queue>,
     pub(crate) listeners: Vec<ListenerRow>,
@@ -150,8 +151,8 @@ impl State {
         self.queues.values().filter(|queue| queue.is_online).count()
     }
 
-    /// What one look at all members found: `vmq_cluster.erl:247-262`, word by word.
-    pub(crate) fn looked(&mut self, found: BTreeMap<String, bool>) {
+    /// Records the result of a check of all members, exactly as `vmq_cluster.erl:247-262` does.
+    pub(crate) fn record_check(&mut self, found: BTreeMap<String, bool>) {
         let was_ready = self.readiness.is_ready;
         let is_ready = found.values().all(|ready| *ready);
         self.readiness.netsplits_detected += u64::from(was_ready && !is_ready);
@@ -160,7 +161,7 @@ impl State {
         self.readiness.members = found;
     }
 
-    /// Every MQTT listener is deleted, and with it go the sessions it carried, but for those that are stuck.
+    /// Deletes all MQTT listeners, and disconnects every client except those in the knob `stuck`.
     pub(crate) fn cut_clients(&mut self) {
         self.listeners.retain(|row| !row.is_mqtt());
         let stuck = self.knobs.stuck.clone();
@@ -171,7 +172,7 @@ impl State {
         }
     }
 
-    /// Whether it was connected.
+    /// Disconnects a client, and returns whether it was connected.
     pub(crate) fn disconnect(&mut self, client: &str) -> bool {
         let Some(queue) = self.queues.get_mut(client).filter(|queue| queue.is_online) else {
             return false;
@@ -185,7 +186,7 @@ impl State {
         true
     }
 
-    /// Puts messages into a queue that is made if need be.
+    /// Appends messages to a client's queue, creating the queue if necessary.
     pub(crate) fn enqueue(&mut self, client: &str, messages: Vec<String>) {
         self.counters.queued += messages.len() as u64;
         let queue = self.queues.entry(client.to_owned()).or_default();
@@ -196,7 +197,7 @@ impl State {
     }
 }
 
-/// Those that the image configures (docker-vernemq, bin/vernemq.sh:316-331).
+/// Returns the listeners that the image configures (docker-vernemq, bin/vernemq.sh:316-331).
 fn listeners(options: &NodeOptions) -> Vec<ListenerRow> {
     let row = |kind, port| ListenerRow {
         kind,

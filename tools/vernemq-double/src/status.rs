@@ -1,4 +1,4 @@
-//! Answers: how is this node, in numbers? `/health*`, `/status.json` and `/metrics`.
+//! The status endpoints: `/health*`, `/status.json` and `/metrics`.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::node::Node;
 use crate::peers::Message;
 use crate::state::State;
 
-/// `vmq_health_http.erl:31-71`. `None` for a path that is not one of these.
+/// Returns the response of a health endpoint (`vmq_health_http.erl:31-71`), or `None` for any other path.
 pub(crate) fn health(node: &Node, path: &str) -> Option<(StatusCode, Value)> {
     let state = node.state();
     let listeners = listeners_concern(&state);
@@ -50,7 +50,7 @@ fn down(key: &str, reasons: Value) -> (StatusCode, Value) {
     (StatusCode::SERVICE_UNAVAILABLE, Value::Object(body))
 }
 
-/// A listener that was deleted is no concern of anybody's.
+/// Describes the suspended listeners, if any. A deleted listener does not affect health.
 fn listeners_concern(state: &State) -> Option<String> {
     let stopped: Vec<&str> = state
         .listeners
@@ -61,19 +61,20 @@ fn listeners_concern(state: &State) -> Option<String> {
     (!stopped.is_empty()).then(|| format!("Listeners are not ready: [{}]", stopped.join(",")))
 }
 
-/// Of this node and of all that it is connected to (`vmq_status_http.erl:67-77`), members or not.
+/// Returns the status of this node and of each member that responds. VerneMQ includes all connected nodes, members or
+/// not (`vmq_status_http.erl:67-77`).
 pub(crate) async fn status_json(node: &Arc<Node>) -> Value {
     let others = node.members().into_iter().filter(|name| name != node.name());
-    let asked = others.map(|name| async move {
-        let status = node.ask(&name, &Message::Status).await.ok();
+    let requests = others.map(|name| async move {
+        let status = node.call(&name, &Message::Status).await.ok();
         status.map(|status| (name, status))
     });
     let mut all = Map::from_iter([(node.name().to_owned(), own_status(node))]);
-    all.extend(join_all(asked).await.into_iter().flatten());
+    all.extend(join_all(requests).await.into_iter().flatten());
     json!([all])
 }
 
-/// What this node says of itself.
+/// Returns this node's part of `/status.json`.
 pub(crate) fn own_status(node: &Node) -> Value {
     let state = node.state();
     let mut status: Map<String, Value> = Map::from_iter(node_status(&state));
@@ -91,7 +92,7 @@ pub(crate) fn own_status(node: &Node) -> Value {
     Value::Object(status)
 }
 
-/// `vmq_info.erl:46-83`.
+/// Returns the rows of `node status` (`vmq_info.erl:46-83`).
 pub(crate) fn node_status(state: &State) -> Vec<(String, Value)> {
     let (online, counters) = (state.online(), &state.counters);
     let offline = state.queues.len() - online;
@@ -116,7 +117,7 @@ pub(crate) fn node_status(state: &State) -> Vec<(String, Value)> {
         .collect()
 }
 
-/// `vmq_metrics_http.erl:112-150`: the namespace before each name, the node first among the labels.
+/// Renders `/metrics` as `vmq_metrics_http.erl:112-150` does, with the namespace as prefix and `node` as first label.
 pub(crate) fn metrics(node: &Node) -> String {
     let state = node.state();
     let counters = &state.counters;

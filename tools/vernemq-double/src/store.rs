@@ -1,7 +1,7 @@
-//! Answers: what does a node still know after its process has ended? What is in its data directory.
+//! Persists a node's state in its data directory.
 //!
-//! `cluster_state` is a file of its own, as in VerneMQ (`vmq_swc_peer_service_manager.erl:158-231`): a leave deletes that
-//! one and leaves the rest, and so makes a lone node of whoever starts there next.
+//! As in VerneMQ (`vmq_swc_peer_service_manager.erl:158-231`), `cluster_state` is a separate file. A leave deletes only
+//! that file, so the next process that starts on this data is a lone node.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,9 +20,9 @@ pub(crate) struct Store {
     directory: PathBuf,
 }
 
-/// What of a node outlives it, besides its queues.
+/// The persistent state of a node, other than its queues and its member list.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Kept {
+pub(crate) struct Persisted {
     pub(crate) has_history: bool,
     pub(crate) metadata: Metadata,
 }
@@ -39,7 +39,7 @@ impl Store {
         read(&self.directory.join("cluster_state"))
     }
 
-    pub(crate) fn keep_members(&self, members: &Members) -> io::Result<()> {
+    pub(crate) fn save_members(&self, members: &Members) -> io::Result<()> {
         self.write("cluster_state", members)
     }
 
@@ -47,11 +47,11 @@ impl Store {
         fs::remove_file(self.directory.join("cluster_state")).or_else(absent_is_fine)
     }
 
-    pub(crate) fn kept(&self) -> io::Result<Kept> {
+    pub(crate) fn kept(&self) -> io::Result<Persisted> {
         Ok(read(&self.directory.join("metadata"))?.unwrap_or_default())
     }
 
-    pub(crate) fn keep(&self, kept: &Kept) -> io::Result<()> {
+    pub(crate) fn keep(&self, kept: &Persisted) -> io::Result<()> {
         self.write("metadata", kept)
     }
 
@@ -59,7 +59,7 @@ impl Store {
         let mut queues = BTreeMap::new();
         for entry in fs::read_dir(self.directory.join("queues"))? {
             let path = entry?.path();
-            // A name that begins with a dot is half written.
+            // A name that starts with a dot is an incomplete write.
             let client = path.file_name().map(|name| name.to_string_lossy().into_owned());
             if let Some(client) = client.filter(|client| !client.starts_with('.')) {
                 queues.extend(read(&path)?.map(|queue| (client, queue)));
@@ -68,15 +68,15 @@ impl Store {
         Ok(queues)
     }
 
-    /// The queue of a client as it is now, or that there is none any more.
-    pub(crate) fn keep_queue(&self, client: &str, queue: Option<&Queue>) -> io::Result<()> {
+    /// Persists a client's queue. Deletes its file if the queue is gone or the session is clean.
+    pub(crate) fn save_queue(&self, client: &str, queue: Option<&Queue>) -> io::Result<()> {
         match queue {
             Some(queue) if !queue.is_clean => self.write(&format!("queues/{client}"), queue),
             Some(_) | None => fs::remove_file(self.directory.join("queues").join(client)).or_else(absent_is_fine),
         }
     }
 
-    /// Whole or not at all, however this process ends.
+    /// Writes a file atomically, so that a crash leaves no partial content.
     fn write<T: Serialize>(&self, name: &str, value: &T) -> io::Result<()> {
         let path = self.directory.join(name);
         let file_name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();

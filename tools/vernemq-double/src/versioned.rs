@@ -1,26 +1,26 @@
-//! Answers: what do two nodes agree on that each heard something else? The newer word on each key.
+//! A replicated map in which the newest version of each key wins.
 //!
-//! Stands in for the observed-remove set of VerneMQ's peer service and for its replicated metadata: like those it can be
-//! merged in any order and any number of times.
+//! It stands in for the observed-remove set of VerneMQ's peer service, and for its replicated metadata. Like those, it
+//! can be merged in any order and any number of times.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// What is known of one key: since its removal, nothing.
+/// The versioned value of one key. The value is `None` after a removal.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Word<T> {
+struct Entry<T> {
     version: u64,
     value: Option<T>,
 }
 
-/// Who belongs to the cluster. JSON cannot tell `Some(())` from `None`, so members are `true`.
+/// The member list. Its values are `true` and not `()`, because JSON cannot distinguish `Some(())` from `None`.
 pub(crate) type Members = Versioned<bool>;
 
 /// A map that every node has a copy of.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Versioned<T> {
-    words: BTreeMap<String, Word<T>>,
+    words: BTreeMap<String, Entry<T>>,
 }
 
 impl<T> Default for Versioned<T> {
@@ -31,11 +31,11 @@ impl<T> Default for Versioned<T> {
 
 impl<T: Ord + Clone> Versioned<T> {
     pub(crate) fn put(&mut self, key: &str, value: T) {
-        self.say(key, Some(value));
+        self.set(key, Some(value));
     }
 
     pub(crate) fn remove(&mut self, key: &str) {
-        self.say(key, None);
+        self.set(key, None);
     }
 
     pub(crate) fn get(&self, key: &str) -> Option<&T> {
@@ -53,33 +53,33 @@ impl<T: Ord + Clone> Versioned<T> {
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &T)> {
         self.words
             .iter()
-            .filter_map(|(key, word)| Some((key, word.value.as_ref()?)))
+            .filter_map(|(key, entry)| Some((key, entry.value.as_ref()?)))
     }
 
-    /// Whether that changed anything. Of two words of one version the one that says more counts.
+    /// Merges another copy, and returns whether anything changed. At equal versions the greater value wins.
     pub(crate) fn merge(&mut self, other: Self) -> bool {
         let mut changed = false;
-        for (key, heard) in other.words {
+        for (key, incoming) in other.words {
             let known = self.words.get(&key);
-            if known.is_none_or(|known| *known < heard) {
-                self.words.insert(key, heard);
+            if known.is_none_or(|known| *known < incoming) {
+                self.words.insert(key, incoming);
                 changed = true;
             }
         }
         changed
     }
 
-    /// The word on one key, to be told to others.
-    pub(crate) fn word_on(&self, key: &str) -> Self {
-        let word = self.words.get(key).map(|word| (key.to_owned(), word.clone()));
+    /// Returns a map with only this key's entry, to send to other nodes.
+    pub(crate) fn delta(&self, key: &str) -> Self {
+        let entry = self.words.get(key).map(|entry| (key.to_owned(), entry.clone()));
         Self {
-            words: word.into_iter().collect(),
+            words: entry.into_iter().collect(),
         }
     }
 
-    fn say(&mut self, key: &str, value: Option<T>) {
-        let version = self.words.get(key).map_or(0, |word| word.version) + 1;
-        self.words.insert(key.to_owned(), Word { version, value });
+    fn set(&mut self, key: &str, value: Option<T>) {
+        let version = self.words.get(key).map_or(0, |entry| entry.version) + 1;
+        self.words.insert(key.to_owned(), Entry { version, value });
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_removal_wins_over_what_somebody_has_not_heard_of_it() {
+    fn removal_of_a_key_wins_over_its_older_value_in_a_merge() {
         let mut here = Versioned::default();
         here.put("a", 1);
         let mut there = here.clone();
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn two_that_speak_at_once_agree_whoever_hears_first() {
+    fn concurrent_writes_converge_in_either_merge_order() {
         let (mut here, mut there) = (Versioned::default(), Versioned::default());
         here.put("a", 1);
         there.put("a", 2);

@@ -1,4 +1,4 @@
-//! The double of VerneMQ keeps its contract, row by row.
+//! Checks the VerneMQ simulator against every row of its contract.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use autoscaler_testkit::vernemq::Nodes;
 use futures::StreamExt;
 use vernemq_double::contract;
 
-/// Each row forms a cluster of its own: a few at once.
+/// The number of rows that run concurrently. Each starts its own cluster.
 const AT_ONCE: usize = 4;
 
 fn program() -> &'static Path {
@@ -14,7 +14,7 @@ fn program() -> &'static Path {
 }
 
 #[tokio::test]
-async fn the_double_keeps_every_row_of_its_contract() {
+async fn vernemq_simulator_passes_every_case_of_its_contract() {
     let part = std::env::var("ROW").unwrap_or_default();
     let rows = contract::rows().into_iter().filter(|row| row.name.contains(&part));
     let checked = futures::stream::iter(rows).map(|row| async move {

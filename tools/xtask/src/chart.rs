@@ -1,6 +1,4 @@
-//! Whether the chart and `config/` install the same, as the real helm and kubectl render them.
-//!
-//! The chart's templates read the manifests of `config/` through symbolic links, and change only what the values say.
+//! Checks that the Helm chart and `config/` install the same objects, as rendered by the real helm and kubectl.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use similar::TextDiff;
 
-/// Folders of `config/`, and the flags with which the chart is the same.
+/// Pairs of `config/` folders and the Helm flags that must render the same objects.
 const SAME: [(&[&str], &str); 3] = [
     (&["default"], "--namespace=metric-autoscaler --include-crds"),
     (&["namespaced"], "--namespace=default --set=namespaced=true"),
@@ -20,26 +18,26 @@ const SAME: [(&[&str], &str); 3] = [
     ),
 ];
 
-/// `config/` has an address from the start, the chart has none.
+/// The base Helm command. It sets the Prometheus URL, because `config/` has a default for it and the chart does not.
 const TEMPLATE: &str = "helm template any-name config/chart --set=prometheus.url=http://prometheus.monitoring.svc:9090";
 
-/// A unified diff for each way to install in which they differ.
+/// Returns a unified diff for each installation variant in which the chart and `config/` differ.
 pub(crate) fn differences(root: &Path) -> Result<Vec<String>> {
     let mut diffs = Vec::new();
     for (folders, flags) in SAME {
-        let mut of_config = Vec::new();
+        let mut from_config = Vec::new();
         for folder in folders {
-            of_config.extend(render(root, &format!("kubectl kustomize config/{folder}"))?);
+            from_config.extend(render(root, &format!("kubectl kustomize config/{folder}"))?);
         }
-        let of_chart = render(root, &format!("{TEMPLATE} {flags}"))?;
-        let (of_config, of_chart) = (comparable(of_config), comparable(of_chart));
-        if of_config != of_chart {
+        let from_chart = render(root, &format!("{TEMPLATE} {flags}"))?;
+        let (from_config, from_chart) = (comparable(from_config), comparable(from_chart));
+        if from_config != from_chart {
             let (config, chart) = (
                 format!("config/{}", folders.join(" + ")),
                 format!("the chart with {flags}"),
             );
             diffs.push(
-                TextDiff::from_lines(&of_config, &of_chart)
+                TextDiff::from_lines(&from_config, &from_chart)
                     .unified_diff()
                     .header(&config, &chart)
                     .to_string(),
@@ -61,7 +59,8 @@ fn render(root: &Path, command: &str) -> Result<Vec<Value>> {
     Ok(serde_saphyr::from_multiple(&String::from_utf8(output.stdout)?)?)
 }
 
-/// In one order, and without what differs on purpose: Helm makes the namespace itself, and needs no `ConfigMap` of variables.
+/// Sorts the objects and removes the intended differences: Helm creates the namespace itself, and sets environment
+/// variables without a `ConfigMap`.
 fn comparable(objects: Vec<Value>) -> String {
     let key = |kind: &Value, name: &Value| format!("{kind} {name}");
     let objects = objects.into_iter().filter(|object| object["kind"] != "Namespace");

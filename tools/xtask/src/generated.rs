@@ -1,4 +1,4 @@
-//! Every generated file: its path and its text. Pure: nothing is written here.
+//! Computes the path and content of every generated file, without writing anything.
 
 mod definition;
 mod fields;
@@ -8,15 +8,15 @@ mod reasons;
 
 use anyhow::Result;
 
-/// One file.
+/// One generated file.
 pub(crate) struct Generated {
-    /// Its path from the root of the repository.
+    /// The path, relative to the repository's root.
     pub path: &'static str,
-    /// Its whole text.
+    /// The file's content.
     pub text: String,
 }
 
-/// All of them.
+/// Returns all generated files.
 pub(crate) fn all() -> Result<Vec<Generated>> {
     let autoscaler = autoscaler_api::schema::custom_resource_definition();
     let profile = autoscaler_api::schema::profile_definition();

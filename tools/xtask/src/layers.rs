@@ -1,4 +1,4 @@
-//! Whether the top modules of the operator import only downwards, and only what they are allowed to.
+//! Checks that the operator's top-level modules import only the lower layers that they are allowed to.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use crate::sources;
 
 const OPERATOR: &str = "crates/operator/src";
 
-/// From the top down: each module, and those below it that it may import.
+/// Each module, from the top layer down, with the lower modules that it may import.
 const LAYERS: &str = "
     controller: reconcile report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
     reconcile: report act evaluate membership autoscaler context throttle own_metrics
@@ -46,15 +46,15 @@ fn layers() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
     rows.map(|(module, allowed)| (module.trim(), allowed.split_whitespace().collect()))
 }
 
-/// One line for each import that is not allowed. Tests may import anything.
+/// Returns a message for each import that is not allowed. Test code may import anything.
 pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
     let (folder, mut found) = (root.join(OPERATOR), Vec::new());
     for file in sources::files(&folder)? {
         let path = file.strip_prefix(&folder)?.to_string_lossy();
         if !path.contains("tests") && path != "fixtures.rs" {
             let source = sources::read(&file)?;
-            let told = |other| format!("{OPERATOR}/{path} may not import `{other}`: see tools/xtask/src/layers.rs");
-            found.extend(forbidden(&path, &source).into_iter().map(told));
+            let describe = |other| format!("{OPERATOR}/{path} may not import `{other}`: see tools/xtask/src/layers.rs");
+            found.extend(forbidden(&path, &source).into_iter().map(describe));
         }
     }
     Ok(found)
@@ -66,7 +66,7 @@ fn forbidden<'a>(path: &str, source: &'a str) -> Vec<&'a str> {
     let lines = source.lines().take_while(|line| *line != "mod tests {");
     let code = lines.filter(|line| !line.trim_start().starts_with("//"));
     let paths = code.flat_map(|line| line.split("crate::").skip(1));
-    // `crate::{a, b}` is no module's name, and is refused too.
+    // A grouped import (`crate::{a, b}`) does not parse as a module name, so it is rejected too.
     let modules = paths.filter_map(|path| {
         if WRITERS.contains(&own) && path.starts_with(PODS) {
             return Some(PODS);
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_arrow_that_is_allowed_points_down() {
+    fn every_allowed_import_points_to_a_lower_layer() {
         let modules: Vec<_> = layers().map(|(module, _)| module).collect();
         for (place, (module, allowed)) in layers().enumerate() {
             assert!(
@@ -94,14 +94,14 @@ mod tests {
     }
 
     #[test]
-    fn evaluating_and_members_know_nothing_of_each_other() {
+    fn evaluate_and_membership_may_not_import_each_other() {
         let source = "//! crate::run\nuse crate::evaluate::read;\nuse crate::membership;\nmod tests {\nuse crate::run;";
         assert_eq!(forbidden("evaluate/observe.rs", source), ["membership"]);
         assert_eq!(forbidden("membership.rs", source), ["evaluate"]);
     }
 
     #[test]
-    fn r10_modules_that_write_may_not_use_the_pods_of_metrics() {
+    fn r10_modules_that_scale_or_drain_must_not_import_the_pod_data_used_for_metrics() {
         let source = "use crate::workload::pods::OwnPod;\nuse crate::workload::scale_target::Shape;";
         assert_eq!(forbidden("membership/member_check.rs", source), [PODS]);
         assert_eq!(forbidden("act.rs", source), [PODS]);

@@ -1,14 +1,12 @@
-//! `xtask generate` (`make generate`) writes what is generated from the source: `crds/` and parts of `docs/reference/`.
-//! `xtask check` (`make verify`) writes nothing, shows the difference as a diff, and fails if there is one, if a rule has no
-//! test, if an import of the operator points upwards, or if the chart installs something else than `config/`.
+//! `xtask generate` (`make generate`) writes `crds/` and the generated pages of `docs/reference/`.
+//!
+//! `xtask check` (`make verify`) writes nothing. It fails if a generated file is stale, a rule has no test, an import
+//! violates the operator's layers, the chart differs from `config/`, or the docs have a broken link or test marker.
 
-#![expect(
-    clippy::print_stdout,
-    clippy::print_stderr,
-    reason = "it talks to a developer at a terminal"
-)]
+#![expect(clippy::print_stdout, clippy::print_stderr, reason = "this is a command-line tool")]
 
 mod chart;
+mod docs;
 mod generated;
 mod layers;
 mod rules;
@@ -22,8 +20,8 @@ use anyhow::{Context, Result};
 use generated::Generated;
 use similar::TextDiff;
 
-/// What mends a stale file.
-const MEND: &str = "make generate";
+/// The command that updates a stale file.
+const UPDATE_COMMAND: &str = "make generate";
 
 fn main() -> ExitCode {
     let outcome = match env::args().nth(1).as_deref() {
@@ -60,12 +58,13 @@ fn check(root: &Path) -> Result<ExitCode> {
         println!("{diff}");
     }
     if !diffs.is_empty() {
-        println!("{} generated file(s) are stale, run: {MEND}", diffs.len());
+        println!("{} generated file(s) are stale, run: {UPDATE_COMMAND}", diffs.len());
     }
     let violations = [
         rules::violations(root)?,
         layers::violations(root)?,
         chart::differences(root)?,
+        docs::violations(root)?,
     ]
     .concat();
     for violation in &violations {
@@ -78,7 +77,7 @@ fn check(root: &Path) -> Result<ExitCode> {
     })
 }
 
-/// A unified diff for each file that is not what the source says, from what is there to what should be.
+/// Returns a unified diff for each generated file that is out of date.
 fn stale(root: &Path) -> Result<Vec<String>> {
     let mut diffs = Vec::new();
     for Generated { path, text } in generated::all()? {
@@ -95,7 +94,7 @@ fn stale(root: &Path) -> Result<Vec<String>> {
     Ok(diffs)
 }
 
-/// The workspace, wherever cargo was called from.
+/// Returns the workspace's root, independent of the working directory.
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
@@ -105,13 +104,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_committed_files_are_what_the_source_generates() {
+    fn generated_files_are_up_to_date() {
         let diffs = stale(&root()).unwrap();
-        assert!(diffs.is_empty(), "stale, run: {MEND}\n{}", diffs.concat());
+        assert!(diffs.is_empty(), "stale, run: {UPDATE_COMMAND}\n{}", diffs.concat());
     }
 
     #[test]
-    fn a_missing_file_is_stale_and_its_diff_shows_the_whole_text() {
+    fn missing_generated_file_is_reported_as_stale_with_its_whole_text_as_the_diff() {
         let nowhere = Path::new(env!("CARGO_MANIFEST_DIR")).join("no-such-directory");
         let diffs = stale(&nowhere).unwrap();
         assert_eq!(diffs.len(), generated::all().unwrap().len());

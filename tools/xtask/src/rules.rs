@@ -1,4 +1,4 @@
-//! The rules and their tests: `docs/reference/rules.md` is the home of each number. Writes nothing.
+//! Checks that every rule in `docs/reference/rules.md` has a test, and that every cited rule number exists.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -10,7 +10,7 @@ use crate::sources::{files, read, tests};
 
 const PAGE: &str = "docs/reference/rules.md";
 
-/// What has to be read: tests, comments, and pages that name a rule.
+/// The files and directories that may cite a rule.
 const PLACES: [&str; 7] = [
     "crates",
     "tools",
@@ -21,7 +21,7 @@ const PLACES: [&str; 7] = [
     "CONTRIBUTING.md",
 ];
 
-/// What is wrong: a rule without a test, or a number without a rule.
+/// Returns one line for each rule without a test, and for each cited number without a rule.
 pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
     let page = read(&root.join(PAGE))?;
     let mut named = Named::default();
@@ -34,12 +34,12 @@ pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
     Ok(named.violations(&titles(&page)))
 }
 
-/// The numbers found.
+/// The rule numbers found in the repository.
 #[derive(Default)]
 struct Named {
-    /// By the name of a test.
+    /// Numbers in the names of tests.
     tested: BTreeSet<String>,
-    /// Anywhere, with the first file.
+    /// Numbers cited anywhere, each with the first file that cites it.
     mentioned: BTreeMap<String, String>,
 }
 
@@ -58,18 +58,18 @@ impl Named {
 
     fn violations(&self, rules: &BTreeSet<String>) -> Vec<String> {
         let untested = rules.difference(&self.tested);
-        let homeless = self.mentioned.iter().filter(|(number, _)| !rules.contains(*number));
+        let unknown = self.mentioned.iter().filter(|(number, _)| !rules.contains(*number));
         untested
             .map(|rule| format!("{rule} has no test that carries its number in its name"))
-            .chain(homeless.map(|(number, path)| format!("{path} names {number}, which {PAGE} does not have")))
+            .chain(unknown.map(|(number, path)| format!("{path} names {number}, which {PAGE} does not have")))
             .collect()
     }
 }
 
-/// `**R5a A hostile query harms no other.** …`
+/// Returns the numbers of headings such as `### R5a Query limits`.
 fn titles(page: &str) -> BTreeSet<String> {
     page.lines()
-        .filter_map(|line| line.strip_prefix("**"))
+        .filter_map(|line| line.strip_prefix("### "))
         .filter_map(|title| rule(title.split(' ').next()?))
         .collect()
 }
@@ -78,7 +78,7 @@ fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| !c.is_alphanumeric() && c != '_')
 }
 
-/// `R5a` or `M14b`, in this form only.
+/// Returns `word` if it is a rule number such as `R5a` or `M14b`.
 fn rule(word: &str) -> Option<String> {
     let digits = word
         .strip_prefix(['R', 'M'])?
@@ -93,7 +93,7 @@ fn scenarios(text: &str) -> impl Iterator<Item = &str> {
         .filter_map(|line| line.trim_start().strip_prefix("scenario "))
 }
 
-/// `r17_r18_locks_forbid_shrinking` is about R17 and R18, `case_r13_…` about R13, `m14a_…` about M14a.
+/// Returns the rules that a test's name begins with: R17 and R18 for `r17_r18_…`, R13 for `case_r13_…`.
 fn rules_of(function: &str) -> Vec<String> {
     let name = function.strip_prefix("case_").unwrap_or(function);
     let number = |part: &str| match part.split_at_checked(1)? {
@@ -121,20 +121,20 @@ mod tests {
     }
 
     #[test]
-    fn every_rule_has_a_test_and_every_number_a_rule() {
+    fn every_rule_has_a_test_and_every_cited_rule_number_exists() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let violations = violations(&root).unwrap();
         assert!(violations.is_empty(), "{}", violations.join("\n"));
     }
 
     #[test]
-    fn the_home_of_a_rule_is_its_title() {
-        let page = "# The rules\n**R1 No probe.** See R7.\n**R5a Hostile.**\n- **R9**\n**Readings** count\n";
+    fn only_headings_of_the_rules_page_define_rules() {
+        let page = "# The rules\n### R1 No probe\nSee R7.\n### R5a Limits\n- **R9**\n### Readings\n";
         assert_eq!(titles(page), rules(&["R1", "R5a"]));
     }
 
     #[test]
-    fn tests_are_functions_that_are_run_and_scenarios() {
+    fn rule_counts_as_tested_if_a_test_name_or_scenario_title_has_its_number() {
         let text = "#[test]\nfn r1_r2_a_test() {}\n\n#[rstest]\n#[case::one(1)]\nasync fn case_r3_row() {}\n";
         assert_eq!(named("a.rs", text).tested, rules(&["R1", "R2", "R3"]));
         let text = "#[test]\nfn m14a_r22_a_test_of_both() {}\n";
@@ -145,15 +145,15 @@ mod tests {
 
     #[rstest]
     #[case::a_comment("// R1 is only spoken of\nlet r2_value = 0;")]
-    #[case::a_function_that_nobody_runs("#[test]\nfn a_test() {}\n\nfn r1_helper() {}\n")]
+    #[case::a_helper_function("#[test]\nfn a_test() {}\n\nfn r1_helper() {}\n")]
     #[case::a_function_in_a_text("#[test]\nlet text = \"fn r1_a_test() {}\";")]
     #[case::a_scenario_in_a_source("    scenario R4 A title")]
-    fn what_only_looks_like_a_test_is_none(#[case] text: &str) {
+    fn comments_helpers_and_strings_do_not_count_as_tests(#[case] text: &str) {
         assert_eq!(named("a.rs", text).tested, rules(&[]));
     }
 
     #[test]
-    fn a_rule_without_a_test_and_a_number_without_a_rule_are_told() {
+    fn untested_rules_and_unknown_rule_numbers_are_reported() {
         let unknown = format!("R{}", 77);
         let text = format!("#[test]\nfn r1_a_test() {{}} // {unknown}, R2, XR3, R123, RATE");
         assert_eq!(

@@ -1,11 +1,11 @@
-//! What the check of rules reads: files, and the names of the tests in them. Judges nothing.
+//! Lists and reads source files, and extracts test names, for the rule and layer checks.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// A file, or all files below a directory that may name a rule or have a test.
+/// Returns `place` if it is a file, or else all Rust, scenario and Markdown files under it.
 pub(crate) fn files(place: &Path) -> Result<Vec<PathBuf>> {
     if place.is_file() {
         return Ok(vec![place.to_owned()]);
@@ -16,10 +16,10 @@ pub(crate) fn files(place: &Path) -> Result<Vec<PathBuf>> {
         let path = entry
             .with_context(|| format!("failed to list {}", place.display()))?
             .path();
-        let speaks = path
+        let is_source = path
             .extension()
             .is_some_and(|kind| kind == "rs" || kind == "scale" || kind == "md");
-        if path.is_dir() || speaks {
+        if path.is_dir() || is_source {
             found.extend(files(&path)?);
         }
     }
@@ -30,8 +30,8 @@ pub(crate) fn read(path: &Path) -> Result<String> {
     fs::read_to_string(path).with_context(|| format!("failed to read {}", path.display()))
 }
 
-/// The names of the tests of a source: functions at the beginning of a line, below an attribute that makes a test of them.
-/// A function in a text is none, nor is one that is never run.
+/// Returns the test names in a source file: the functions that start a line below a test attribute. Functions without
+/// such an attribute, or in the middle of a line, do not count.
 pub(crate) fn tests(source: &str) -> Vec<&str> {
     let mut is_test = false;
     let mut names = Vec::new();
@@ -48,13 +48,13 @@ pub(crate) fn tests(source: &str) -> Vec<&str> {
     names
 }
 
-/// `test]`, `rstest]`, `tokio::test(…)]`.
+/// Returns whether an attribute (without its `#[`) marks a test, such as `test]`, `rstest]` or `tokio::test(…)]`.
 fn makes_a_test(attribute: &str) -> bool {
     let path = attribute.split(['(', ']']).next().unwrap_or_default();
     matches!(path.rsplit("::").next(), Some("test" | "rstest"))
 }
 
-/// The name of the function that a line begins.
+/// Returns the name of the function that this line declares, if any.
 fn function(line: &str) -> Option<&str> {
     let line = line.strip_prefix("pub ").unwrap_or(line);
     let line = line.strip_prefix("async ").unwrap_or(line);

@@ -1,50 +1,50 @@
-//! Every reason a condition can have: the constant, where it stands, what it means, what to do.
+//! The table of all condition reasons, each with its conditions, its meaning and the action to take.
 //!
-//! This is the only place. The constants, `docs/reference/reasons.md` and the check in
-//! [`set_condition`](super::set_condition) all come from the one table below.
+//! The constants, `docs/reference/reasons.md` and the check in [`set_condition`](super::set_condition) are all derived
+//! from this table.
 
-#![expect(clippy::doc_markdown, reason = "the text is shown to users as it stands")]
+#![expect(clippy::doc_markdown, reason = "the text is shown to users verbatim")]
 
 use super::ConditionType::{
     self, AbleToScale, MembershipHealthy, MembershipStable, Ready, ScalingActive, ScalingLimited,
 };
 use super::Status::{self, False, True, Unknown};
 
-/// One reason.
+/// One row of the table of reasons.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry {
-    /// The word in the condition.
+    /// The value of the condition's `reason` field.
     pub reason: &'static str,
-    /// The conditions and statuses it goes with.
+    /// The condition types and statuses that can have this reason.
     pub stands_in: &'static [(ConditionType, Status)],
-    /// What it means.
+    /// The description of the reason, line by line.
     pub meaning: &'static [&'static str],
-    /// What to do about it; empty if nothing need be done.
+    /// The action that the user should take. Empty if none is needed.
     pub action: &'static str,
 }
 
-/// The reason of the event about a change of size, as the HPA has it.
+/// The event reason for a change of the replica count. The HPA uses the same reason.
 pub const SUCCESSFUL_RESCALE: &str = "SuccessfulRescale";
-/// The reason of the event about an operation that began.
+/// The event reason for the start of a membership operation.
 pub const OPERATION_BEGUN: &str = "OperationBegun";
-/// The reason of the event about an operation that is further on.
+/// The event reason for an operation that has reached its next phase.
 pub const OPERATION_ADVANCED: &str = "OperationAdvanced";
-/// The reason of the event about an operation that is being taken back.
+/// The event reason for an operation that is being aborted.
 pub const OPERATION_ABORTING: &str = "OperationAborting";
-/// The reason of the event about an operation that ended as it was meant to.
+/// The event reason for an operation that has completed.
 pub const OPERATION_DONE: &str = "OperationDone";
-/// The reason of the event about an operation that was taken back.
+/// The event reason for an operation that was aborted.
 pub const OPERATION_ABORTED: &str = "OperationAborted";
-/// The reason of the event about an operation that was given up because its autoscaler was deleted and it did not end.
+/// The event reason for an operation that did not finish in time after its autoscaler was deleted.
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
-/// The reason of the event about a scale to zero on a query that has had no series for six hours.
+/// The event reason for a scale to zero that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 
-/// What is told by an event: its reason, and when it is sent.
+/// The reason of each event, and a description of when the operator emits the event.
 pub const EVENTS: &[(&str, &str)] = &[
     (
         SUCCESSFUL_RESCALE,
-        "The operator has scaled the target. The note has both numbers of replicas, and why.",
+        "The operator has scaled the target. The message gives the old and the new replica count, and the cause.",
     ),
     (
         "the reason of Ready",
@@ -53,15 +53,15 @@ pub const EVENTS: &[(&str, &str)] = &[
     (FAILED_UPDATE_SCALE, "The operator could not write the replicas."),
     (
         OPERATION_BEGUN,
-        "An operation has begun: a member leaves, joins or is forgotten.",
+        "An operation has begun: a member is leaving, joining or being forgotten.",
     ),
     (
         OPERATION_ADVANCED,
-        "The operation has reached its next phase. The note names it, and what comes next.",
+        "The operation has reached its next phase. The message names the phase and the next step.",
     ),
     (
         OPERATION_ABORTING,
-        "The operation is being taken back. The note says why.",
+        "The operation is being aborted. The message says why.",
     ),
     (
         OPERATION_DONE,
@@ -69,11 +69,11 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         OPERATION_ABORTED,
-        "The operation was taken back, and nothing of it is left. The note says why.",
+        "The operation was aborted, and all its steps were undone. The message says why.",
     ),
     (
         OPERATION_ABANDONED,
-        "The autoscaler was deleted, and the operation did not end in time. The event is on the target, and says what may be left.",
+        "The autoscaler was deleted, and the operation did not end in time. The event is on the target, and says what may need cleaning up.",
     ),
     (
         "the reason of MembershipHealthy",
@@ -81,35 +81,38 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         "the reason of MembershipStable",
-        "An operation waits for something that a person may have to repair. Always a Warning.",
+        "An operation is blocked by a problem that you may have to fix. Always a Warning.",
     ),
     (
         SCALE_DOWN_BLOCKED_BY_METRIC,
-        "A metric blocks scaling down, and other metrics can be read. If none can be read, the event of Ready says so.",
+        "A metric blocks scaling down, and other metrics can be read. If none can be read, the event for Ready reports that instead.",
     ),
-    (SCALE_DOWN_LIMITED_BY_METRIC, "Pods without data limit a scale-down."),
+    (
+        SCALE_DOWN_LIMITED_BY_METRIC,
+        "A scale-down stops early, because some pods have no data.",
+    ),
     (
         METRIC_NEVER_SEEN,
-        "The operator has scaled the target to zero on a query that has had no series for 6 hours. If the query is wrong, nothing wakes the target. A Warning.",
+        "The operator has scaled the target to zero, based on a query that has returned no series for 6 hours. If the query is wrong, the target never scales up again. Always a Warning.",
     ),
 ];
 
-/// Whether the table has this reason for this status of this condition.
+/// Returns whether the table allows `reason` for this condition type and status.
 pub fn is_documented(condition: ConditionType, status: Status, reason: &str) -> bool {
     TABLE
         .iter()
         .any(|entry| entry.reason == reason && entry.stands_in.contains(&(condition, status)))
 }
 
-/// Nothing can be decided: neither ready, nor active.
+/// The conditions of an autoscaler that cannot compute a replica count.
 const CANNOT_DECIDE: &[(ConditionType, Status)] = &[(Ready, False), (ScalingActive, False)];
-/// Nothing can be decided, nor written.
+/// The conditions of an autoscaler that can neither compute nor write a replica count.
 const CANNOT_ACT: &[(ConditionType, Status)] = &[(Ready, False), (ScalingActive, False), (AbleToScale, False)];
-/// The replicas are not what the metrics ask for.
+/// The condition of an autoscaler whose replica count differs from what the metrics recommend.
 const LIMITED: &[(ConditionType, Status)] = &[(ScalingLimited, True)];
-/// A member is on its way.
-const UNDER_WAY: &[(ConditionType, Status)] = &[(MembershipStable, False)];
-/// Something is wrong with the members, or with what is needed to ask them.
+/// The condition of an autoscaler while a member is joining or leaving.
+const IN_PROGRESS: &[(ConditionType, Status)] = &[(MembershipStable, False)];
+/// The condition of an autoscaler whose members are unhealthy or cannot be checked.
 const UNHEALTHY: &[(ConditionType, Status)] = &[(MembershipHealthy, False)];
 
 macro_rules! reasons {
@@ -127,75 +130,81 @@ macro_rules! reasons {
 }
 
 reasons! {
-    // The work goes on.
+    // Normal operation.
 
-    /// At least one metric can be read, and the replicas follow it.
+    /// At least one metric can be read, and the operator uses it to scale the target.
     VALID_METRIC_FOUND = "ValidMetricFound", &[(Ready, True), (ScalingActive, True)], "";
-    /// The target has no replicas, because there is no work. It wakes when a metric is above its activationValue.
+    /// The target is scaled to zero because there is no work. It scales up when a metric is above its activationValue.
     ASLEEP = "Asleep", &[(Ready, True), (ScalingActive, True)],
-        "To keep a replica, set minReplicas to 1. To stop it from waking, set mode: Paused.";
-    /// No stabilization window holds the target's replicas. `ScalingLimited` shows whether something else limits them.
+        "To keep a replica, set minReplicas to 1. To keep the target at zero, set mode: Paused.";
+    /// No stabilization window delays a change of the replica count. The `ScalingLimited` condition shows whether
+    /// something else limits the count.
     READY_FOR_NEW_SCALE = "ReadyForNewScale", &[(AbleToScale, True)], "";
     /// The operator has scaled the target, and there is nothing newer to report.
     SUCCEEDED_RESCALE = "SucceededRescale", &[(AbleToScale, True)], "";
-    /// The metrics ask for fewer replicas. A higher recommendation within the stabilization window holds the replicas.
+    /// The metrics recommend fewer replicas, but a higher recommendation within the stabilization window delays the
+    /// scale-down.
     SCALE_DOWN_STABILIZED = "ScaleDownStabilized", &[(AbleToScale, True)],
         "Wait until the window has passed. To scale down sooner, lower behavior.scaleDown.stabilizationWindowSeconds.";
-    /// The metrics ask for more replicas. A lower recommendation within the stabilization window holds the replicas.
+    /// The metrics recommend more replicas, but a lower recommendation within the stabilization window delays the
+    /// scale-up.
     SCALE_UP_STABILIZED = "ScaleUpStabilized", &[(AbleToScale, True)],
         "Wait until the window has passed. To scale up sooner, lower behavior.scaleUp.stabilizationWindowSeconds.";
-    /// The replicas are what the metrics ask for, or only a stabilization window holds them. `AbleToScale` shows which.
+    /// The replica count is what the metrics recommend, or only a stabilization window delays the change. The
+    /// `AbleToScale` condition shows which of the two applies.
     DESIRED_WITHIN_RANGE = "DesiredWithinRange", &[(ScalingLimited, False)], "";
     /// The operator has not evaluated the autoscaler yet, or there is nothing to evaluate.
     NOT_EVALUATED = "NotEvaluated",
         &[(Ready, Unknown), (ScalingActive, Unknown), (AbleToScale, Unknown), (ScalingLimited, Unknown)],
         "Wait for one interval. If another condition is False, look at that one first.";
 
-    /// The operator has just started. It does not know the target yet, or what else scales it.
+    /// The operator has just started, and has not yet loaded the target or the other autoscalers that may scale it.
     WAITING_FOR_CACHE = "WaitingForCache", &[(Ready, Unknown), (ScalingActive, Unknown), (AbleToScale, Unknown)],
-        "Wait. If this reason stays, the message names the watch that fails, and why.";
+        "Wait. If this reason persists, the message names the watch that fails, and why.";
 
-    // A person wants it so.
+    // The user has turned scaling off.
 
-    /// mode is DryRun, or the operator runs with --max-mode=dryrun. The operator decides and reports, but does not
-    /// write the replicas.
+    /// spec.mode is DryRun, or the operator runs with --max-mode=dryrun. The operator computes and reports the replica
+    /// count, but does not write it.
     DRY_RUN = "DryRun", &[(Ready, True), (ScalingActive, False)],
         "Compare desiredReplicas with currentReplicas. When you trust the decisions, set mode: Active. If the message \
          names --max-mode, the operator's administrator must raise that flag.";
-    /// mode is Paused, or the operator runs with --max-mode=paused. The operator measures nothing and decides nothing.
+    /// spec.mode is Paused, or the operator runs with --max-mode=paused. The operator reads no metrics and makes no
+    /// decisions.
     PAUSED = "Paused", &[(Ready, True), (ScalingActive, False)],
         "To continue, set mode: Active. If the message names --max-mode, the operator's administrator must raise that \
          flag.";
-    /// A person has scaled the target to 0. This pauses the autoscaler.
+    /// A user has scaled the target to 0. This pauses the autoscaler.
     SCALING_DISABLED = "ScalingDisabled", &[(Ready, True), (ScalingActive, False)],
         "To continue, scale the target to 1 or more.";
 
-    // The replicas are not what the metrics ask for.
+    // The replica count differs from what the metrics recommend.
 
-    /// The metrics ask for fewer replicas than minReplicas, or the target had fewer and was corrected. The message says
-    /// which.
+    /// The metrics recommend fewer replicas than minReplicas. Or the target had fewer than minReplicas, and the
+    /// operator scaled it up. The message says which.
     TOO_FEW_REPLICAS = "TooFewReplicas", LIMITED, "To allow fewer replicas, lower minReplicas.";
-    /// There is no work and minReplicas is 0, but the last replica stays. The message says until when, or why.
+    /// There is no work and minReplicas is 0, but the operator keeps the last replica. The message says until when, or
+    /// why.
     LAST_REPLICA_STAYS = "LastReplicaStays", LIMITED,
-        "If nothing could wake the target, add a metric that has a value without its pods, such as the length of a queue. \
-         If the query does have one, set dataChecks: Disabled.";
-    /// The metrics ask for more replicas than maxReplicas, or the target had more and was corrected. The message says
-    /// which.
+        "If no metric could scale the target up from zero, add one that has a value without pods, such as a queue length. \
+         If the query does have a value without pods, set dataChecks: Disabled.";
+    /// The metrics recommend more replicas than maxReplicas. Or the target had more than maxReplicas, and the operator
+    /// scaled it down. The message says which.
     TOO_MANY_REPLICAS = "TooManyReplicas", LIMITED,
-        "If the metrics ask for more, the workload may have too few replicas. Raise maxReplicas if the cluster has \
+        "If the metrics recommend more, the workload may have too few replicas. Raise maxReplicas if the cluster has \
          room for them.";
-    /// The policies of behavior.scaleUp allow no more replicas now.
+    /// The policies of behavior.scaleUp do not allow a further scale-up now.
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \
          target never scales up.";
-    /// The policies of behavior.scaleDown allow no fewer replicas now.
+    /// The policies of behavior.scaleDown do not allow a further scale-down now.
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
          the target never scales down.";
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
-        "Repair the metric that the message names. The message also says what ends the hold. If the data is complete, set \
+        "Fix the metric that the message names. The message also says when scaling down resumes. If the data is complete, set \
          dataChecks: Disabled on the metric.";
     /// Some of the target's pods are not scraped, or have stopped pushing their series. Each counts as one fully loaded
     /// replica, so a scale-down stops earlier.
@@ -204,22 +213,22 @@ reasons! {
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
     /// or down.
     NO_USABLE_METRIC = "NoUsableMetric", LIMITED,
-        "Repair the metrics. `ScalingActive` says what is wrong with them. If the workload must not stay small \
-         meanwhile, set fallback.";
-    /// A metric had a gap. Its value is too low until the range of the query, such as `[5m]`, is full again. Until then
-    /// the target does not scale down.
+        "Fix the metrics. `Ready` says what is wrong with them. To guarantee a minimum replica count \
+         meanwhile, set spec.fallback.";
+    /// A metric's data had a gap. The value is too low while the range of the query, such as `[5m]`, still includes the
+    /// gap. During that time the target does not scale down.
     DATA_GAP = "DataGap", LIMITED, "Wait until status.nextChangeTime.";
-    /// A metric with perPod still looks back to the time before the last scale down. So the samples of the remaining
-    /// pods do not show the load of the removed pods yet. Until they do, the target does not scale down. Any
-    /// change of the replicas by others counts as a scale down here.
+    /// The range of a perPod query still includes time before the last scale-down. So the result does not yet show the
+    /// load that the remaining pods took over. Until it does, the target does not scale down again. The operator also
+    /// waits after another writer has changed the replica count in either direction.
     AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime.";
     /// The cooldown after the last change has not passed.
-    COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or lower cooldown.";
-    /// A rollout of the target is under way. The target can scale up, but not down. With spec.membership it can do
+    COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";
+    /// A rollout of the target is in progress. The target can scale up, but not down. With spec.membership it can do
     /// neither.
     ROLLOUT_IN_PROGRESS = "RolloutInProgress", &[(ScalingLimited, True), (MembershipStable, False)],
-        "Wait until the rollout ends. If it is stuck, repair it: see kubectl rollout status.";
-    /// Some replicas are still starting. They may be enough for the load, so the next scale up waits for them.
+        "Wait until the rollout ends. If it is stuck, fix it: see kubectl rollout status.";
+    /// Some replicas are still starting. They may be enough for the load, so the next scale-up waits for them.
     AWAITING_REPLICAS = "AwaitingReplicas", LIMITED,
         "Wait until the replicas are Ready. If they do not become Ready, kubectl describe pod shows why.";
     /// The clocks of the operator and of the API server differ by more than one interval, and by more than 5
@@ -227,18 +236,19 @@ reasons! {
     CLOCK_SKEW = "ClockSkew", LIMITED,
         "Correct the clocks of the nodes (NTP). If the clock of the operator's node was wrong, restart the operator.";
     /// The operator did not evaluate for a while, or it cannot trust the stored history. So the stabilization windows
-    /// start again. If the operator cannot check a query's series for gaps, it assumes a gap (see `DataGap`).
+    /// start again. If the operator cannot check a query's series for gaps, it assumes that there was one (see the
+    /// reason `DataGap`).
     HISTORY_UNCERTAIN = "HistoryUncertain", LIMITED,
         "Wait for one stabilization window. If the message names a gap, wait as long as the range of the query: 5 \
-         minutes for `[5m]`. If this comes back after each restart, the operator does not stop properly: see its log.";
-    /// No metric could be read for fallback.afterSeconds. So the target has at least fallback.minReplicas.
-    FALLBACK_ACTIVE = "FallbackActive", LIMITED, "Repair the metrics. `ScalingActive` says what is wrong with them.";
+         minutes for `[5m]`. If this recurs after each restart, the operator is not shutting down cleanly: see its log.";
+    /// No metric could be read for fallback.afterSeconds, so the operator keeps at least fallback.minReplicas replicas.
+    FALLBACK_ACTIVE = "FallbackActive", LIMITED, "Fix the metrics. `Ready` says what is wrong with them.";
 
-    // Something about the object or its target is wrong.
+    // The autoscaler or its target has a problem.
 
-    /// The spec cannot be used. The message names the field.
+    /// The spec cannot be used. The message names the invalid field.
     INVALID_SPEC = "InvalidSpec", CANNOT_DECIDE,
-        "Correct the field. If the API server has accepted it, the installed CustomResourceDefinition is older than \
+        "Correct the field. If the API server accepted the value, the installed CustomResourceDefinition is older than \
          the operator: apply the newer one.";
     /// The installed CustomResourceDefinition lacks a field that the operator writes.
     OUTDATED_DEFINITION = "OutdatedDefinition", CANNOT_DECIDE,
@@ -248,28 +258,29 @@ reasons! {
     TARGET_NOT_FOUND = "TargetNotFound", CANNOT_ACT,
         "Create the target, or create a MetricAutoscaler with the right scaleTargetRef.";
     /// The target is being deleted.
-    TARGET_TERMINATING = "TargetTerminating", CANNOT_ACT, "Wait. If the target stays, look at its finalizers.";
-    /// The kind of the target has no scale subresource, or its objects are not in a namespace.
+    TARGET_TERMINATING = "TargetTerminating", CANNOT_ACT, "Wait. If the deletion does not finish, check its finalizers.";
+    /// The target's kind has no scale subresource, or is not namespaced.
     TARGET_HAS_NO_SCALE = "TargetHasNoScale", CANNOT_ACT,
-        "Name the object that owns the replicas, or give the custom resource a scale subresource.";
+        "Set scaleTargetRef to the object that owns the replicas, or give the custom resource a scale subresource.";
     /// Another autoscaler scales the same target. The message names it.
     TARGET_CONFLICT = "TargetConflict", CANNOT_ACT,
         "Delete one of the two autoscalers, or set this one to mode: DryRun.";
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
-        "Name the owner in scaleTargetRef instead. If the owner only set the initial replicas, add one with kubectl scale: the autoscaler then takes over.";
-    /// Another writer sets the replicas of the target. The message names it. The operator writes nothing while a tool
-    /// applies the replicas. If others keep undoing its changes, it stops scaling for ten minutes, except to restore minReplicas.
+        "Name the owner in scaleTargetRef instead. If the owner only set the initial replicas, add a replica with kubectl scale. The autoscaler then takes over.";
+    /// Another writer sets the replicas of the target. The message names that writer. The operator does not scale while
+    /// a tool applies manifests that contain the replicas field. If other writers keep undoing the operator's changes,
+    /// the operator stops scaling for ten minutes, except to restore minReplicas.
     CONTENDED = "Contended", CANNOT_ACT,
-        "Hand the replicas over as docs/guide/gitops.md says. If you only remove the field from a manifest, the target can fall to 1 replica.";
-    /// The operator lacks a right to read or write what it needs. The message names the right.
+        "Hand the replicas field over to the operator, as docs/guide/gitops.md describes. If you only remove the field from a manifest, the target can fall to 1 replica.";
+    /// The operator lacks an RBAC permission that it needs. The message names the permission.
     FORBIDDEN = "Forbidden",
         &[(Ready, False), (ScalingActive, False), (AbleToScale, False), (MembershipHealthy, False)],
         "Apply the role that the message shows.";
-    /// The watch of HorizontalPodAutoscalers or ScaledObjects has failed for at least a minute. Another autoscaler may
-    /// scale the target now, so the operator writes nothing until the watch works.
+    /// The watch of HorizontalPodAutoscalers or ScaledObjects has failed for at least a minute. The operator cannot
+    /// detect a conflicting autoscaler, so it does not scale until the watch works again.
     RIVALS_UNKNOWN = "RivalsUnknown", CANNOT_ACT,
-        "The message names the watch that fails, and why. Repair it. For ScaledObjects, look at the \
+        "The message names the watch that fails, and why. Fix the cause. For ScaledObjects, check the \
          CustomResourceDefinitions of KEDA.";
     /// The operator could not read the replicas of the target.
     FAILED_GET_SCALE = "FailedGetScale", CANNOT_ACT,
@@ -278,168 +289,173 @@ reasons! {
     FAILED_UPDATE_SCALE = "FailedUpdateScale", &[(AbleToScale, False)],
         "See the message. Common causes are admission policies and quotas. The operator decides again at the next \
          evaluation.";
-    /// The operator failed on this object. Other objects are not affected.
+    /// The operator had an internal error while evaluating this autoscaler. Other autoscalers are not affected.
     INTERNAL_ERROR = "InternalError", CANNOT_ACT,
-        "See the operator's log of that time. The operator tries again by itself, each time after a longer pause. If \
-         the error comes back, report it with the log to the maintainers of the operator.";
+        "See the operator's log from that time. The operator retries automatically, with increasing delays. If \
+         the error recurs, report it with the log to the maintainers of the operator.";
 
-    // Members of a cluster: nothing is under way.
+    // Membership: no operation is in progress.
 
     /// No member is leaving or joining.
     STABLE = "Stable", &[(MembershipStable, True)], "";
-    /// The last scale down was taken back, so the next one waits 5 minutes. If two in a row were taken back, it waits
-    /// 10 minutes. If cooldown.scaleDownSeconds is longer, it waits for that.
+    /// The last scale-down was aborted, so the next one waits 5 minutes, or 10 minutes after two aborts in a row. If
+    /// cooldown.scaleDownSeconds is longer, the cooldown applies instead.
     BACKING_OFF = "BackingOff", &[(MembershipStable, True)],
         "Wait, or set the annotation metricautoscaler.dev/retry as the message says.";
-    /// Three scale downs in a row were taken back. No other begins by itself.
+    /// Three scale-downs in a row were aborted. The operator does not start another one automatically.
     SHRINK_HELD = "ShrinkHeld", &[(MembershipStable, True)],
         "Find the cause in the events and in status.membership.lastResult. Then edit the spec, or set the annotation \
          metricautoscaler.dev/retry.";
-    /// Every member answers, finds the cluster healthy, and lists exactly the members that have pods.
+    /// Every member responds, reports a healthy cluster, and lists exactly the members that have pods.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
-    /// The operator has not asked the members yet, or could not read what it needs to ask them.
+    /// The operator has not checked the members yet, or could not read the objects that the check needs.
     NOT_PROBED = "NotProbed", &[(MembershipHealthy, Unknown), (MembershipStable, Unknown)],
         "See the message. The operator tries again at the next evaluation.";
 
-    // Members of a cluster: what is under way, and what it waits for. It goes on by itself as soon as that is over.
+    // Membership: an operation is in progress or blocked. It continues automatically when the cause is gone.
 
-    /// A member is leaving. Its pod is removed after the proof that the member has left.
-    MEMBER_LEAVING = "MemberLeaving", UNDER_WAY, "";
+    /// A member is leaving. The operator removes its pod once it has proof that the member has left.
+    MEMBER_LEAVING = "MemberLeaving", IN_PROGRESS, "";
     /// A pod was added, and must join the cluster.
-    MEMBER_JOINING = "MemberJoining", UNDER_WAY, "";
-    /// A member was removed before it had left the cluster, and the operator makes the other members forget it. A person has allowed
-    /// this, or the data of the member is gone.
-    MEMBER_FORGOTTEN = "MemberBeingForgotten", UNDER_WAY, "";
-    /// The operator is taking an operation back. The message says why.
-    TAKING_BACK = "TakingBack", UNDER_WAY,
-        "Wait. The member serves clients again when nothing of the operation is left.";
-    /// A gate of the profile or a PodDisruptionBudget is closed, or the operator does not know whether it is open.
-    GATE_CLOSED = "GateClosed", UNDER_WAY,
-        "The message names the gate. Repair what the gate checks. Before the first step, waiting does no harm.";
+    MEMBER_JOINING = "MemberJoining", IN_PROGRESS, "";
+    /// A member was removed before it had left the cluster, and the operator is making the other members forget it. The
+    /// operator does this only if a user has allowed it, or if the member's data is gone.
+    MEMBER_FORGOTTEN = "MemberBeingForgotten", IN_PROGRESS, "";
+    /// The operator is aborting an operation. The message says why.
+    TAKING_BACK = "TakingBack", IN_PROGRESS,
+        "Wait. The member serves clients again once all steps are undone.";
+    /// A gate of the profile or a PodDisruptionBudget blocks the operation, or the operator could not check one of
+    /// them.
+    GATE_CLOSED = "GateClosed", IN_PROGRESS,
+        "The message names the gate. Fix what the gate checks. If the drain has not started, waiting does no harm.";
     /// With one member fewer, the cluster would have no quorum.
-    QUORUM_AT_RISK = "QuorumAtRisk", UNDER_WAY,
-        "Raise minReplicas, so that the autoscaler does not ask for so few members.";
-    /// A pod is not Ready, a member does not find the cluster healthy, or a member does not list exactly the members
-    /// that have pods.
+    QUORUM_AT_RISK = "QuorumAtRisk", IN_PROGRESS,
+        "Raise minReplicas, so that the autoscaler does not scale down to so few members.";
+    /// A pod is not Ready, a member reports an unhealthy cluster, or a member does not list exactly the members that
+    /// have pods.
     MEMBERS_DISAGREE = "MembersDisagree", &[(MembershipHealthy, False), (MembershipStable, False)],
-        "The message says which member reports what. Look at its log.";
-    /// The next pod would get the volume claim of an earlier member. A member that starts with old data may not join.
-    STALE_CLAIM = "StaleClaim", UNDER_WAY,
-        "If you do not need the data, delete the claim of the ordinal in the message. To prevent this, set \
+        "The message says which member reports what. Check that member's log.";
+    /// The next pod would reuse the PersistentVolumeClaim of an earlier member. A member that starts with old data
+    /// might fail to join.
+    STALE_CLAIM = "StaleClaim", IN_PROGRESS,
+        "If you do not need the data, delete the PersistentVolumeClaim with the ordinal in the message. To prevent this, set \
          persistentVolumeClaimRetentionPolicy.whenScaled: Delete on the StatefulSet.";
-    /// A step has shown no progress for longer than the profile allows, and it cannot be undone.
-    STEP_STALLED = "StepStalled", UNDER_WAY,
-        "Look at the log of the member that the message names: its data does not move. Restart its container only if the \
+    /// A drain step has made no progress for longer than the profile allows, and the operation can no longer be undone.
+    STEP_STALLED = "StepStalled", IN_PROGRESS,
+        "Check the log of the member that the message names: its data is not moving. Restart its container only if the \
          message suggests that, and the log shows that the member's own leave command failed.";
-    /// The operator does not know whether a step that cannot be undone has happened. The next checks will show it.
-    IN_DOUBT = "InDoubt", UNDER_WAY, "Wait. The operator does not repeat the step before it knows.";
-    /// The proof that the member has left is not complete. Another member does not answer or does not confirm it, or
-    /// the member is not known to be idle.
-    NOT_PROVEN = "NotProven", UNDER_WAY, "Wait. If this reason stays, look at the member that the message names.";
-    /// No other member can confirm that this one has left. All pods that knew this member were replaced.
-    NOBODY_AFFIRMS = "NobodyAffirms", UNDER_WAY,
-        "Look at the cluster by hand. The operator keeps the pod, because it may be the only one with data.";
-    /// The member has left the cluster but still serves clients alone. So its pod is kept.
-    LEAVER_SERVES_ALONE = "LeaverServesAlone", UNDER_WAY,
+    /// The operator has sent an irreversible step, and does not know whether it took effect. The next checks of the
+    /// members will show that.
+    IN_DOUBT = "InDoubt", IN_PROGRESS, "Wait. The operator does not repeat the step until it knows the outcome.";
+    /// The operator cannot yet prove that the member has left. Another member does not respond or does not confirm the
+    /// departure, or the leaving member is not known to be idle.
+    NOT_PROVEN = "NotProven", IN_PROGRESS, "Wait. If this reason persists, check the member that the message names.";
+    /// No other member can confirm that the member has left, because all pods that knew it were replaced.
+    NOBODY_AFFIRMS = "NobodyAffirms", IN_PROGRESS,
+        "Inspect the cluster manually. The operator keeps the pod, because it may be the only one with data.";
+    /// The member has left the cluster but still serves clients on its own, so the operator keeps its pod.
+    LEAVER_SERVES_ALONE = "LeaverServesAlone", IN_PROGRESS,
         "Move those clients to other members, and then stop the member's process. The operator then removes the pod.";
-    /// The replicas were lowered, but the pod stays. The StatefulSet controller waits for a pod with a lower
-    /// ordinal that is not available, or the deletion of the pod does not end.
-    LEAVER_LINGERS = "LeaverLingers", UNDER_WAY,
-        "The message says which. Repair the pods with lower ordinals, or check the pod's finalizers, grace period and node.";
-    /// The member has left, but its pod stays. Somebody raised the replicas, or the pod was replaced before the operator lowered them.
-    LEFT_AND_STAYS = "LeftAndStays", UNDER_WAY,
-        "Wait while the other members list it. If they do not, and the pod does not join by itself, delete the pod. Delete \
-         its claim too if you do not need the data.";
-    /// A node does not answer, and the member may still run there. The other members forget it only when the node is
-    /// known to be down.
-    NODE_NOT_LOST = "NodeNotLost", UNDER_WAY,
+    /// The replica count was lowered, but the pod still exists. The StatefulSet controller is waiting for an
+    /// unavailable pod with a lower ordinal, or the pod is stuck terminating.
+    LEAVER_LINGERS = "LeaverLingers", IN_PROGRESS,
+        "See the message. Fix the pods with lower ordinals, or check the pod's finalizers, grace period and node.";
+    /// The member has left, but its pod still exists. Another writer raised the replica count, or the pod was replaced
+    /// before the operator lowered the count.
+    LEFT_AND_STAYS = "LeftAndStays", IN_PROGRESS,
+        "Wait as long as the other members list this member. If they no longer do, and the pod does not join by itself, delete the pod. Delete \
+         its PersistentVolumeClaim too if you do not need the data.";
+    /// A node is unreachable, and the member may still be running on it. The other members forget the member only when
+    /// the node is known to be down.
+    NODE_NOT_LOST = "NodeNotLost", IN_PROGRESS,
         "Repair the node that the message names. Only if it is powered off, taint it with node.kubernetes.io/out-of-service.";
-    /// The new pod has not joined the cluster for longer than the profile allows.
-    JOIN_STALLED = "JoinStalled", UNDER_WAY,
+    /// The new pod has not joined the cluster within the time that the profile allows.
+    JOIN_STALLED = "JoinStalled", IN_PROGRESS,
         "The message says which condition is not met. Look at the log of the new pod.";
-    /// The target was deleted and created again during an operation that cannot be taken back.
-    TARGET_REPLACED = "TargetReplaced", UNDER_WAY,
-        "Look at the cluster by hand. To give the operation up, delete the MetricAutoscaler.";
-    /// This version of the operator cannot read the stored operation, so it does nothing about it.
+    /// The target was deleted and recreated during an operation that cannot be aborted.
+    TARGET_REPLACED = "TargetReplaced", IN_PROGRESS,
+        "Inspect the cluster manually. To abandon the operation, delete the MetricAutoscaler.";
+    /// This version of the operator cannot read the stored operation, so it neither continues nor aborts it.
     OPERATION_UNREADABLE = "OperationUnreadable", &[(MembershipStable, Unknown)],
-        "Run the version of the operator that wrote the operation. To give the operation up, delete the \
+        "Run the version of the operator that wrote the operation. To abandon the operation, delete the \
          MetricAutoscaler.";
 
-    // Members of a cluster: what is wrong with them, or with what is needed to ask them.
+    // Membership: the members are unhealthy or cannot be checked.
 
-    /// A member does not answer, rejects the credential, or does not answer as the profile expects.
+    /// A member does not respond, rejects the credential, or sends a response that the profile does not expect.
     MEMBER_SILENT = "MemberSilent", UNHEALTHY,
-        "The message names the member. Check that the operator can reach its API (network policy, listener), that it \
-         has the credential, and that its version fits the profile.";
+        "The message names the member. Check that the operator can reach its API (network policy, listener), that the operator \
+         has the credential, and that the member's version matches the profile.";
     /// The profile needs a credential, and this autoscaler has none.
     CREDENTIAL_MISSING = "CredentialMissing", UNHEALTHY,
         "Mount the credential into the operator, at the path that the message names.";
     /// There is no MembershipProfile with this name, and no built-in profile either.
     PROFILE_NOT_FOUND = "ProfileNotFound", UNHEALTHY, "Correct spec.membership.profileName, or create the profile.";
-    /// The profile cannot be used. Its own status names the field.
+    /// The profile cannot be used. The profile's status names the invalid field.
     PROFILE_NOT_ACCEPTED = "ProfileNotAccepted", UNHEALTHY,
         "Correct the profile. kubectl describe mpf shows what is wrong.";
-    /// A person or another writer removed a member before it had left the cluster.
+    /// A user or another controller removed a member before it had left the cluster.
     UNDRAINED_REMOVAL = "UndrainedRemoval", UNHEALTHY,
-        "If its volumes still exist, scale up again to restore it. To give up its data for good, set the annotation \
+        "If its volumes still exist, scale up again to restore it. To discard its data permanently, set the annotation \
          metricautoscaler.dev/forget as the message says.";
 
-    // No metric can be read. The first one's reason stands in the condition, the others in currentMetrics.
+    // No metric can be read. The condition shows the reason of the first metric. `status.currentMetrics` shows the
+    // reasons of the others.
 
-    /// A metric is about each pod, and the operator does not know which pods belong to the target.
+    /// A metric has one value per pod, and the operator does not know which pods belong to the target.
     PODS_UNKNOWN = "PodsUnknown", CANNOT_DECIDE,
-        "See the message. Possible causes: a right is missing; the pods cannot be listed or watched; the selector of \
+        "See the message. Possible causes: an RBAC permission is missing; the pods cannot be listed or watched; the selector of \
          a custom resource cannot be read; every selected pod belongs to another workload, or has no owner.";
     /// The operator has no Prometheus to query, or the cluster lacks the metrics API that the message names.
-    SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Set or install what the message names. Only the administrator of the operator can add a source, or open one to a namespace.";
+    SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Set or install what the message names. Only the administrator of the operator can add a source, or allow a namespace to use one.";
     /// The operator cannot connect to Prometheus.
     SOURCE_UNREACHABLE = "SourceUnreachable", CANNOT_DECIDE,
         "Check that Prometheus runs. Then check network policies and DNS.";
-    /// The source did not answer in time.
+    /// The source did not respond in time.
     SOURCE_TIMEOUT = "SourceTimeout", CANNOT_DECIDE,
         "Make the query cheaper with a recording rule, or make the interval longer.";
-    /// Prometheus refuses the operator's credentials, or the operator has no right to read a metrics API.
+    /// Prometheus rejects the operator's credentials, or the operator lacks the RBAC permission to read a metrics API.
     SOURCE_UNAUTHORIZED = "SourceUnauthorized", CANNOT_DECIDE, "Renew the operator's token or certificate, or bind the role that the message names.";
-    /// Prometheus is overloaded or shuts down. If it sends Retry-After, the operator waits for that time, but at most
-    /// five minutes. Or metrics-server or an adapter is installed and does not answer.
-    SOURCE_UNAVAILABLE = "SourceUnavailable", CANNOT_DECIDE, "Look at the pods of that source, and at a proxy in front of it.";
-    /// The source, or a proxy in front of it, answered with an HTTP error.
+    /// Prometheus is overloaded or shutting down, or metrics-server or an adapter is installed but does not respond. If
+    /// Prometheus sends Retry-After, the operator waits for that time, but at most five minutes.
+    SOURCE_UNAVAILABLE = "SourceUnavailable", CANNOT_DECIDE, "Check the pods of that source, and any proxy in front of it.";
+    /// The source, or a proxy in front of it, returned an HTTP error.
     SOURCE_HTTP_ERROR = "SourceHTTPError", CANNOT_DECIDE,
-        "Look at the HTTP status in the message. --prometheus-url may be wrong.";
-    /// The query is not valid PromQL, or it exceeds a limit of the operator. Or an adapter has no such metric, or a pod lacks
-    /// a container or a resource request. The message says which.
-    QUERY_REFUSED = "QueryRefused", CANNOT_DECIDE, "Correct the metric. Try a query in Prometheus first.";
-    /// Prometheus failed to run the query. An example is a join with several matches.
-    QUERY_FAILED = "QueryFailed", CANNOT_DECIDE, "Try the query in Prometheus. The message there says what fails.";
-    /// The answer does not come from Prometheus. An example is the login page of a proxy.
+        "Check the HTTP status in the message. --prometheus-url may be wrong.";
+    /// The query is not valid PromQL, or exceeds a limit of the operator. Or a metrics adapter has no such metric, or a
+    /// pod lacks a container or a resource request. The message says which.
+    QUERY_REFUSED = "QueryRefused", CANNOT_DECIDE, "Correct the metric. If it is a query, test it in Prometheus first.";
+    /// Prometheus failed to run the query, for example because a join has several matches.
+    QUERY_FAILED = "QueryFailed", CANNOT_DECIDE, "Try the query in Prometheus. Its error message gives the cause.";
+    /// The response is not a Prometheus API response. It may be the login page of a proxy.
     ANSWER_MALFORMED = "AnswerMalformed", CANNOT_DECIDE, "Check --prometheus-url, and the proxy in front of Prometheus.";
-    /// The answer is larger than the operator accepts.
+    /// The response is larger than the operator accepts.
     ANSWER_TOO_LARGE = "AnswerTooLarge", CANNOT_DECIDE,
-        "Aggregate in the query. The answer must be one series, or with perPod one series for each pod.";
-    /// The query answers with a histogram, a string or a range instead of a number. Or, with perPod, the series do not
-    /// name their pods.
+        "Aggregate in the query. The result must be one series, or with perPod one series for each pod.";
+    /// The query returns a histogram, a string or a range vector instead of a number. Or, with perPod, the series have
+    /// no labels that identify their pods.
     WRONG_RESULT_TYPE = "WrongResultType", CANNOT_DECIDE,
         "For a histogram, use histogram_count, histogram_sum or histogram_quantile. For a range, use a function such \
          as rate. With perPod, aggregate by namespace and pod.";
-    /// Only version 0.1.0 reports this: the query can be read, but its probe failed. Later versions still scale up, and
-    /// report ScaleDownBlockedByMetric.
+    /// The query succeeded, but its probe failed. Only version 0.1.0 reports this reason. Later versions still scale
+    /// up, and report ScaleDownBlockedByMetric.
     PROBE_FAILED = "ProbeFailed", CANNOT_DECIDE,
-        "The message says what failed. If there was no answer in time, make the selectors cheaper (a recording rule \
+        "The message says what failed. If the probe timed out, make the selectors cheaper (a recording rule \
          with lookBackSeconds), or make the interval longer.";
-    /// The query answers with no series, or a metrics API with no sample.
+    /// The query returns no series, or a metrics API returns no sample.
     METRIC_MISSING = "MetricMissing", CANNOT_DECIDE,
-        "Check the labels in the query, and whether Prometheus scrapes the target. If no series means no load, set \
+        "Check the labels in the query, and whether Prometheus scrapes the workload. If an empty result means no load, set \
          whenMissing: Zero.";
-    /// The query answers NaN or an infinity.
+    /// The query returns NaN or an infinite value.
     METRIC_NOT_A_NUMBER = "MetricNotANumber", CANNOT_DECIDE,
         "The usual cause is a division by zero. Change the query to avoid it, or set whenNaN: Zero.";
-    /// The query answers with several series where one is expected.
+    /// The query returns several series where one is expected.
     METRIC_TOO_MANY_SERIES = "MetricTooManySeries", CANNOT_DECIDE,
         "Aggregate in the query with sum, max or avg. With perPod, aggregate by namespace and pod.";
     /// The newest sample of the metric is older than maxSampleAgeSeconds.
     METRIC_STALE = "MetricStale", CANNOT_DECIDE, "Find out why the source collects no new samples.";
-    /// The answer covers only a part of the load. The target can scale up, but not down.
-    METRIC_PARTIAL = "MetricPartial", CANNOT_DECIDE, "Look at the targets page of Prometheus for what is not scraped.";
+    /// The result covers only part of the load. The target can scale up, but not down.
+    METRIC_PARTIAL = "MetricPartial", CANNOT_DECIDE, "Check the Targets page of Prometheus for endpoints that are not scraped.";
     /// This version of the operator does not know this kind of metric.
     UNKNOWN_METRIC_KIND = "UnknownMetricKind", CANNOT_DECIDE, "Upgrade the operator, or remove the metric.";
 }

@@ -1,4 +1,4 @@
-//! How conditions change, and that the table of reasons is whole.
+//! Tests of `set_condition`, and of the completeness of the table of reasons.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ fn verdict(condition: ConditionType, status: Status, reason: &'static str) -> Ve
 }
 
 #[test]
-fn the_transition_time_moves_with_the_status_and_not_with_the_reason() {
+fn transition_time_changes_with_status_but_not_with_reason() {
     let mut conditions = Vec::new();
     let ready = |status, reason| verdict(ConditionType::Ready, status, reason);
 
@@ -33,7 +33,7 @@ fn the_transition_time_moves_with_the_status_and_not_with_the_reason() {
     assert_eq!(
         first,
         Time(at("2026-11-22T10:00:00Z")),
-        "whole seconds, as they come back from the server"
+        "the time has whole seconds, like the API server's copy"
     );
 
     set_condition(
@@ -54,7 +54,7 @@ fn the_transition_time_moves_with_the_status_and_not_with_the_reason() {
 }
 
 #[test]
-fn conditions_keep_one_order_whatever_is_set_first_and_foreign_ones_stay() {
+fn set_condition_sorts_conditions_by_type_and_keeps_unknown_types() {
     let now = at("2026-11-22T10:00:00Z");
     let foreign = Condition {
         last_transition_time: Time(now),
@@ -86,7 +86,7 @@ fn conditions_keep_one_order_whatever_is_set_first_and_foreign_ones_stay() {
 }
 
 #[test]
-fn a_message_longer_than_the_schema_allows_is_cut() {
+fn message_over_the_schema_limit_is_truncated() {
     let mut conditions = Vec::new();
     let mut long = verdict(ConditionType::Ready, Status::False, reason::INVALID_SPEC);
     long.message = "ü".repeat(40_000);
@@ -96,7 +96,7 @@ fn a_message_longer_than_the_schema_allows_is_cut() {
 }
 
 #[test]
-fn reasons_are_unique_camel_case_words_that_stand_somewhere_and_are_explained() {
+fn every_reason_has_a_unique_camel_case_name_and_a_description() {
     let mut seen = BTreeSet::new();
     for entry in TABLE {
         assert!(seen.insert(entry.reason), "{} twice", entry.reason);
@@ -110,10 +110,10 @@ fn reasons_are_unique_camel_case_words_that_stand_somewhere_and_are_explained() 
             "{}",
             entry.reason
         );
-        assert!(!entry.stands_in.is_empty(), "{} stands nowhere", entry.reason);
+        assert!(!entry.stands_in.is_empty(), "{} belongs to no condition", entry.reason);
         assert!(
             entry.meaning.concat().trim().ends_with('.'),
-            "{} has no whole sentence",
+            "{} has a description that does not end with a period",
             entry.reason
         );
         let faulty = |(condition, status): &(ConditionType, Status)| {
@@ -122,7 +122,7 @@ fn reasons_are_unique_camel_case_words_that_stand_somewhere_and_are_explained() 
         };
         assert!(
             !entry.stands_in.iter().any(faulty) || entry.action.ends_with('.'),
-            "{} is a fault and says not what to do",
+            "{} is a fault, but the table tells the user no action to take",
             entry.reason
         );
     }

@@ -1,20 +1,21 @@
-//! The sources of a `HorizontalPodAutoscaler`, read as its controller reads them.
+//! Converts the HPA's metric sources to the core's `Target` values, and interprets them as the HPA controller does.
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::Source;
 use autoscaler_core::{Seconds, Target, TargetKind};
 use kube::core::Selector;
 
-use super::metrics::amount_of;
+use super::metrics::target_from_quantity;
 use crate::v1beta1::source::PATH_MESSAGE;
 use crate::v1beta1::{ContainerResourceMetric, HpaSource, HpaTarget, MetricIdentifier, ResourceMetric, TargetType};
 use crate::{IntOrQuantity, SpecError};
 
-/// How old what a metrics API answers usually is: a new replica shows in it after that.
+/// The typical age of the data that a metrics API returns. A new replica affects the values only after this time.
 pub(super) const LOOK_BACK: Seconds = Seconds::new(60);
 
-/// CPU is in high use while a process starts: the defaults of `--horizontal-pod-autoscaler-cpu-initialization-period` and
-/// `-initial-readiness-delay`.
+/// The warm-up times for CPU metrics. CPU needs them because a starting process uses more CPU than usual. The values
+/// are the defaults of `--horizontal-pod-autoscaler-cpu-initialization-period` and
+/// `--horizontal-pod-autoscaler-initial-readiness-delay`.
 const CPU: WarmUp = WarmUp::Cpu {
     initialization: Seconds::new(300),
     readiness_delay: Seconds::new(30),
@@ -36,7 +37,7 @@ fn resource(source: HpaSource<'_>) -> Option<&str> {
     }
 }
 
-/// The target of the metric at this path.
+/// Validates an HPA metric source and returns its target value. `path` is the metric's field path, which errors name.
 pub(super) fn target(path: &str, name: &str, source: HpaSource<'_>) -> Result<Target, SpecError> {
     use TargetKind::{AverageValue, Utilization, Value};
     let (field, metric, target, kinds): (_, _, _, &[TargetKind]) = match source {
@@ -46,7 +47,8 @@ pub(super) fn target(path: &str, name: &str, source: HpaSource<'_>) -> Result<Ta
         HpaSource::External(of) => ("external", Some(&of.metric), &of.target, &[Value, AverageValue]),
         HpaSource::Object(of) => {
             check_name(&format!("{path}.object.describedObject"), &of.described_object.name)?;
-            // An exported one may have `value: "0"` beside its `averageValue`.
+            // An exported HPA can have both `value: "0"` and `averageValue`. The `type` field then says which one
+            // applies.
             let has_both = of.target.value.is_some() && of.target.average_value.is_some();
             let kinds: &[TargetKind] = match of.target.r#type.filter(|_| has_both) {
                 Some(TargetType::AverageValue) => &[AverageValue],
@@ -67,7 +69,8 @@ pub(super) fn target(path: &str, name: &str, source: HpaSource<'_>) -> Result<Ta
     Ok(one_of(&format!("{path}.{field}.target"), name, target, kinds)?.with_source(source))
 }
 
-/// The amount that is set, of those that the source knows.
+/// Returns the target value. Each of `kinds` has its own field in `target`, and exactly one of these fields must be
+/// set.
 fn one_of(path: &str, name: &str, target: &HpaTarget, kinds: &[TargetKind]) -> Result<Target, SpecError> {
     let percent = target
         .average_utilization
@@ -79,16 +82,17 @@ fn one_of(path: &str, name: &str, target: &HpaTarget, kinds: &[TargetKind]) -> R
     });
     let mut given = known.clone().filter(|(.., amount)| amount.is_some());
     if let (Some((field, kind, Some(amount))), None) = (given.next(), given.next()) {
-        return amount_of(&format!("{path}.{field}"), name, kind, amount);
+        return target_from_quantity(&format!("{path}.{field}"), name, kind, amount);
     }
     let fields: Vec<&str> = known.map(|(field, ..)| field).collect();
     Err(SpecError::new(
         path,
-        format!("needs exactly one amount: {}", fields.join(" or ")),
+        format!("must set exactly one of these fields: {}", fields.join(" or ")),
     ))
 }
 
-/// A selector that cannot be read must not come to mean all series.
+/// Validates a metric's name and selector. An invalid selector must be rejected here, because it would otherwise match
+/// all series.
 fn check_metric(path: &str, metric: &MetricIdentifier) -> Result<(), SpecError> {
     check_name(path, &metric.name)?;
     let selector = Selector::try_from(metric.selector.clone().unwrap_or_default());

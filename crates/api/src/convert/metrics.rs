@@ -1,4 +1,4 @@
-//! The metrics of a spec, each with its target.
+//! Validates the metrics of a spec, and converts each to a `MetricPolicy`.
 
 use std::collections::BTreeSet;
 
@@ -6,18 +6,18 @@ use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::{MetricPolicy, PolicyError, Quantity, Seconds, Target, TargetKind};
 
-use super::{hpa, not_negative, quantity, seconds, within};
+use super::{check_count, hpa, not_negative, quantity, seconds};
 use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY, MAX_SELECTOR_ENTRIES};
 use crate::v1beta1::{self, Metric, PrometheusMetric, SERIES_OR_PER_POD};
 use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, WhenMissing, WhenNan};
 
-/// The policy of each metric. `look_back` tells how far a query looks back.
+/// Returns the policy of each metric. `look_back` returns the lookback of the named metric's query.
 pub(super) fn policies(
     spec: &v1beta1::Spec,
     look_back: impl Fn(&str) -> Seconds,
 ) -> Result<Vec<MetricPolicy>, SpecError> {
     let metrics = spec.named_metrics();
-    within("spec.metrics", metrics.len(), MAX_METRICS, "metrics")?;
+    check_count("spec.metrics", metrics.len(), MAX_METRICS, "metrics")?;
     let mut names = BTreeSet::new();
     let mut policies = Vec::with_capacity(metrics.len());
     for (index, (name, metric)) in metrics.iter().enumerate() {
@@ -26,12 +26,13 @@ pub(super) fn policies(
             let message = format!("{name:?} is the name of another metric");
             return Err(SpecError::new(format!("{path}.name"), message));
         }
-        let mut policy = of_metric(&path, name, metric, &look_back)?;
+        let mut policy = metric_policy(&path, name, metric, &look_back)?;
         if spec.min_replicas == 0
             && let Some(above) = activation(&path, metric)?
         {
             policy.target = policy.target.map(|target| target.with_activation(above));
-            // Some adapters also return 0 when they have no data.
+            // Some adapters return 0 when they have no data. With an explicit `whenMissing: Hold`, a 0 therefore keeps
+            // the last replica.
             if metric.prometheus.is_none() && metric.when_missing == Some(WhenMissing::Hold) {
                 policy.target = policy.target.map(Target::distrusting_zero);
             }
@@ -41,13 +42,13 @@ pub(super) fn policies(
     Ok(policies)
 }
 
-fn of_metric(
+fn metric_policy(
     path: &str,
     name: &str,
     metric: &Metric,
     look_back: impl Fn(&str) -> Seconds,
 ) -> Result<MetricPolicy, SpecError> {
-    within(
+    check_count(
         &format!("{path}.name"),
         name.chars().count(),
         MAX_METRIC_NAME,
@@ -86,7 +87,8 @@ impl From<WhenNan> for autoscaler_core::WhenNan {
     }
 }
 
-/// Above which amount a metric wakes the target, if it may have a value without pods.
+/// Returns the value above which the metric scales the target up from zero. Returns `None` if the metric has no value
+/// while the target has no pods.
 fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError> {
     let is_one_number = metric.query().is_some_and(|query| query.per_pod.is_none());
     if !is_one_number && metric.external.is_none() && metric.object.is_none() {
@@ -96,7 +98,7 @@ fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError
     not_negative(&format!("{path}.activationValue"), given).map(Some)
 }
 
-/// The target, of a metric whose kind is known.
+/// Validates a metric's source and returns its target value, or `None` if this version does not know the metric's kind.
 fn target(path: &str, name: &str, metric: &Metric) -> Result<Option<Target>, SpecError> {
     let mut sources = metric.hpa_sources();
     match (metric.query(), sources.next(), sources.next()) {
@@ -104,14 +106,14 @@ fn target(path: &str, name: &str, metric: &Metric) -> Result<Option<Target>, Spe
         (Some(prometheus), None, _) => {
             check_query(&format!("{path}.prometheus"), prometheus)?;
             check_series(&format!("{path}.prometheus.series"), metric)?;
-            of_query(&format!("{path}.target"), name, metric, prometheus).map(Some)
+            query_target(&format!("{path}.target"), name, metric, prometheus).map(Some)
         }
         (None, Some(source), None) => hpa::target(path, name, source).map(Some),
         (Some(_), Some(_), _) | (None, Some(_), Some(_)) => Err(SpecError::new(path, "has more than one source")),
     }
 }
 
-fn of_query(path: &str, name: &str, metric: &Metric, prometheus: &PrometheusQuery) -> Result<Target, SpecError> {
+fn query_target(path: &str, name: &str, metric: &Metric, prometheus: &PrometheusQuery) -> Result<Target, SpecError> {
     let MetricTarget { value, average_value } = metric.target.clone().unwrap_or_default();
     let (field, kind, amount) = match (value, average_value) {
         (Some(value), None) => ("value", TargetKind::Value, value),
@@ -123,13 +125,18 @@ fn of_query(path: &str, name: &str, metric: &Metric, prometheus: &PrometheusQuer
     if prometheus.per_pod.is_some() && kind == TargetKind::Value {
         return Err(SpecError::new(
             path,
-            "with perPod, set averageValue: what each pod should carry",
+            "with perPod, set averageValue: the target value for each pod",
         ));
     }
-    amount_of(&format!("{path}.{field}"), name, kind, &amount)
+    target_from_quantity(&format!("{path}.{field}"), name, kind, &amount)
 }
 
-pub(super) fn amount_of(path: &str, name: &str, kind: TargetKind, amount: &IntOrQuantity) -> Result<Target, SpecError> {
+pub(super) fn target_from_quantity(
+    path: &str,
+    name: &str,
+    kind: TargetKind,
+    amount: &IntOrQuantity,
+) -> Result<Target, SpecError> {
     Target::new(name, kind, quantity(path, amount)?)
         .map_err(|error: PolicyError| SpecError::new(path, error.to_string()))
 }
@@ -141,7 +148,7 @@ fn check_query(path: &str, prometheus: &PrometheusQuery) -> Result<(), SpecError
         look_back_seconds,
         per_pod,
     } = prometheus;
-    within(&format!("{path}.query"), query.chars().count(), MAX_QUERY, "characters")?;
+    check_count(&format!("{path}.query"), query.chars().count(), MAX_QUERY, "characters")?;
     for (field, given) in [
         ("maxSampleAgeSeconds", max_sample_age_seconds),
         ("lookBackSeconds", look_back_seconds),
@@ -167,7 +174,7 @@ fn check_series(path: &str, metric: &Metric) -> Result<(), SpecError> {
     if query.per_pod.is_some() {
         return Err(SpecError::new(path, SERIES_OR_PER_POD));
     }
-    within(path, series.len(), MAX_SELECTOR_ENTRIES, "labels")?;
+    check_count(path, series.len(), MAX_SELECTOR_ENTRIES, "labels")?;
     series.keys().try_for_each(|name| check_label(path, name))
 }
 
@@ -176,7 +183,8 @@ fn check_labels(path: &str, labels: &PerPod) -> Result<(), SpecError> {
     check_label(&format!("{path}.namespaceLabel"), labels.namespace_label())
 }
 
-/// Prometheus 3 accepts any name, which the probes write in quotes. A space is more likely a typing error.
+/// Validates a label name. Prometheus 3 accepts any name, and the probes can quote any name. A space is still rejected,
+/// because it is probably a typo.
 fn check_label(path: &str, name: &str) -> Result<(), SpecError> {
     if !(1..=MAX_LABEL_NAME).contains(&name.chars().count())
         || name.contains(|c: char| c == ' ' || c.is_ascii_control())

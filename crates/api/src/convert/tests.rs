@@ -1,5 +1,5 @@
-//! Defaults as in `autoscaling/v2` (ids of section I of the conformance vectors), and that whatever an older schema lets
-//! pass is an error with the field's path, never a panic.
+//! Tests that the defaults match `autoscaling/v2`. Also tests invalid values that an older CRD may have accepted: each
+//! must give an error with the field's path, never a panic.
 
 use autoscaler_core::ScalingRules as CoreRules;
 use autoscaler_core::per_pod::WarmUp;
@@ -39,7 +39,7 @@ fn scale_down(rules: Value) -> CoreRules {
 }
 
 #[test]
-fn the_least_a_user_writes_has_the_defaults_of_the_design() {
+fn minimal_spec_gets_the_documented_defaults() {
     let policy = policy_of(|_| {}).unwrap();
     assert_eq!(policy.bounds, Bounds::new(Replicas::new(1), Replicas::new(10)).unwrap());
     assert_eq!(policy.interval, Seconds::new(15));
@@ -61,7 +61,7 @@ fn the_least_a_user_writes_has_the_defaults_of_the_design() {
 }
 
 #[test]
-fn i2_i6_rules_given_whole_are_kept_verbatim() {
+fn i2_i6_scaling_rules_with_all_fields_set_are_converted_unchanged() {
     let rules = json!({
         "policies": [
             {"type": "Pods", "value": 1, "periodSeconds": 2},
@@ -81,7 +81,7 @@ fn i2_i6_rules_given_whole_are_kept_verbatim() {
 }
 
 #[test]
-fn i7_i8_i10_i11_what_is_left_out_of_growth_rules_has_its_default() {
+fn i7_i8_i10_i11_omitted_scale_up_fields_get_their_defaults() {
     let min = scale_up(json!({"policies": [{"type": "Pods", "value": 1, "periodSeconds": 2}], "selectPolicy": "Min"}));
     assert_eq!(
         (min.select, min.window),
@@ -118,7 +118,7 @@ fn i7_i8_i10_i11_what_is_left_out_of_growth_rules_has_its_default() {
 }
 
 #[test]
-fn i12_no_behavior_and_an_empty_one_are_the_defaults() {
+fn i12_missing_or_empty_behavior_gets_the_defaults() {
     for behavior in [Value::Null, json!({}), json!({"scaleUp": {}, "scaleDown": {}})] {
         let policy = policy_of(|spec| spec["behavior"] = behavior).unwrap();
         assert_eq!(policy.scale_up, CoreRules::default_scale_up());
@@ -127,7 +127,7 @@ fn i12_no_behavior_and_an_empty_one_are_the_defaults() {
 }
 
 #[test]
-fn i14_i15_one_direction_given_leaves_the_other_whole_and_its_own_window_of_300() {
+fn i14_i15_fields_omitted_from_behavior_keep_their_defaults() {
     let policy = policy_of(|spec| {
         spec["behavior"]["scaleDown"] = json!({"policies": [{"type": "Percent", "value": 7, "periodSeconds": 10}]});
     })
@@ -136,7 +136,7 @@ fn i14_i15_one_direction_given_leaves_the_other_whole_and_its_own_window_of_300(
     assert_eq!(
         policy.scale_down.window,
         Seconds::new(300),
-        "I14: the window of the controller's flag"
+        "I14: the default window of the HPA controller"
     );
 
     let rules = scale_up(json!({"stabilizationWindowSeconds": 100}));
@@ -148,7 +148,7 @@ fn i14_i15_one_direction_given_leaves_the_other_whole_and_its_own_window_of_300(
 }
 
 #[test]
-fn i16_min_replicas_is_one_unless_given() {
+fn i16_min_replicas_defaults_to_one() {
     assert_eq!(policy_of(|_| {}).unwrap().bounds.min(), Replicas::new(1));
     assert_eq!(
         policy_of(|spec| spec["minReplicas"] = json!(3)).unwrap().bounds.min(),
@@ -157,7 +157,7 @@ fn i16_min_replicas_is_one_unless_given() {
 }
 
 #[test]
-fn k21_a_direction_can_be_disabled() {
+fn k21_select_policy_disabled_turns_off_scale_down() {
     let rules = scale_down(json!({"selectPolicy": "Disabled"}));
     let expected = CoreRules {
         select: autoscaler_core::SelectPolicy::Disabled,
@@ -175,14 +175,14 @@ fn k21_a_direction_can_be_disabled() {
 #[case::binary(json!("2Gi"), Quantity::from_units(2 << 30))]
 #[case::nano(json!("1n"), Quantity::from_nanos(1))]
 #[case::below_nano_rounds_up(json!("0.0000000001"), Quantity::from_nanos(1))]
-fn targets_are_quantities(#[case] written: Value, #[case] amount: Quantity) {
+fn target_value_is_parsed_as_a_quantity(#[case] written: Value, #[case] amount: Quantity) {
     let policy = policy_of(|spec| spec["metrics"][0]["target"] = json!({"value": written})).unwrap();
     let target = policy.metrics[0].target.unwrap();
     assert_eq!((target.kind(), target.amount()), (TargetKind::Value, amount));
 }
 
 #[test]
-fn what_the_user_says_of_absence_cooldown_and_fallback_arrives() {
+fn conversion_copies_optional_spec_fields_into_the_policy() {
     let policy = policy_of(|spec| {
         spec["metrics"][0]["whenMissing"] = json!("Ignore");
         spec["metrics"][0]["whenNaN"] = json!("Zero");
@@ -209,7 +209,7 @@ fn what_the_user_says_of_absence_cooldown_and_fallback_arrives() {
 }
 
 #[test]
-fn the_look_back_is_asked_for_per_metric() {
+fn each_metric_gets_its_own_lookback() {
     let spec = spec_with(|spec| {
         let other = json!({"name": "other", "prometheus": {"query": "x"}, "target": {"value": 1}});
         spec["metrics"] = json!([metric(), other]);
@@ -223,7 +223,7 @@ fn the_look_back_is_asked_for_per_metric() {
 }
 
 #[test]
-fn a_metric_of_an_unknown_kind_does_not_fail_the_policy() {
+fn spec_with_a_metric_of_unknown_kind_still_converts_to_a_policy() {
     let policy = policy_of(|spec| spec["metrics"] = json!([metric(), {"name": "future", "target": {}}])).unwrap();
     assert_eq!(
         (policy.metrics[1].name.as_str(), policy.metrics[1].target),
@@ -231,118 +231,106 @@ fn a_metric_of_an_unknown_kind_does_not_fail_the_policy() {
     );
 }
 
-#[rstest]
-#[case("minReplicas", json!(0), "spec.minReplicas: must be at least 1, not 0")]
-#[case("maxReplicas", json!(-1), "spec.maxReplicas: must be at least 1, not -1")]
-#[case("minReplicas", json!(11), "spec.minReplicas: minReplicas (11) must not be larger than maxReplicas (10)")]
-#[case("intervalSeconds", json!(0), "spec.intervalSeconds: must be from 1 to 3600, not 0")]
-#[case("metrics", json!([]), "spec.metrics: must have 1 to 8 metrics, not 0")]
-#[case("metrics", json!(vec![metric(); 9]), "spec.metrics: must have 1 to 8 metrics, not 9")]
-#[case("metrics", json!([metric(), metric()]), "spec.metrics[1].name: \"rate\" is the name of another metric")]
-#[case("metrics.0.name", json!("x".repeat(64)), "spec.metrics[0].name: must have 1 to 63 characters, not 64")]
-#[case(
-    "metrics.0.prometheus.query",
-    json!(""),
-    "spec.metrics[0].prometheus.query: must have 1 to 4096 characters, not 0"
-)]
-#[case(
-    "metrics.0.prometheus.query",
-    json!("-".repeat(4097)),
-    "spec.metrics[0].prometheus.query: must have 1 to 4096 characters, not 4097"
-)]
-#[case(
-    "metrics.0.prometheus.maxSampleAgeSeconds",
-    json!(0),
-    "spec.metrics[0].prometheus.maxSampleAgeSeconds: must be from 1 to 86400, not 0"
-)]
-#[case(
-    "metrics.0.prometheus.lookBackSeconds",
-    json!(-5),
-    "spec.metrics[0].prometheus.lookBackSeconds: must be from 1 to 86400, not -5"
-)]
-#[case(
-    "metrics.0.prometheus.perPod",
-    json!({"podLabel": "pod name"}),
-    "spec.metrics[0].prometheus.perPod.podLabel: \"pod name\" is not the name of a Prometheus label"
-)]
-#[case(
-    "metrics.0.prometheus.perPod",
-    json!({"namespaceLabel": ""}),
-    "spec.metrics[0].prometheus.perPod.namespaceLabel: \"\" is not the name of a Prometheus label"
-)]
-#[case(
-    "metrics.0",
-    json!({"name": "rate", "prometheus": {"query": "m", "perPod": {}}, "target": {"value": 1}}),
-    "spec.metrics[0].target: with perPod, set averageValue: what each pod should carry"
-)]
-#[case("metrics.0.target", json!({}), "spec.metrics[0].target: set exactly one of value and averageValue")]
-#[case(
-    "metrics.0.target",
-    json!({"value": 1, "averageValue": 1}),
-    "spec.metrics[0].target: set exactly one of value and averageValue"
-)]
-#[case(
-    "metrics.0.target",
-    json!({"value": "many"}),
-    "spec.metrics[0].target.value: \"many\" is not a quantity: write a number such as 100, 0.5, 60m, 1e3 or 2Gi"
-)]
-#[case(
-    "metrics.0.target",
-    json!({"value": 0}),
-    "spec.metrics[0].target.value: the target of metric \"rate\" must be above zero, not 0"
-)]
-#[case(
-    "cooldown.scaleDownSeconds",
-    json!(-1),
-    "spec.cooldown.scaleDownSeconds: must be from 0 to 86400, not -1"
-)]
-#[case(
-    "fallback",
-    json!({"afterSeconds": 0, "minReplicas": 1}),
-    "spec.fallback.afterSeconds: must be from 1 to 86400, not 0"
-)]
-#[case(
-    "fallback",
-    json!({"afterSeconds": 1, "minReplicas": 11}),
-    "spec.fallback.minReplicas: fallback.minReplicas (11) must not be larger than maxReplicas (10)"
-)]
-#[case(
-    "behavior.scaleUp.policies",
-    json!([]),
-    "spec.behavior.scaleUp.policies: must have 1 to 16 policies, not 0"
-)]
-#[case(
-    "behavior.scaleUp.tolerance",
-    json!("-1m"),
-    "spec.behavior.scaleUp.tolerance: must be 0 or above, not -1m"
-)]
-#[case(
-    "behavior.scaleDown.stabilizationWindowSeconds",
-    json!(3601),
-    "spec.behavior.scaleDown.stabilizationWindowSeconds: must be from 0 to 3600, not 3601"
-)]
-#[case(
-    "behavior.scaleDown.policies",
-    json!([{"type": "Pods", "value": 0, "periodSeconds": 1}]),
-    "spec.behavior.scaleDown.policies[0].value: must be at least 1, not 0"
-)]
-#[case(
-    "behavior.scaleDown.policies",
-    json!([{"type": "Pods", "value": 1, "periodSeconds": 1801}]),
-    "spec.behavior.scaleDown.policies[0].periodSeconds: must be from 1 to 1800, not 1801"
-)]
-fn what_an_older_schema_let_pass_is_an_error_that_names_the_field(
-    #[case] field: &str,
-    #[case] value: Value,
-    #[case] error: &str,
-) {
-    assert_eq!(
-        policy_of(|spec| set(spec, field, value)).unwrap_err().to_string(),
-        error
-    );
+#[test]
+fn invalid_value_gives_an_error_with_the_field_path() {
+    let cases = [
+        ("minReplicas", json!(0), "spec.minReplicas"),
+        ("maxReplicas", json!(-1), "spec.maxReplicas"),
+        ("minReplicas", json!(11), "spec.minReplicas"),
+        ("intervalSeconds", json!(0), "spec.intervalSeconds"),
+        ("metrics", json!([]), "spec.metrics"),
+        ("metrics", json!(vec![metric(); 9]), "spec.metrics"),
+        ("metrics", json!([metric(), metric()]), "spec.metrics[1].name"),
+        ("metrics.0.name", json!("x".repeat(64)), "spec.metrics[0].name"),
+        (
+            "metrics.0.prometheus.query",
+            json!(""),
+            "spec.metrics[0].prometheus.query",
+        ),
+        (
+            "metrics.0.prometheus.query",
+            json!("-".repeat(4097)),
+            "spec.metrics[0].prometheus.query",
+        ),
+        (
+            "metrics.0.prometheus.maxSampleAgeSeconds",
+            json!(0),
+            "spec.metrics[0].prometheus.maxSampleAgeSeconds",
+        ),
+        (
+            "metrics.0.prometheus.lookBackSeconds",
+            json!(-5),
+            "spec.metrics[0].prometheus.lookBackSeconds",
+        ),
+        (
+            "metrics.0.prometheus.perPod",
+            json!({"podLabel": "pod name"}),
+            "spec.metrics[0].prometheus.perPod.podLabel",
+        ),
+        (
+            "metrics.0.prometheus.perPod",
+            json!({"namespaceLabel": ""}),
+            "spec.metrics[0].prometheus.perPod.namespaceLabel",
+        ),
+        (
+            "metrics.0",
+            json!({"name": "rate", "prometheus": {"query": "m", "perPod": {}}, "target": {"value": 1}}),
+            "spec.metrics[0].target",
+        ),
+        ("metrics.0.target", json!({}), "spec.metrics[0].target"),
+        (
+            "metrics.0.target",
+            json!({"value": 1, "averageValue": 1}),
+            "spec.metrics[0].target",
+        ),
+        (
+            "metrics.0.target",
+            json!({"value": "many"}),
+            "spec.metrics[0].target.value",
+        ),
+        ("metrics.0.target", json!({"value": 0}), "spec.metrics[0].target.value"),
+        ("cooldown.scaleDownSeconds", json!(-1), "spec.cooldown.scaleDownSeconds"),
+        (
+            "fallback",
+            json!({"afterSeconds": 0, "minReplicas": 1}),
+            "spec.fallback.afterSeconds",
+        ),
+        (
+            "fallback",
+            json!({"afterSeconds": 1, "minReplicas": 11}),
+            "spec.fallback.minReplicas",
+        ),
+        ("behavior.scaleUp.policies", json!([]), "spec.behavior.scaleUp.policies"),
+        (
+            "behavior.scaleUp.tolerance",
+            json!("-1m"),
+            "spec.behavior.scaleUp.tolerance",
+        ),
+        (
+            "behavior.scaleDown.stabilizationWindowSeconds",
+            json!(3601),
+            "spec.behavior.scaleDown.stabilizationWindowSeconds",
+        ),
+        (
+            "behavior.scaleDown.policies",
+            json!([{"type": "Pods", "value": 0, "periodSeconds": 1}]),
+            "spec.behavior.scaleDown.policies[0].value",
+        ),
+        (
+            "behavior.scaleDown.policies",
+            json!([{"type": "Pods", "value": 1, "periodSeconds": 1801}]),
+            "spec.behavior.scaleDown.policies[0].periodSeconds",
+        ),
+    ];
+    let messages = cases.map(|(field, value, path)| {
+        let error = policy_of(|spec| set(spec, field, value)).unwrap_err();
+        assert_eq!(error.path, path);
+        error.to_string()
+    });
+    insta::assert_snapshot!(messages.join("\n"));
 }
 
-/// Puts a value at a dotted path, making the objects on the way.
+/// Sets the value at a dotted path, and creates missing parent objects.
 fn set(spec: &mut Value, path: &str, value: Value) {
     let place = path.split('.').fold(spec, |at, step| match step.parse::<usize>() {
         Ok(index) => &mut at[index],

@@ -1,4 +1,4 @@
-//! That parsing is lenient where it must be, and names the field where it cannot.
+//! Tests that parsing tolerates unknown fields and invalid status fields, and that an error names the invalid field.
 
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ fn spec() -> Value {
 }
 
 #[test]
-fn a_whole_object_arrives_with_its_status() {
+fn valid_object_is_parsed_with_its_status() {
     let parsed = parse(&object(
         &spec(),
         &json!({"lastReplicas": 3, "targetUID": "u9", "lastScaleTime": "2026-11-22T10:00:00Z"}),
@@ -44,7 +44,7 @@ fn a_whole_object_arrives_with_its_status() {
 }
 
 #[test]
-fn a_metric_of_an_unknown_kind_keeps_its_name_whatever_its_shape() {
+fn metric_of_unknown_kind_keeps_only_its_name() {
     let mut spec = spec();
     let future = json!({
         "name": "cpu",
@@ -59,7 +59,7 @@ fn a_metric_of_an_unknown_kind_keeps_its_name_whatever_its_shape() {
 }
 
 #[test]
-fn fields_of_a_newer_schema_are_passed_over() {
+fn parser_ignores_unknown_fields_from_a_newer_crd() {
     let mut spec = spec();
     spec["membership"] = json!({"profileName": "vernemq"});
     spec["metrics"][0]["prometheus"]["sourceName"] = json!("tenant-a");
@@ -69,19 +69,17 @@ fn fields_of_a_newer_schema_are_passed_over() {
 }
 
 #[test]
-fn a_field_of_a_status_that_does_not_parse_is_left_out_and_reported_and_the_others_are_kept() {
+fn invalid_status_field_is_dropped_and_reported_and_others_are_kept() {
     let parsed = parse(&object(&spec(), &json!({"lastReplicas": "three", "targetUID": "u9"})));
     let status = parsed.status.unwrap();
     assert_eq!((status.last_replicas, status.target_uid.as_deref()), (None, Some("u9")));
-    let error = parsed.status_error.unwrap().to_string();
-    assert_eq!(
-        error,
-        "status.lastReplicas: invalid type: string \"three\", expected an integer"
-    );
+    let error = parsed.status_error.unwrap();
+    assert_eq!(error.path, "status.lastReplicas");
+    insta::assert_snapshot!(error);
 }
 
 #[test]
-fn m9_an_operation_is_remembered_whatever_is_wrong_with_the_spec_and_the_rest_of_the_status() {
+fn m9_operation_is_kept_despite_invalid_spec_and_status_fields() {
     let operation = json!({
         "id": "at-5", "kind": "Leave", "member": "m", "phase": "Drained", "record": "1 leave:drained:committed",
     });
@@ -98,7 +96,7 @@ fn m9_an_operation_is_remembered_whatever_is_wrong_with_the_spec_and_the_rest_of
 #[case(json!({"record": "1 leave", "since": 5}), "1 leave")]
 #[case(json!({"record": {"version": 2}, "id": "at-5"}), "")]
 #[case(json!("leaving"), "")]
-fn m9_an_operation_of_another_shape_is_still_one(#[case] operation: Value, #[case] record: &str) {
+fn m9_malformed_status_operation_is_reported_but_not_dropped(#[case] operation: Value, #[case] record: &str) {
     let parsed = parse(&object(&spec(), &json!({"operation": operation})));
     assert_eq!(parsed.status.unwrap().operation.unwrap().record, record);
     let error = parsed.status_error.unwrap().to_string();
@@ -106,37 +104,45 @@ fn m9_an_operation_of_another_shape_is_still_one(#[case] operation: Value, #[cas
 }
 
 #[test]
-fn a_status_that_is_no_object_is_left_out_and_reported() {
+fn status_that_is_not_an_object_is_dropped_and_reported() {
     let parsed = parse(&object(&spec(), &json!([1])));
     assert_eq!(parsed.status, None);
-    assert_eq!(parsed.status_error.unwrap().to_string(), "status: is not an object");
+    let error = parsed.status_error.unwrap();
+    assert_eq!(error.path, "status");
+    insta::assert_snapshot!(error);
 }
 
-#[rstest]
-#[case("/maxReplicas", json!("ten"), "spec.maxReplicas: invalid type: string \"ten\", expected an integer")]
-#[case("/mode", json!("Off"), "spec.mode: unknown variant `Off`, expected one of `Active`, `DryRun`, `Paused`")]
-#[case("/metrics/0/prometheus", json!({}), "spec.metrics[0].prometheus: missing field `query`")]
-#[case("/metrics/0/prometheus", json!("q"), "spec.metrics[0].prometheus: invalid type: string \"q\", expected an object")]
-#[case(
-    "/metrics/0/target/averageValue",
-    json!(0.5),
-    "spec.metrics[0].target.averageValue: invalid type: floating point `0.5`, expected an integer or a quantity string \
-     (fractions must be quoted)"
-)]
-fn what_cannot_be_parsed_names_its_field(#[case] field: &str, #[case] value: Value, #[case] error: &str) {
-    let mut spec = spec();
-    *spec.pointer_mut(field).unwrap() = value;
-    assert_eq!(parse(&object(&spec, &Value::Null)).spec.unwrap_err().to_string(), error);
+#[test]
+fn unparsable_spec_field_gives_an_error_with_its_path() {
+    let cases = [
+        ("/maxReplicas", json!("ten"), "spec.maxReplicas"),
+        ("/mode", json!("Off"), "spec.mode"),
+        ("/metrics/0/prometheus", json!({}), "spec.metrics[0].prometheus"),
+        ("/metrics/0/prometheus", json!("q"), "spec.metrics[0].prometheus"),
+        (
+            "/metrics/0/target/averageValue",
+            json!(0.5),
+            "spec.metrics[0].target.averageValue",
+        ),
+    ];
+    let messages = cases.map(|(field, value, path)| {
+        let mut spec = spec();
+        *spec.pointer_mut(field).unwrap() = value;
+        let error = parse(&object(&spec, &Value::Null)).spec.unwrap_err();
+        assert_eq!(error.path, path);
+        error.to_string()
+    });
+    insta::assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
 fn an_object_without_a_spec_is_an_error() {
     let mut object = object(&spec(), &Value::Null);
-    object.data = json!({});
-    assert_eq!(parse(&object).spec.unwrap_err().to_string(), "spec: is missing");
-    object.data = json!({"spec": null});
-    assert_eq!(
-        parse(&object).spec.unwrap_err().to_string(),
-        "spec: invalid type: null, expected an object"
-    );
+    let messages = [json!({}), json!({"spec": null})].map(|data| {
+        object.data = data;
+        let error = parse(&object).spec.unwrap_err();
+        assert_eq!(error.path, "spec");
+        error.to_string()
+    });
+    insta::assert_snapshot!(messages.join("\n"));
 }

@@ -1,4 +1,4 @@
-//! One act: to whom it is sent, what is sent, how the reply is read; and the steps of a drain.
+//! The drain steps of a profile, and the requests that change a member's state.
 
 #![expect(
     unreachable_pub,
@@ -6,7 +6,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 
 use kube::KubeSchema;
@@ -27,18 +27,18 @@ pub struct ProfileStep {
     #[x_kube(validation = Rule::new(NAME_RULE).message(NAME_MESSAGE))]
     pub name: String,
 
-    /// Whether the step cannot be undone. The leave is final once the operator stores its intent to send this step. The
-    /// only exception is proof that the member has not begun to leave. Default false.
+    /// Whether the step cannot be undone. Once the operator has recorded that it will send this step, the leave can no
+    /// longer be aborted, unless there is proof that the member has not begun to leave. Default false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commits: Option<bool>,
 
-    /// Whether the operator may send the step again while it does not know that the step is done. Default false: it
-    /// sends the step once.
+    /// Whether the operator may repeat the step until it knows that the step is done. Default false: the operator sends
+    /// the step only once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeatable: Option<bool>,
 
-    /// The question that shows that the step is done. The reply to the request does not count as proof. The operator
-    /// also asks before it sends the step, and skips a step that is already done.
+    /// The query that shows whether the step is done. The response to the step's own request does not count as proof.
+    /// The operator also runs this query before it sends the step, and skips a step that is already done.
     pub done_when: Question,
 
     /// The request that carries out the step.
@@ -53,7 +53,8 @@ pub struct ProfileStep {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct StepUndo {
-    /// Whether something of the step is left. The operator undoes the step until it knows that nothing is left.
+    /// The query that shows whether any effect of the step remains. The operator repeats the undo request until this
+    /// query shows that no effect remains.
     ///
     /// An effect can outlive the pod: for example, the member's name stays on a list of members that must not be given
     /// data. The next pod has the same name. For such a step, set `of: EachSurvivor` here, and `to: AnySurvivor` in
@@ -68,7 +69,8 @@ pub struct StepUndo {
     pub ends_with_pod: Option<bool>,
 }
 
-/// One request that changes something. People can read its reply, but the reply can prove only a refusal.
+/// A request that changes a member's state. Its response is shown to users. It can prove that the request was rejected,
+/// but never that it succeeded.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Act {
@@ -77,43 +79,45 @@ pub struct Act {
     /// Leaving: the member that leaves.
     ///
     /// AnySurvivor: the first of the other members that still lists the leaving member. If none lists it, the first
-    /// other member that answers gets the request. That can happen when the leaving member has no pod, or is forgotten a
-    /// second time.
+    /// other member that responds gets the request. That can happen when the leaving member has no pod, or when the
+    /// forget request is repeated.
     pub to: Recipient,
 
     /// Sends the request once for each item of a list. The operator first gets this list from the same member. The
-    /// request can use the variables item.FIELD, or item if the items are texts. If the list is empty, nothing is sent.
-    /// Default: the request is sent once.
+    /// request can use the variables item.FIELD, or item if the items are strings. If the list is empty, nothing is
+    /// sent. Default: the request is sent once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_each: Option<ForEach>,
 
-    /// The request.
+    /// The HTTP request to send.
     pub http: HttpRequest,
 
-    /// Whether the reply is as expected: an expression that reads json and status. Default: any status from 200 to 299.
+    /// An expression that is true if the response is as expected. It can use the variables json and status. Default:
+    /// any HTTP status from 200 to 299.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_EXPRESSION))]
     pub ok_when: Option<String>,
 
-    /// Whether the reply says that the request was certainly not carried out: an expression that reads json and status.
-    /// The operation is then taken back, if that is still possible. Default: replies are never refusals.
+    /// An expression that is true if the member has certainly not carried out the request. It can use the variables
+    /// json and status. If it is true, the operation is aborted, provided that this is still possible. Default: the
+    /// operator never treats a response as a rejection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_EXPRESSION))]
     pub refused_when: Option<String>,
 
-    /// How many seconds the operator waits for the reply: 1 to 60, default 10. The request can go on after that, for up
-    /// to times.inFlightSeconds.
+    /// Seconds that the operator waits for the response: 1 to 60, default 10. The request can still take effect after
+    /// that, for up to times.inFlightSeconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_ACT_SECONDS))]
     pub timeout_seconds: Option<i32>,
 }
 
-/// To whom an act is sent.
+/// The member that receives a request.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Recipient {
     /// The member that leaves.
     Leaving,
-    /// The first other member that lists it.
+    /// The first other member that still lists the leaving member.
     AnySurvivor,
 }
 
@@ -121,10 +125,10 @@ pub enum Recipient {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ForEach {
-    /// The request for the list. It goes to the same member.
+    /// The request that returns the list. It goes to the member that will also get the request for each item.
     pub http: HttpRequest,
 
-    /// An expression that gives the items: a list of at most 32 objects or texts.
+    /// An expression that returns the items: a list of at most 32 objects or strings.
     #[schemars(length(min = 1, max = MAX_EXPRESSION))]
     pub expr: String,
 }

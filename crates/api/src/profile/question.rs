@@ -1,4 +1,4 @@
-//! One question: who is asked what, and the expression that reads the answer.
+//! The read-only queries of a profile: the recipients, the request, and the expression that evaluates the response.
 
 #![expect(
     unreachable_pub,
@@ -6,7 +6,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 
 use kube::KubeSchema;
@@ -15,14 +15,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_EXPRESSION, MAX_QUERY, MAX_QUERY_PARTS, MAX_TEMPLATE};
 
-/// A question, and the expression that reads its answer. A missing or unreadable answer never counts as yes.
+/// A query, and the expression that evaluates its response. A missing or unreadable response never counts as true.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("!has(self.http) || !has(self.promql)").message("ask by http or by promql, not by both"))]
-#[x_kube(validation = Rule::new("!has(self.of) || !has(self.promql)").message("promql is asked of Prometheus: leave out `of`"))]
+#[x_kube(validation = Rule::new("!has(self.http) || !has(self.promql)").message("set either http or promql, not both"))]
+#[x_kube(validation = Rule::new("!has(self.of) || !has(self.promql)").message("a promql query goes to Prometheus, not to members: remove `of`"))]
 pub struct Question {
-    /// Which members are asked. The result is true only if it is true for all of them. Allowed only in gates, doneWhen
-    /// and residue, because elsewhere it is fixed who is asked. Default: EachMember in gates, otherwise Leaving.
+    /// Which members are queried. The result is true only if it is true for all of them. This field is allowed only in
+    /// gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates,
+    /// otherwise Leaving.
     ///
     /// Leaving: the member that leaves.
     ///
@@ -33,25 +34,25 @@ pub struct Question {
     #[schemars(with = "Asked")]
     pub of: Option<Asked>,
 
-    /// The request to the member. The expression reads the answer as json and status. Default: no request. The
-    /// expression then reads `members`, the list that the asked member gives.
+    /// The request to the member. The expression reads the response from the variables json and status. Default: no
+    /// request. The expression then reads the variable `members`, the member list that the queried member reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpRequest>,
 
-    /// A PromQL query that gives one number: a template. The expression reads the number as value. Allowed only in
-    /// gates and progress.
+    /// A template for a PromQL query that returns one number. The expression reads the number from the variable
+    /// `value`. This field is allowed only in gates and progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub promql: Option<String>,
 
-    /// The expression that reads the answer, in CEL. docs/reference/profiles.md has its grammar.
+    /// The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
     ///
     /// Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
     #[schemars(length(min = 1, max = MAX_EXPRESSION))]
     pub expr: String,
 }
 
-/// Which members are asked.
+/// The members that receive a query.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Asked {
     /// The member that leaves.
@@ -71,36 +72,36 @@ pub struct HttpRequest {
     #[schemars(with = "HttpMethod")]
     pub method: Option<HttpMethod>,
 
-    /// The path of the URL, from the first slash to the question mark: a template.
+    /// A template for the URL path, without the query string.
     #[schemars(length(min = 1, max = MAX_TEMPLATE))]
     pub path: String,
 
-    /// The parts of the URL after the question mark. They are sent in this order.
+    /// The URL query parameters. They are sent in this order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<QueryPart>", length(min = 1, max = MAX_QUERY_PARTS))]
     pub query: Option<Vec<QueryPart>>,
 
-    /// The body, in JSON: a template. Default: none.
+    /// A template for the JSON body. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_TEMPLATE))]
     pub body: Option<String>,
 }
 
-/// One part of the URL after the question mark.
+/// One URL query parameter.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct QueryPart {
-    /// The text before the '=': a template. If `value` is not set, only the name is sent.
+    /// A template for the parameter's name. If `value` is not set, the name is sent without '='.
     #[schemars(length(min = 1, max = MAX_TEMPLATE))]
     pub name: String,
 
-    /// The text after the '=': a template. Default: none.
+    /// A template for the parameter's value. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_TEMPLATE))]
     pub value: Option<String>,
 }
 
-/// How something is asked for.
+/// An HTTP method.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum HttpMethod {
     /// GET.

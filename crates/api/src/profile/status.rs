@@ -1,4 +1,4 @@
-//! What the admin reads of a profile: whether it can be used, or the field and what is wrong with it.
+//! The status of a `MembershipProfile`, which reports whether the profile is valid.
 
 #![expect(
     unreachable_pub,
@@ -15,19 +15,20 @@ use crate::SpecError;
 use crate::conditions::clip;
 use crate::status::{MAX_CONDITION_MESSAGE, conditions};
 
-/// The one condition of a profile.
+/// The type of a profile's only condition.
 pub const ACCEPTED: &str = "Accepted";
-/// It can be used.
+/// The reason of the `Accepted` condition if the profile can be used.
 pub const VALID: &str = "Valid";
-/// It cannot: the message names each field, and what is wrong with it.
+/// The reason of the `Accepted` condition if the profile cannot be used. The message lists each invalid field and its
+/// error.
 pub const INVALID: &str = "Invalid";
 
 /// Whether the profile can be used. Only the operator writes the status.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipProfileStatus {
-    /// The condition Accepted. It is True if the profile can be used. If it is False, its message names each wrong
-    /// field and what is wrong with it.
+    /// The Accepted condition. It is True if the profile can be used. If it is False, its message lists each invalid
+    /// field and its error.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
@@ -37,7 +38,8 @@ pub struct MembershipProfileStatus {
     pub observed_generation: Option<i64>,
 }
 
-/// The status that says so. The time of the transition is kept while the verdict is the same.
+/// Returns the status of a profile with these validation errors. `lastTransitionTime` is kept from `before` unless the
+/// condition's status changes.
 pub fn accepted(
     before: Option<&MembershipProfileStatus>,
     generation: Option<i64>,
@@ -78,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_without_faults_is_accepted() {
+    fn profile_without_validation_errors_is_accepted() {
         let status = accepted(None, Some(3), &[], at(7));
         let [condition] = status.conditions.as_slice() else {
             panic!()
@@ -92,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn each_fault_is_told_with_its_field_and_the_time_moves_only_with_the_verdict() {
+    fn status_of_an_invalid_profile_lists_each_invalid_field() {
         let valid = accepted(None, Some(1), &[], at(7));
         let faults = [
             SpecError::new("spec.drained.expr", "no"),

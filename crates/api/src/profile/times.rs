@@ -1,8 +1,8 @@
-//! Sizes, quorum and times of a profile.
+//! The allowed member counts, the quorum rule and the timeouts of a profile.
 
 #![expect(
     clippy::struct_field_names,
-    reason = "a duration of the API names its unit, as those of Kubernetes do"
+    reason = "duration fields end with their unit, as in the Kubernetes API"
 )]
 #![expect(
     unreachable_pub,
@@ -15,21 +15,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 
-/// The allowed sizes of a cluster.
+/// The allowed member counts of a cluster.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("(self.allowed == 'List') == has(self.list)").message("set list if and only if allowed is List"))]
 pub struct SizeRule {
-    /// Which sizes are allowed: any, odd ones, or those in `list`.
+    /// Which member counts are allowed: Any, Odd, or List. List allows only the counts in the `list` field.
     pub allowed: AllowedSizes,
 
-    /// The allowed sizes, in ascending order. Only with allowed: List.
+    /// The allowed member counts, in ascending order. Set this field only if `allowed` is List.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Size>", length(min = 1, max = MAX_ALLOWED_SIZES))]
     pub list: Option<Vec<i32>>,
 }
 
-/// One size; only its schema is used.
+/// One member count. This type only supplies the schema of the list's items.
 #[derive(JsonSchema)]
 #[schemars(transparent)]
 struct Size(
@@ -38,30 +38,30 @@ struct Size(
     i32,
 );
 
-/// Which sizes are allowed.
+/// The kinds of restriction on the member count.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AllowedSizes {
-    /// Every size.
+    /// Any member count.
     Any,
-    /// Odd ones.
+    /// Only odd member counts.
     Odd,
-    /// Those of the list.
+    /// Only the member counts in `list`.
     List,
 }
 
-/// How many members must be left.
+/// How many members must remain.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum QuorumRule {
-    /// One is enough.
+    /// One member is enough.
     One,
-    /// More than half.
+    /// More than half of the members must remain.
     #[default]
     Majority,
-    /// More than half, or one of two.
+    /// More than half of the members must remain, except that a cluster of two may shrink to one.
     MajorityOrOne,
 }
 
-/// How long things take, and how long the operator waits.
+/// The timeouts and delays of membership operations.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ProfileTimes {
@@ -75,7 +75,7 @@ pub struct ProfileTimes {
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub stall_seconds: Option<i32>,
 
-    /// Seconds after which an operation is taken back, if that is still possible: 1 to 86400, default 3600.
+    /// Seconds after which an operation is aborted, if that is still possible: 1 to 86400, default 3600.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub total_seconds: Option<i32>,
@@ -85,14 +85,14 @@ pub struct ProfileTimes {
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub retry_seconds: Option<i32>,
 
-    /// How many seconds the proof must hold, in every check: 0 to 86400, default 0. Keep 0 if a member restarts
-    /// by itself soon after leaving.
+    /// How many seconds the proof that a member has left must hold without interruption: 0 to 86400, default 0. Keep 0
+    /// if a member restarts by itself soon after leaving.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub confirm_seconds: Option<i32>,
 
-    /// Seconds in which a request can still have an effect, even if its sender has crashed or the reply was lost: 1 to
-    /// 86400, default 90. It must be at least 5 more than the longest timeoutSeconds. Before this time is over, the
+    /// Seconds during which a request can still take effect, even if its sender has crashed or the response was lost: 1
+    /// to 86400, default 90. It must be at least 5 more than the longest timeoutSeconds. Before this time is over, the
     /// operator never concludes that a request had no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]

@@ -1,4 +1,4 @@
-//! Properties of the schema as a whole. What the API server makes of it is the admission suite's to show.
+//! Tests of properties that hold for the whole schema. The admission tests check the schema against a real API server.
 
 use serde_json::json;
 
@@ -12,12 +12,12 @@ fn schema_of(definition: &Value) -> Value {
     definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone()
 }
 
-/// The schemas of all kinds.
+/// Returns the schemas of both CRDs.
 fn schemas() -> [Value; 2] {
     [schema(), schema_of(&profile_definition())]
 }
 
-/// Calls `visit` with the path and the schema of every field below.
+/// Calls `visit` with the path and schema of this field and of every nested field.
 fn walk(path: &str, schema: &Value, visit: &mut impl FnMut(&str, &Value)) {
     visit(path, schema);
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
@@ -29,7 +29,7 @@ fn walk(path: &str, schema: &Value, visit: &mut impl FnMut(&str, &Value)) {
 }
 
 #[test]
-fn no_field_is_nullable_and_no_enum_holds_null() {
+fn schema_has_no_nullable_fields_and_no_null_enum_values() {
     for schema in schemas() {
         walk("", &schema, &mut |path, field| {
             assert_eq!(field.get("nullable"), None, "{path}");
@@ -40,7 +40,7 @@ fn no_field_is_nullable_and_no_enum_holds_null() {
 }
 
 #[test]
-fn every_string_list_and_number_of_the_spec_is_bounded() {
+fn spec_schema_limits_the_size_of_all_strings_lists_and_numbers() {
     for schema in schemas() {
         let spec = &schema["properties"]["spec"];
         walk("spec", spec, &mut |path, field| match field["type"].as_str() {
@@ -48,13 +48,16 @@ fn every_string_list_and_number_of_the_spec_is_bounded() {
             Some("string") => assert!(field["maxLength"].is_u64() || field["enum"].is_array(), "{path}"),
             Some("integer") => assert!(field["minimum"].is_i64() && field["maximum"].is_i64(), "{path}"),
             Some("object" | "boolean") => {}
-            _ => assert_eq!(field["maxLength"], 32, "{path}: a quantity"),
+            _ => assert_eq!(
+                field["maxLength"], 32,
+                "{path} is a quantity and needs a maximum length"
+            ),
         });
     }
 }
 
 #[test]
-fn every_string_and_list_of_the_status_is_bounded() {
+fn status_schema_limits_the_length_of_all_strings_and_lists() {
     for schema in schemas() {
         let status = &schema["properties"]["status"];
         walk("status", status, &mut |path, field| match field["type"].as_str() {
@@ -70,11 +73,15 @@ fn every_string_and_list_of_the_status_is_bounded() {
 }
 
 #[test]
-fn every_field_is_described_in_prose_without_line_breaks_of_the_source() {
+fn every_spec_field_has_a_description_without_source_line_breaks() {
     for schema in schemas() {
         walk("", &schema["properties"]["spec"], &mut |path, field| {
             if path.ends_with("[]") {
-                return assert_eq!(field.get("description"), None, "{path} is described by its list");
+                return assert_eq!(
+                    field.get("description"),
+                    None,
+                    "{path}: only the list should have a description"
+                );
             }
             let text = field["description"].as_str().unwrap_or_default();
             assert!(text.ends_with(['.', '`']), "{path}: {text:?}");
@@ -85,7 +92,7 @@ fn every_field_is_described_in_prose_without_line_breaks_of_the_source() {
 }
 
 #[test]
-fn defaults_stand_only_on_top_level_scalars_of_the_spec() {
+fn only_top_level_scalar_fields_of_the_spec_have_defaults() {
     let mut defaults = Vec::new();
     for schema in schemas() {
         walk("", &schema, &mut |path, field| {
@@ -103,7 +110,7 @@ fn defaults_stand_only_on_top_level_scalars_of_the_spec() {
 }
 
 #[test]
-fn formats_are_those_the_api_server_knows() {
+fn schema_uses_only_formats_that_the_api_server_knows() {
     for schema in schemas() {
         walk("", &schema, &mut |path, field| {
             let format = field["format"].as_str().unwrap_or("int32");
@@ -113,7 +120,7 @@ fn formats_are_those_the_api_server_knows() {
 }
 
 #[test]
-fn an_entry_of_current_metrics_begins_with_its_name_where_describe_sorts_keys() {
+fn name_field_sorts_first_in_a_current_metrics_entry() {
     let schema = schema();
     let entry = &schema["properties"]["status"]["properties"]["currentMetrics"]["items"]["properties"];
     let first = entry.as_object().unwrap().keys().min().map(String::as_str);
@@ -121,12 +128,12 @@ fn an_entry_of_current_metrics_begins_with_its_name_where_describe_sorts_keys() 
 }
 
 #[test]
-fn lines_of_a_paragraph_are_joined_and_paragraphs_kept() {
+fn paragraphs_joins_lines_but_keeps_blank_lines() {
     assert_eq!(paragraphs("one\ntwo\n\nthree\nfour"), "one two\n\nthree four");
 }
 
 #[test]
-fn whole_bounds_lose_their_point_and_others_keep_it() {
+fn schema_bound_becomes_an_integer_only_if_it_is_a_whole_number() {
     assert_eq!(whole(&json!(3600.0)), json!(3600));
     assert_eq!(whole(&json!(-1.0)), json!(-1));
     assert_eq!(whole(&json!(0.5)), json!(0.5));

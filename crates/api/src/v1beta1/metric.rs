@@ -1,4 +1,4 @@
-//! One metric of a `MetricAutoscaler` in `v1beta1`: those of `autoscaling/v2` as they stand there, and a PromQL query.
+//! One metric of a `v1beta1` `MetricAutoscaler`: a PromQL query, or any metric type of `autoscaling/v2`.
 
 #![expect(
     unreachable_pub,
@@ -6,7 +6,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_VALUE, MAX_METRIC_NAME, MAX_SELEC
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing, WhenNan};
 
-/// The fields of a metric that are sources. A metric without any of them is of a kind that this version does not know.
+/// The source fields of a metric. A metric with none of them is of a kind that this version does not know.
 pub(crate) const SOURCES: [&str; 6] = [
     "prometheus",
     "resource",
@@ -30,7 +30,7 @@ pub(crate) const SOURCES: [&str; 6] = [
     "external",
 ];
 
-/// One metric: a source, and a target to keep it at.
+/// A metric to scale on: its source and its target value.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1")
@@ -41,26 +41,27 @@ pub(crate) const SOURCES: [&str; 6] = [
 #[x_kube(validation = Rule::new("has(self.prometheus) == has(self.target)")
     .message("put target beside prometheus; for other types of metric put it inside, as in resource.target"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)")
-    .message("with perPod, set target.averageValue: what each pod should carry"))]
+    .message("with perPod, set target.averageValue: the target value for each pod"))]
 #[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.maxSampleAgeSeconds)")
     .message("for a query, put maxSampleAgeSeconds inside prometheus")
     .field_path(".maxSampleAgeSeconds"))]
 #[x_kube(validation = Rule::new("!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))")
-    .message("a metric of pods cannot wake a target: activationValue is for external, object and queries without perPod")
+    .message("a per-pod metric cannot wake a target: activationValue is for external, object and queries without perPod")
     .field_path(".activationValue"))]
 #[x_kube(validation = Rule::new("!has(self.dataChecks) || has(self.prometheus)")
     .message("dataChecks is only for a PromQL query")
     .field_path(".dataChecks"))]
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
-    /// label of at most 63 characters, such as publish-rate. Default: made from what is measured, such as cpu.
+    /// label of at most 63 characters, such as publish-rate. Default: derived from the source, such as cpu.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_METRIC_NAME))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
         .message("name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"))]
     pub name: Option<String>,
 
-    /// Optional, as a HorizontalPodAutoscaler has it. It must agree with the field that is set, such as resource.
+    /// The type of the source, as in a HorizontalPodAutoscaler. Optional. It must match the field that is set, such as
+    /// resource.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricType")]
     pub r#type: Option<MetricType>,
@@ -70,8 +71,8 @@ pub struct Metric {
     #[schemars(with = "PrometheusMetric")]
     pub prometheus: Option<PrometheusMetric>,
 
-    /// CPU or memory of the pods, from metrics-server. averageUtilization compares their use with what they request.
-    /// averageValue compares their average use with an amount.
+    /// CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests.
+    /// averageValue compares their average usage with a quantity.
     ///
     /// Example: `{name: cpu, target: {averageUtilization: 60}}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -104,47 +105,48 @@ pub struct Metric {
     #[schemars(with = "ExternalMetric")]
     pub external: Option<ExternalMetric>,
 
-    /// What the answer of the PromQL query is compared with. Set exactly one of value and averageValue. Other types of
+    /// The target value for the result of the PromQL query. Set exactly one of value and averageValue. Other types of
     /// metric have their own, nested target field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricTarget")]
     pub target: Option<MetricTarget>,
 
-    /// Only with minReplicas 0: the target sleeps while this metric is at or below this amount, and wakes when it is
-    /// above. It is compared with the whole answer, not with an average. A quantity of 0 or above. Default 0.
+    /// The threshold for scaling from zero. It applies only if minReplicas is 0. The target stays at zero while this
+    /// metric is at or below the threshold, and scales up when the metric is above it. The threshold is compared with
+    /// the whole result, not with an average. A quantity of 0 or above. Default 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(NOT_NEGATIVE_RULE).message(NOT_NEGATIVE_MESSAGE))]
     pub activation_value: Option<IntOrQuantity>,
 
-    /// The highest allowed age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample does not
-    /// count. Default: 180 for CPU and memory, 600 for the others. A query has this field inside prometheus.
+    /// The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is
+    /// ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
 
-    /// What it means when there is no result at all: no series, or no sample. Default Hold. If the field is not set, the
-    /// 0 of `... or vector(0)` counts as Zero, and an adapter's 0 is no work.
+    /// How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or
+    /// vector(0)` counts as Zero, and a 0 from an adapter means that there is no work.
     ///
-    /// Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, an adapter's 0 keeps the
-    /// last replica too.
+    /// Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, a 0 from an adapter
+    /// also keeps the last replica.
     ///
-    /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for a whole look-back (see
-    /// lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that had
-    /// the series is down, or a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one
-    /// store (Mimir, Thanos): a scraper that stops looks like no load.
+    /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole
+    /// lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape
+    /// target that supplied the query's series is down, or while a pod that supplies them is not scraped. Do not use
+    /// Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
     ///
     /// Ignore: the decision is made without this metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
-    /// What it means when the query returns NaN, such as 0/0 for a ratio without load, or -Inf. Default Hold. +Inf is
-    /// always work: it blocks scaling down, and keeps the last replica.
+    /// How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as
+    /// load: it blocks scaling down, and keeps the last replica.
     ///
     /// Hold: the load is unknown, so the target does not scale down.
     ///
-    /// Zero: there is no load. This applies under the same conditions as for whenMissing. Instead of up series, fresh
-    /// series behind every selector are enough.
+    /// Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector
+    /// of the query has fresh series, no up series is needed.
     #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
@@ -153,8 +155,9 @@ pub struct Metric {
     ///
     /// Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
     ///
-    /// Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once,
-    /// and the metric is trusted to wake the target. A failed query or a warning still blocks scaling down.
+    /// Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once.
+    /// The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a
+    /// warning, still blocks scaling down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DataChecks")]
     pub data_checks: Option<DataChecks>,
@@ -174,7 +177,7 @@ pub enum DataChecks {
 pub(crate) const SERIES_OR_PER_POD: &str =
     "set series or perPod, not both: perPod picks the series of the target's pods by itself";
 
-/// A PromQL query, which source is asked, and which series of the answer is read.
+/// A PromQL query, the source to send it to, and the series of the result to read.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[x_kube(validation = Rule::new("!has(self.series) || !has(self.perPod)").message(SERIES_OR_PER_POD))]
 pub struct PrometheusMetric {
@@ -182,17 +185,18 @@ pub struct PrometheusMetric {
     #[serde(flatten)]
     pub query: PrometheusQuery,
 
-    /// Name of the source to ask, such as team-a. The administrator lists the sources, and says which namespaces may use
-    /// each. Without this field, the operator asks the source named default: the Prometheus that it was installed with.
+    /// Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use
+    /// each. Without this field, the operator queries the source named default: the Prometheus that it was installed
+    /// with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
         .message("must be the name that the administrator has given a source, such as team-a, and not a URL"))]
     pub source: Option<String>,
 
-    /// Labels that pick one series of an answer that has many. All autoscalers with the same query then share one
-    /// request. They also share the checks of the data's age and coverage. Without this field, the query must answer
-    /// with one series.
+    /// Labels that select one series from a result that has many. All autoscalers with the same query then share one
+    /// request. They also share the checks of the data's age and coverage. Without this field, the query must return
+    /// one series.
     ///
     /// Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -210,7 +214,7 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 impl Metric {
-    /// Its PromQL query, if it has one.
+    /// Returns the metric's PromQL query, if it has one.
     pub fn query(&self) -> Option<&PrometheusQuery> {
         self.prometheus.as_ref().map(|prometheus| &prometheus.query)
     }
@@ -220,7 +224,7 @@ impl Metric {
         self.data_checks != Some(DataChecks::Disabled)
     }
 
-    /// Its sources but `prometheus`: one at most, if it is valid.
+    /// Returns the metric's sources other than `prometheus`. A valid metric has at most one.
     pub fn hpa_sources(&self) -> impl Iterator<Item = HpaSource<'_>> {
         let sources = [
             self.resource.as_ref().map(HpaSource::Resource),
@@ -232,7 +236,7 @@ impl Metric {
         sources.into_iter().flatten()
     }
 
-    /// What a `HorizontalPodAutoscaler` without metrics measures.
+    /// Returns the default metric of a `HorizontalPodAutoscaler`: 80 percent CPU utilization.
     pub(super) fn default_cpu() -> Self {
         let target = HpaTarget {
             average_utilization: Some(80),
@@ -270,7 +274,7 @@ impl From<crate::Metric> for Metric {
     }
 }
 
-/// The sources, by the names that a HorizontalPodAutoscaler gives them.
+/// The type of a metric's source, named as in a HorizontalPodAutoscaler.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricType {
     /// See [`Metric::prometheus`].

@@ -1,13 +1,15 @@
-//! Names for metrics that were given none: made from the source and never from the position, for they are keys in the status.
+//! Generates names for unnamed metrics. A name depends on the metric's source and never on its position in the list,
+//! because names are keys in the status.
 
 use serde_json::{Value, json};
 
 use super::{HpaSource, Metric};
 use crate::limits::MAX_METRIC_NAME;
 
-/// A name for each metric. One that the source cannot give unchanged, or gives to several, ends with digits that stand for the source;
-/// for its target too only where two have the same source.
-pub(super) fn of(metrics: &[Metric]) -> Vec<String> {
+/// Returns a name for each metric. A generated name gets a hash suffix if it is not unique, or if it had to be changed
+/// into a DNS label. The hash is computed from the source. If two metrics have the same source, it includes the target
+/// value too.
+pub(super) fn generate(metrics: &[Metric]) -> Vec<String> {
     let sources: Vec<(String, Value)> = metrics.iter().map(source).collect();
     let name = |(metric, (wanted, source)): (&Metric, &(String, Value))| {
         let label = label(wanted);
@@ -30,7 +32,7 @@ pub(super) fn of(metrics: &[Metric]) -> Vec<String> {
     metrics.iter().zip(&sources).map(name).collect()
 }
 
-/// The name given, or what the source is called; and what tells it from others of that name.
+/// Returns the metric's name (the user's, or else the source's), and a value that identifies its source.
 fn source(metric: &Metric) -> (String, Value) {
     let (name, source) = match metric.hpa_sources().next() {
         Some(HpaSource::Resource(of)) => (of.name.clone(), json!([of.name])),
@@ -54,7 +56,7 @@ fn source(metric: &Metric) -> (String, Value) {
     (metric.name.clone().unwrap_or(name), source)
 }
 
-/// The nearest DNS label.
+/// Converts `text` to the closest DNS label.
 fn label(text: &str) -> String {
     let lower = text.to_ascii_lowercase();
     let label = lower.replace(|character: char| !character.is_ascii_alphanumeric(), "-");
@@ -62,7 +64,7 @@ fn label(text: &str) -> String {
     label.trim_end_matches('-').to_owned()
 }
 
-/// FNV-1a: the same in every version of the operator, for the status outlives them.
+/// Returns the FNV-1a hash in hex. The hash must be the same in every operator version, because the status stores it.
 fn digest(of: &Value) -> String {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     format!("{:08x}", of.to_string().bytes().fold(0x811c_9dc5, step))
@@ -73,11 +75,11 @@ mod tests {
     use super::*;
 
     fn names(metrics: serde_json::Value) -> Vec<String> {
-        of(&serde_json::from_value::<Vec<Metric>>(metrics).unwrap())
+        generate(&serde_json::from_value::<Vec<Metric>>(metrics).unwrap())
     }
 
     #[test]
-    fn a_metric_without_a_name_is_called_as_its_source() {
+    fn unnamed_metric_is_named_after_its_source() {
         let target = json!({"averageValue": 1});
         let found = names(json!([
             {"resource": {"name": "cpu", "target": target}},
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_had_to_be_changed_or_is_taken_ends_with_digits_of_its_own_wherever_it_stands() {
+    fn duplicate_or_invalid_generated_name_gets_a_stable_hash_suffix() {
         let (low, high) = (json!({"averageValue": 1}), json!({"averageValue": 2}));
         let metric = |name: &str, target| json!({"external": {"metric": {"name": name}, "target": target}});
         let (one, other) = (metric("rate", &low), metric("rate", &high));
@@ -99,7 +101,7 @@ mod tests {
         assert_eq!(
             names(json!([metric("s0-my_Queue|length", &high)])),
             found[2..],
-            "another target is no other metric"
+            "changing the target value does not change the name"
         );
         let long = names(json!([metric(&"x".repeat(200), &low)]));
         assert_eq!(long[0].len(), MAX_METRIC_NAME);

@@ -1,4 +1,4 @@
-//! The sources of `autoscaling/v2`, each in the shape that it has there.
+//! The metric sources of `autoscaling/v2`, with the same fields as in an HPA.
 
 #![expect(
     unreachable_pub,
@@ -6,7 +6,7 @@
 )]
 #![expect(
     clippy::doc_markdown,
-    reason = "kubectl explain shows this text as it stands, without Markdown"
+    reason = "kubectl explain shows this text verbatim, without Markdown"
 )]
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -17,11 +17,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::IntOrQuantity;
 use crate::limits::{MAX_API_VERSION, MAX_KIND, MAX_METRIC_NAME, MAX_OBJECT_NAME, MAX_QUANTITY, MAX_SELECTOR_ENTRIES};
 
-/// Such a name becomes a part of a path, and must not lead into another namespace.
+/// The CEL rule for a name that becomes part of a URL path. It prevents path traversal, which could read metrics of
+/// another namespace.
 const PATH_RULE: &str = "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'";
 pub(crate) const PATH_MESSAGE: &str = "name must not contain '/' or '%', and must not be '.' or '..'";
 
-/// The source of a metric that a `HorizontalPodAutoscaler` has too.
+/// A metric source that a `HorizontalPodAutoscaler` also supports.
 #[derive(Clone, Copy, Debug)]
 pub enum HpaSource<'a> {
     /// See [`super::Metric::resource`].
@@ -43,7 +44,7 @@ pub struct ResourceMetric {
     /// Name of the resource: cpu or memory.
     #[schemars(length(min = 1, max = MAX_OBJECT_NAME))]
     pub name: String,
-    /// What the pods should use.
+    /// The target usage of the pods.
     pub target: HpaTarget,
 }
 
@@ -57,7 +58,7 @@ pub struct ContainerResourceMetric {
     /// Name of the container.
     #[schemars(length(min = 1, max = MAX_METRIC_NAME))]
     pub container: String,
-    /// What the containers should use.
+    /// The target usage of the containers.
     pub target: HpaTarget,
 }
 
@@ -65,9 +66,9 @@ pub struct ContainerResourceMetric {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct PodsMetric {
-    /// Which metric.
+    /// The metric's name and selector.
     pub metric: MetricIdentifier,
-    /// What each pod should carry: set averageValue.
+    /// The target value for each pod: set averageValue.
     pub target: HpaTarget,
 }
 
@@ -75,11 +76,11 @@ pub struct PodsMetric {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectMetric {
-    /// The object, in the same namespace.
+    /// The object that the metric describes, in the same namespace.
     pub described_object: ObjectReference,
-    /// Which metric of it.
+    /// The metric's name and selector.
     pub metric: MetricIdentifier,
-    /// What the metric should be: value (in total) or averageValue (for each replica).
+    /// The target value: value (in total) or averageValue (for each replica).
     pub target: HpaTarget,
 }
 
@@ -87,27 +88,27 @@ pub struct ObjectMetric {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ExternalMetric {
-    /// Which metric.
+    /// The metric's name and selector.
     pub metric: MetricIdentifier,
-    /// What the sum of its values should be: value (in total) or averageValue (for each replica).
+    /// The target value for the sum of the metric's values: value (in total) or averageValue (for each replica).
     pub target: HpaTarget,
 }
 
-/// Names a metric of an adapter.
+/// A reference to a metric of an adapter.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricIdentifier {
-    /// Its name.
+    /// Name of the metric.
     #[schemars(length(min = 1, max = MAX_OBJECT_NAME))]
     #[x_kube(validation = Rule::new(PATH_RULE).message(PATH_MESSAGE))]
     pub name: String,
-    /// Which of its series, by their labels. Default: all.
+    /// A label selector for the metric's series. Default: all series.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "selector")]
     pub selector: Option<LabelSelector>,
 }
 
-/// Names an object.
+/// A reference to an object.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectReference {
@@ -124,36 +125,37 @@ pub struct ObjectReference {
     pub name: String,
 }
 
-/// What a metric of a HorizontalPodAutoscaler is compared with: exactly one amount, which says what is meant.
+/// The target value of a HorizontalPodAutoscaler metric. Set exactly one of averageUtilization, averageValue and value.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct HpaTarget {
-    /// Optional. It matters only if an object metric sets both value and averageValue: it then chooses one.
+    /// The type of the target value. Optional. It matters only if an object metric sets both value and averageValue:
+    /// the type then says which one applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetType")]
     pub r#type: Option<TargetType>,
 
-    /// Percent of what the pods request, together: at least 1. Only for resource and containerResource. Every container
-    /// needs a request.
+    /// The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource.
+    /// Every container needs a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = i32::MAX))]
     pub average_utilization: Option<i32>,
 
-    /// What each pod should use or carry. For object and external: the whole value divided by the replicas. A quantity
-    /// above 0: 100, 0.5, 500m, 2Gi.
+    /// The target value for each pod. For object and external, it is compared with the whole value divided by the
+    /// replicas. A quantity above 0: 100, 0.5, 500m, 2Gi.
     #[serde(default, deserialize_with = "amount", skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "amount_schema")]
     pub average_value: Option<IntOrQuantity>,
 
-    /// The whole value, whatever the number of replicas. Only for object and external. Use it for values that fall with
-    /// more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A
-    /// quantity above 0: 100, 0.5, 500m, 2Gi.
+    /// The target value for the metric as a whole, regardless of the number of replicas. Only for object and external
+    /// metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a
+    /// queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi.
     #[serde(default, deserialize_with = "amount", skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "amount_schema")]
     pub value: Option<IntOrQuantity>,
 }
 
-/// The amounts, by the names that a HorizontalPodAutoscaler gives them.
+/// The type of a target value, named as in a HorizontalPodAutoscaler.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TargetType {
     /// See [`HpaTarget::average_utilization`].
@@ -164,7 +166,7 @@ pub enum TargetType {
     Value,
 }
 
-/// A quantity, also a fraction without quotes, as the HPA takes it.
+/// Deserializes a quantity. Like the HPA, it also accepts an unquoted fraction.
 fn amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<IntOrQuantity>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
@@ -184,8 +186,9 @@ fn amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<IntOrQuan
     })
 }
 
-/// A field that takes a number with a fraction and a text can have no type, and so no rule: a pattern stands in for it. What
-/// passes all the same, such as an object, the operator refuses.
+/// Returns the schema of a quantity that may be an unquoted fraction or a string. Such a field cannot have a schema
+/// type, so no CEL rule can read it. A pattern validates it instead. The schema still accepts some invalid values, such
+/// as an object, and the operator rejects those.
 fn amount_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "x-kubernetes-preserve-unknown-fields": true,
@@ -196,7 +199,7 @@ fn amount_schema(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// The selector of a metric, in the shape of every other selector.
+/// Returns the schema of a standard label selector, with size limits.
 fn selector(_: &mut SchemaGenerator) -> Schema {
     let text = || json_schema!({ "type": "string", "maxLength": MAX_OBJECT_NAME });
     json_schema!({
@@ -218,7 +221,7 @@ fn selector(_: &mut SchemaGenerator) -> Schema {
                     "properties": {
                         "key": {"description": "The label.", "type": "string", "maxLength": MAX_OBJECT_NAME},
                         "operator": {
-                            "description": "How its value is compared.",
+                            "description": "How the label's value is compared.",
                             "type": "string",
                             "enum": ["In", "NotIn", "Exists", "DoesNotExist"],
                         },

@@ -10,18 +10,18 @@ use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetR
 
 /// The spec of a `MetricAutoscaler`, with every field that this release supports.
 ///
-/// It succeeds [`MetricAutoscalerSpec`], which cannot gain fields without breaking struct literals in other crates. To
-/// create one, parse or deserialize it, or convert a [`MetricAutoscalerSpec`].
+/// It replaces [`MetricAutoscalerSpec`], which cannot gain fields without breaking struct literals in other crates. To
+/// create a `Spec`, parse or deserialize it, or convert a [`MetricAutoscalerSpec`].
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Spec {
     /// The workload to scale.
     pub scale_target_ref: ScaleTargetRef,
-    /// The lowest number of replicas. With 0 the target sleeps while there is nothing to do.
+    /// The minimum number of replicas. With 0, the target is scaled to zero while there is no work.
     #[serde(default = "one")]
     pub min_replicas: i32,
-    /// The highest number of replicas.
+    /// The maximum number of replicas.
     pub max_replicas: i32,
     /// Seconds from one evaluation to the next.
     #[serde(default = "fifteen")]
@@ -29,19 +29,20 @@ pub struct Spec {
     /// What the operator does with its decisions.
     #[serde(default)]
     pub mode: Mode,
-    /// The metrics that decide; none: 80 percent of the CPU that the pods request, as with a `HorizontalPodAutoscaler`.
+    /// The metrics to scale on. If empty, the autoscaler aims at 80 percent CPU utilization, like a
+    /// `HorizontalPodAutoscaler`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
-    /// How fast the replicas may change.
+    /// Limits on how fast the replica count may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior: Option<Behavior>,
-    /// A waiting time after each change.
+    /// How long to wait after each change of the replica count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cooldown: Option<Cooldown>,
-    /// A floor for when no metric could be read for a while.
+    /// A minimum replica count that applies when no metric has been readable for some time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<Fallback>,
-    /// How members of a cluster leave and join.
+    /// Settings for scaling a clustered application by one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
 }

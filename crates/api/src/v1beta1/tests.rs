@@ -1,4 +1,5 @@
-//! What a pasted `HorizontalPodAutoscaler` comes down to. That the API server takes it is the admission suite's to show.
+//! Tests of converting the spec of a `HorizontalPodAutoscaler` to a policy. The admission tests check that the API
+//! server accepts such a spec.
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{Replicas, Seconds, TargetKind};
@@ -21,7 +22,11 @@ fn spec_with(mut fields: Value) -> Result<Spec, SpecError> {
     spec.as_object_mut().unwrap().append(fields.as_object_mut().unwrap());
     let parsed = Spec::parse(&object(&spec)).spec;
     let released = parse(&object(&spec)).spec;
-    assert_eq!(released.map(Spec::from), parsed, "the type of release 0.1.0 differs");
+    assert_eq!(
+        released.map(Spec::from),
+        parsed,
+        "the 0.1.0 spec type parses differently"
+    );
     parsed
 }
 
@@ -30,7 +35,7 @@ fn policy_with(fields: Value) -> Result<Policy, SpecError> {
 }
 
 #[test]
-fn without_metrics_the_cpu_is_kept_at_80_percent_as_with_an_hpa() {
+fn spec_without_metrics_defaults_to_80_percent_cpu_like_an_hpa() {
     let policy = policy_with(json!({})).unwrap();
     let [metric] = policy.metrics.as_slice() else {
         panic!("{:?}", policy.metrics)
@@ -43,30 +48,55 @@ fn without_metrics_the_cpu_is_kept_at_80_percent_as_with_an_hpa() {
 
 #[rstest]
 #[case::with_its_type(json!({"type": "Resource", "resource": {"name": "memory", "target": {"type": "AverageValue", "averageValue": "10Mi"}}}), TargetKind::AverageValue, "10485760")]
-#[case::the_amount_decides_and_not_the_type(json!({"resource": {"name": "memory", "target": {"type": "Utilization", "averageValue": "10Mi"}}}), TargetKind::AverageValue, "10485760")]
+#[case::field_wins_over_type(json!({"resource": {"name": "memory", "target": {"type": "Utilization", "averageValue": "10Mi"}}}), TargetKind::AverageValue, "10485760")]
 #[case::a_fraction_without_quotes(json!({"pods": {"metric": {"name": "m"}, "target": {"averageValue": 0.5}}}), TargetKind::AverageValue, "500m")]
 #[case::a_number(json!({"external": {"metric": {"name": "m"}, "target": {"value": 30}}}), TargetKind::Value, "30")]
 #[case::a_suffix(json!({"object": {"describedObject": {"kind": "Service", "name": "s"}, "metric": {"name": "m"}, "target": {"value": "1k"}}}), TargetKind::Value, "1k")]
-#[case::an_export_with_two(json!({"object": {"describedObject": {"kind": "Service", "name": "s"}, "metric": {"name": "m"}, "target": {"type": "AverageValue", "averageValue": "2", "value": "0"}}}), TargetKind::AverageValue, "2")]
-fn an_amount_is_read_as_the_hpa_reads_it(#[case] metric: Value, #[case] kind: TargetKind, #[case] amount: &str) {
+#[case::export_with_value_and_average_value(json!({"object": {"describedObject": {"kind": "Service", "name": "s"}, "metric": {"name": "m"}, "target": {"type": "AverageValue", "averageValue": "2", "value": "0"}}}), TargetKind::AverageValue, "2")]
+fn target_value_is_parsed_the_same_way_as_in_an_hpa(
+    #[case] metric: Value,
+    #[case] kind: TargetKind,
+    #[case] amount: &str,
+) {
     let policy = policy_with(json!({"metrics": [metric]})).unwrap();
     let target = policy.metrics[0].target.unwrap();
     assert_eq!((target.kind(), target.amount()), (kind, amount.parse().unwrap()));
 }
 
-#[rstest]
-#[case::two_amounts(json!({"resource": {"name": "cpu", "target": {"averageValue": 1, "averageUtilization": 50}}}), "spec.metrics[0].resource.target: needs exactly one amount: averageUtilization or averageValue")]
-#[case::an_amount_of_another_source(json!({"pods": {"metric": {"name": "m"}, "target": {"value": 1}}}), "spec.metrics[0].pods.target: needs exactly one amount: averageValue")]
-#[case::an_object_for_an_amount(json!({"resource": {"name": "cpu", "target": {"averageValue": {}}}}), "spec.metrics[0].resource.target.averageValue: expected a quantity, such as 100, 0.5, 500m or 2Gi")]
-#[case::two_sources(json!({"resource": {"name": "cpu", "target": {"averageValue": 1}}, "pods": {"metric": {"name": "m"}, "target": {"averageValue": 1}}}), "spec.metrics[0]: has more than one source")]
-#[case::another_namespace(json!({"external": {"metric": {"name": "../other/m"}, "target": {"value": 1}}}), "spec.metrics[0].external.metric.name: name must not contain '/' or '%', and must not be '.' or '..'")]
-fn what_the_definition_lets_pass_is_refused_by_its_field(#[case] metric: Value, #[case] expected: &str) {
-    let error = policy_with(json!({"metrics": [metric]})).unwrap_err();
-    assert_eq!(error.to_string(), expected);
+#[test]
+fn invalid_hpa_metric_gives_an_error_with_the_field_path() {
+    let cases = [
+        (
+            json!({"resource": {"name": "cpu", "target": {"averageValue": 1, "averageUtilization": 50}}}),
+            "spec.metrics[0].resource.target",
+        ),
+        (
+            json!({"pods": {"metric": {"name": "m"}, "target": {"value": 1}}}),
+            "spec.metrics[0].pods.target",
+        ),
+        (
+            json!({"resource": {"name": "cpu", "target": {"averageValue": {}}}}),
+            "spec.metrics[0].resource.target.averageValue",
+        ),
+        (
+            json!({"resource": {"name": "cpu", "target": {"averageValue": 1}}, "pods": {"metric": {"name": "m"}, "target": {"averageValue": 1}}}),
+            "spec.metrics[0]",
+        ),
+        (
+            json!({"external": {"metric": {"name": "../other/m"}, "target": {"value": 1}}}),
+            "spec.metrics[0].external.metric.name",
+        ),
+    ];
+    let messages = cases.map(|(metric, path)| {
+        let error = policy_with(json!({"metrics": [metric]})).unwrap_err();
+        assert_eq!(error.path, path);
+        error.to_string()
+    });
+    insta::assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
-fn a_metric_of_a_later_version_is_known_by_its_name_alone() {
+fn metric_of_unknown_kind_keeps_its_name_but_has_no_target_value() {
     let spec = spec_with(json!({"metrics": [{"name": "new", "laser": {"target": 5}}]})).unwrap();
     let policy = spec.policy(|_| Seconds::ZERO).unwrap();
     assert_eq!(
@@ -76,7 +106,7 @@ fn a_metric_of_a_later_version_is_known_by_its_name_alone() {
 }
 
 #[test]
-fn r25_a_minimum_of_zero_is_one_while_there_is_work_and_only_some_metrics_tell_of_it() {
+fn r25_policy_gets_scale_to_zero_settings_when_min_replicas_is_zero() {
     let queue = json!({"external": {"metric": {"name": "queue"}, "target": {"averageValue": 1}}, "activationValue": 5});
     let cpu = json!({"resource": {"name": "cpu", "target": {"averageUtilization": 50}}});
     let policy = policy_with(json!({"minReplicas": 0, "metrics": [queue, cpu]})).unwrap();
@@ -91,13 +121,13 @@ fn r25_a_minimum_of_zero_is_one_while_there_is_work_and_only_some_metrics_tell_o
         .collect();
     assert_eq!(wakes, [Some("5".to_owned()), None]);
 
-    let patient = json!({"scaleDown": {"stabilizationWindowSeconds": 900}});
-    let policy = policy_with(json!({"minReplicas": 0, "metrics": [queue], "behavior": patient})).unwrap();
+    let long_window = json!({"scaleDown": {"stabilizationWindowSeconds": 900}});
+    let policy = policy_with(json!({"minReplicas": 0, "metrics": [queue], "behavior": long_window})).unwrap();
     assert_eq!(policy.bounds.sleeps_after(), Some(Seconds::new(900)));
 }
 
 #[test]
-fn a_selector_that_cannot_be_read_does_not_come_to_mean_all_series() {
+fn invalid_selector_is_rejected_instead_of_matching_all_series() {
     let metric = json!({"name": "m", "selector": {"matchExpressions": [{"key": "queue", "operator": "In"}]}});
     let error =
         policy_with(json!({"metrics": [{"external": {"metric": metric, "target": {"value": 1}}}]})).unwrap_err();
@@ -110,7 +140,7 @@ fn a_selector_that_cannot_be_read_does_not_come_to_mean_all_series() {
 }
 
 #[test]
-fn metrics_in_the_annotation_of_an_old_export_are_not_replaced_by_the_default() {
+fn exported_v1_hpa_is_rejected_if_its_metrics_are_in_an_annotation() {
     let mut exported = object(&json!(spec_with(json!({})).unwrap()));
     exported
         .annotations_mut()
@@ -120,7 +150,7 @@ fn metrics_in_the_annotation_of_an_old_export_are_not_replaced_by_the_default() 
 }
 
 #[test]
-fn r25_only_an_explicit_hold_distrusts_the_zero_of_an_adapter() {
+fn r25_zero_from_an_adapter_is_distrusted_only_if_when_missing_is_set_to_hold() {
     let target = |when_missing: Value| {
         let external = json!({"metric": {"name": "queue"}, "target": {"averageValue": 5}});
         let metrics = json!([{"external": external, "whenMissing": when_missing}]);

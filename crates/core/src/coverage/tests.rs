@@ -1,4 +1,4 @@
-#![expect(deprecated, reason = "the released function keeps its tests")]
+#![expect(deprecated, reason = "`judge` is deprecated but still released, so it stays tested")]
 
 use proptest::prelude::*;
 
@@ -24,7 +24,7 @@ fn partial(cause: PartialCause) -> Reading {
     Reading::Partial { value: value(), cause }
 }
 
-/// Ten replicas, no change of size, a minute of age allowed.
+/// Returns expectations for ten unchanged replicas and a maximum sample age of one minute.
 fn expected() -> Expected {
     Expected {
         max_sample_age: MINUTE,
@@ -52,7 +52,7 @@ fn expecting_pods(ready: u32) -> Expected {
 const FULL: Fill = Fill::Samples { now: 4, lately: 4 };
 const EMPTY: Fill = Fill::Samples { now: 0, lately: 0 };
 
-/// Ten series, as old as a scrape, ten before, four samples in the range.
+/// Returns a probe result with no missing data: ten series now and before, a recent sample, and a full range.
 fn whole() -> Coverage {
     Coverage {
         age: Some(SignedDuration::from_secs(15)),
@@ -72,7 +72,7 @@ fn judged(coverage: Coverage, expected: &Expected) -> Reading {
 }
 
 #[test]
-fn r1_fresh_samples_of_all_series_are_probed() {
+fn r1_reading_is_marked_as_probed_if_its_samples_are_recent_and_complete() {
     assert_eq!(judged(whole(), &expected()), fresh(Evidence::Probed));
     assert_eq!(
         judged(
@@ -87,7 +87,7 @@ fn r1_fresh_samples_of_all_series_are_probed() {
 }
 
 #[test]
-fn r1_a_sample_older_than_allowed_is_stale() {
+fn r1_reading_is_stale_if_its_newest_sample_exceeds_the_maximum_age() {
     let age = SignedDuration::from_millis(60_001);
     let coverage = Coverage {
         age: Some(age),
@@ -97,7 +97,7 @@ fn r1_a_sample_older_than_allowed_is_stale() {
 }
 
 #[test]
-fn r1_r3_a_number_with_a_warning_is_a_part_at_best_and_may_be_stale_too() {
+fn r1_r3_reading_with_a_warning_stays_partial_unless_its_samples_are_stale() {
     let warned = |evidence| fresh(evidence).warned();
     let judged = |coverage| judge(warned(Evidence::Unprobed), &[coverage], &expected());
     assert_eq!(judged(whole()), warned(Evidence::Probed));
@@ -110,7 +110,7 @@ fn r1_r3_a_number_with_a_warning_is_a_part_at_best_and_may_be_stale_too() {
 }
 
 #[test]
-fn r1_the_stalest_selector_decides() {
+fn r1_reading_is_stale_if_any_selector_is_stale() {
     let old = Coverage {
         age: Some(MINUTE * 3),
         ..whole()
@@ -124,7 +124,7 @@ fn r1_the_stalest_selector_decides() {
 }
 
 #[test]
-fn r2_half_the_series_gone_are_fewer_series() {
+fn r2_losing_half_of_the_series_makes_the_reading_partial() {
     let coverage = Coverage { now: 5, ..whole() };
     assert_eq!(
         judged(coverage, &expected()),
@@ -133,7 +133,7 @@ fn r2_half_the_series_gone_are_fewer_series() {
 }
 
 #[test]
-fn r2_all_series_gone_beside_another_selector_are_fewer_series() {
+fn r2_losing_all_series_of_a_selector_makes_the_reading_partial() {
     let coverage = Coverage {
         age: None,
         now: 0,
@@ -147,7 +147,7 @@ fn r2_all_series_gone_beside_another_selector_are_fewer_series() {
 }
 
 #[test]
-fn r2_fewer_replicas_explain_fewer_series_rounded_down() {
+fn r2_reading_stays_fresh_if_series_drop_in_proportion_to_a_scale_down() {
     let table = [
         (10, 10, 5, 5, true),
         (10, 10, 5, 4, false),
@@ -166,7 +166,7 @@ fn r2_fewer_replicas_explain_fewer_series_rounded_down() {
 }
 
 #[test]
-fn r2_more_replicas_explain_nothing_less() {
+fn r2_reading_is_partial_if_series_disappear_after_a_scale_up() {
     let coverage = Coverage { now: 9, ..whole() };
     assert_eq!(
         judged(coverage, &shrunk(5, 10)),
@@ -175,7 +175,7 @@ fn r2_more_replicas_explain_nothing_less() {
 }
 
 #[test]
-fn r2_more_series_than_before_are_fine() {
+fn r2_reading_stays_fresh_if_series_are_added() {
     assert_eq!(
         judged(Coverage { now: 20, ..whole() }, &expected()),
         fresh(Evidence::Probed)
@@ -183,7 +183,7 @@ fn r2_more_series_than_before_are_fine() {
 }
 
 #[test]
-fn r2_fewer_pods_than_are_ready_are_partial() {
+fn r2_reading_is_partial_if_a_ready_pod_has_no_series() {
     let coverage = |own_pods| Coverage { own_pods, ..whole() };
     let ready = Replicas::new(5);
     assert_eq!(
@@ -195,7 +195,7 @@ fn r2_fewer_pods_than_are_ready_are_partial() {
 }
 
 #[test]
-fn r2_series_of_other_pods_are_not_compared_with_ours() {
+fn r2_pod_count_is_not_checked_if_the_series_come_from_another_workload() {
     assert_eq!(
         judged(Coverage { own_pods: 0, ..whole() }, &expecting_pods(5)),
         fresh(Evidence::Probed)
@@ -203,13 +203,14 @@ fn r2_series_of_other_pods_are_not_compared_with_ours() {
 }
 
 #[test]
-fn r2_scrape_targets_that_are_down_are_a_loss_however_long_ago_they_went() {
+fn r2_down_scrape_targets_make_the_reading_partial_unless_replicas_were_removed() {
     let coverage = Coverage { down: 2, ..whole() };
     assert_eq!(
         judged(coverage.clone(), &expected()),
         partial(PartialCause::TargetsDown { down: 2 })
     );
-    // Unless as many replicas were removed, and the configuration still names them.
+    // Each removed replica accounts for one scrape target that is down, because the scrape configuration may still list
+    // its pod.
     assert_eq!(judged(coverage.clone(), &shrunk(12, 10)), fresh(Evidence::Probed));
     assert_eq!(
         judged(coverage, &shrunk(11, 10)),
@@ -218,7 +219,7 @@ fn r2_scrape_targets_that_are_down_are_a_loss_however_long_ago_they_went() {
 }
 
 #[test]
-fn r2_a_selector_that_never_had_series_does_not_spoil_the_others() {
+fn r2_selector_that_never_had_series_leaves_the_reading_fresh() {
     let none = Coverage {
         age: None,
         now: 0,
@@ -238,7 +239,7 @@ fn r2_a_selector_that_never_had_series_does_not_spoil_the_others() {
 }
 
 #[test]
-fn r4_a_number_that_rests_on_no_series_is_missing() {
+fn r4_value_without_any_series_is_missing() {
     let none = Coverage {
         age: None,
         now: 0,
@@ -254,7 +255,7 @@ fn r4_a_number_that_rests_on_no_series_is_missing() {
 }
 
 #[test]
-fn a_reading_that_is_no_whole_number_stays_what_it_is() {
+fn data_checks_leave_missing_partial_and_failed_readings_unchanged() {
     let readings = [
         Reading::Missing { source_proven: true },
         Reading::TooMany { series: 2, pod: None },
@@ -290,9 +291,9 @@ fn coverages() -> impl Strategy<Value = Coverage> {
 }
 
 proptest! {
-    /// The invariant that a shrink rests on.
+    /// A scale-down is safe only if a reading that passed its probe has recent samples and has lost no series.
     #[test]
-    fn nothing_is_probed_good_that_is_old_or_has_lost_series(coverage in coverages(), from in 1_u32..20, to in 1_u32..20) {
+    fn probed_reading_never_has_stale_samples_or_lost_series(coverage in coverages(), from in 1_u32..20, to in 1_u32..20) {
         let reading = judged(coverage.clone(), &shrunk(from, to));
         if reading == fresh(Evidence::Probed) {
             prop_assert!(coverage.age.is_none_or(|age| age <= MINUTE));
@@ -308,9 +309,9 @@ fn minutes(times: &[i64]) -> BTreeSet<SignedDuration> {
 }
 
 #[test]
-fn r2_targets_that_are_down_are_asked_what_they_had_at_times_that_reach_back_for_hours() {
+fn r2_probe_looks_back_six_hours_for_series_of_scrape_targets_that_are_down() {
     assert_eq!(had_series(MINUTE), minutes(&[1, 2, 5, 10, 15, 20, 40, 80, 160, 360]));
-    // Never at less than a look-back ago: the series is seen there for as long after its end.
+    // No offset is shorter than the lookback, because the query still sees a series for that long after it ends.
     assert_eq!(
         had_series(SignedDuration::from_mins(30)),
         minutes(&[30, 40, 80, 160, 360])
@@ -319,7 +320,7 @@ fn r2_targets_that_are_down_are_asked_what_they_had_at_times_that_reach_back_for
 }
 
 #[test]
-fn r4_before_an_absence_is_believed_they_are_asked_more_closely() {
+fn r4_probe_of_an_empty_result_looks_for_series_from_one_minute_to_six_hours_ago() {
     assert_eq!(
         had_series_before_the_absence(MINUTE),
         minutes(&[1, 2, 5, 10, 15, 20, 40, 80, 160, 360])
@@ -327,7 +328,7 @@ fn r4_before_an_absence_is_believed_they_are_asked_more_closely() {
 }
 
 #[test]
-fn r2_the_fill_of_a_range_is_looked_at_up_to_a_length() {
+fn r2_sample_count_is_not_checked_for_very_long_ranges() {
     assert!(is_fill_looked_at(LONGEST_FILL));
     assert!(!is_fill_looked_at(LONGEST_FILL + SignedDuration::from_secs(1)));
 }

@@ -1,8 +1,7 @@
-//! Minimum and maximum.
+//! Applies `minReplicas` and `maxReplicas`.
 //!
-//! What is asked for is bounded before it is limited, so that no limit is reported for a count that could never be. A
-//! present count outside the bounds is corrected at once: that is not caused by data, so no lock or outage stops it
-//! (R12).
+//! The recommendation is bounded before other limits apply, so no limit is reported for an impossible count. A current
+//! count outside the bounds is corrected at once. That does not depend on metrics, so no lock or outage stops it (R12).
 
 use super::Pipeline;
 use crate::decision::{LimitCause, Rescale};
@@ -18,7 +17,8 @@ impl Pipeline<'_> {
         }
         let allowed = self.policy.bounds.clamp(wanted);
         if wanted == Replicas::ZERO && self.policy.bounds.sleeps_after().is_some() {
-            // The last replica has a rule of its own.
+            // The scale-to-zero rule (R25) decides whether the last replica is removed, so the minimum of 1 is not
+            // reported as a limit.
             return allowed;
         }
         let cause = if wanted > allowed {

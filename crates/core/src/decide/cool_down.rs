@@ -1,5 +1,5 @@
-//! Rest after a change, with two clocks (R19). Growth rests after growth; shrinking rests after any change, a
-//! manual one too.
+//! Applies the cooldowns (R19). The scale-up cooldown starts at the last scale-up. The scale-down cooldown starts at
+//! the last change in either direction, including a manual one.
 
 use jiff::Timestamp;
 
@@ -13,7 +13,7 @@ impl Pipeline<'_> {
             return wanted;
         };
         let length = self.cooldown(direction);
-        match self.rests_until(direction) {
+        match self.cooldown_end(direction) {
             Some(ends) => self.limited(Limit {
                 wanted,
                 allowed: self.base,
@@ -24,8 +24,8 @@ impl Pipeline<'_> {
         }
     }
 
-    /// The end of the cooldown of one direction, if it is not over.
-    pub(super) fn rests_until(&self, direction: Direction) -> Option<Timestamp> {
+    /// Returns when the cooldown of `direction` ends, or `None` if it is over.
+    pub(super) fn cooldown_end(&self, direction: Direction) -> Option<Timestamp> {
         let began = match direction {
             Direction::Up => self.history.changes.last_growth(),
             Direction::Down => self.history.changes.last(),

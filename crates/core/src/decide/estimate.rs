@@ -1,4 +1,5 @@
-//! Counts each pod whose load is missing from a total as one fully loaded replica, as the HPA does (R2).
+//! Estimates the load of pods that are missing from a total. Each counts as one fully loaded replica, as in the HPA
+//! (R2).
 
 use jiff::SignedDuration;
 
@@ -6,20 +7,23 @@ use super::Pipeline;
 use crate::Replicas;
 use crate::decision::{Part, Rescale};
 
-/// How long pods must be missing before their estimate enters the stabilization window. A new pod's first scrape takes less.
-const LASTING: SignedDuration = SignedDuration::from_mins(2);
+/// The time for which pods must lack data before their estimated load is recorded in the stabilization window. The
+/// delay is longer than a new pod's wait for its first scrape.
+const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 
-/// The replica counts at which a scale-down stops. Neither is above the current count.
+/// The lowest replica counts that a scale-down may reach, given the estimated load of pods without data. Neither is
+/// above the current count.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Estimate {
-    /// For this evaluation.
+    /// The lower limit for this evaluation.
     pub(super) now: Replicas,
-    /// For the stabilization window.
+    /// The lower limit to record in the stabilization window.
     pub(super) lasting: Replicas,
 }
 
 impl Pipeline<'_> {
-    /// Adds the missing pods to each metric's proposal, and records since when they have been missing.
+    /// Adds one replica to a metric's proposal for each pod without data, and records since when those pods have lacked
+    /// data.
     pub(super) fn estimate(&mut self, merged: Option<Replicas>) -> Estimate {
         let known = std::mem::take(&mut self.history.estimated_since);
         let mut estimate = Estimate::default();
@@ -40,7 +44,7 @@ impl Pipeline<'_> {
                 to: floor,
             });
             estimate.now = estimate.now.max(floor);
-            if self.now.duration_since(since) >= LASTING {
+            if self.now.duration_since(since) >= WINDOW_DELAY {
                 estimate.lasting = estimate.lasting.max(floor);
             }
         }

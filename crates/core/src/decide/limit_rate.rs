@@ -1,5 +1,5 @@
-//! The rate policies of `behavior`, as `convertDesiredReplicasWithBehaviorRate` in
-//! `pkg/controller/podautoscaler/horizontal.go` has them, but in integers: 10 % up from 100 is 110, not 111.
+//! Applies the rate policies of `behavior`, like the HPA's `convertDesiredReplicasWithBehaviorRate` in
+//! `pkg/controller/podautoscaler/horizontal.go`. The arithmetic uses integers, so 100 plus 10 % is 110, not 111.
 
 use jiff::Timestamp;
 
@@ -19,9 +19,10 @@ impl<'a> Pipeline<'a> {
             SelectPolicy::Max | SelectPolicy::Min => LimitCause::Rate { direction },
         };
         let allowed = direction.nearer(wanted, direction.farther(limit, self.base));
-        // Of a step that is merely shortened the next one follows from what is done now.
+        // Report an end time only if the change is blocked entirely. If it is only made smaller, the time of the next
+        // change depends on this one.
         let until = (allowed == self.base)
-            .then(|| self.refilled(direction, self.now))
+            .then(|| self.budget_available_at(direction, self.now))
             .flatten();
         self.limited(Limit {
             wanted,
@@ -31,13 +32,15 @@ impl<'a> Pipeline<'a> {
         })
     }
 
-    /// From when on the budget allows something again, if it is not before a time: old changes the other way, which added to it,
-    /// stop counting too.
-    pub(super) fn refilled(&self, direction: Direction, from: Timestamp) -> Option<Timestamp> {
+    /// Returns the earliest time, not before `from`, at which the rate policies allow a change in `direction`.
+    ///
+    /// An earlier change in the opposite direction lets a policy allow more, but only until that change leaves the
+    /// policy's period.
+    pub(super) fn budget_available_at(&self, direction: Direction, from: Timestamp) -> Option<Timestamp> {
         let rules = self.rules(direction);
         let mut at = from;
         while direction.farther(self.rate_limit(rules, direction, at), self.base) == self.base {
-            at = self.next_budget(rules, at)?;
+            at = self.next_expiry(rules, at)?;
         }
         Some(at)
     }
@@ -49,7 +52,7 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    /// The farthest count that the rules allow.
+    /// Returns the farthest replica count in `direction` that the rules allow.
     fn rate_limit(&self, rules: &ScalingRules, direction: Direction, at: Timestamp) -> Replicas {
         let policies = rules.policies.iter();
         let limits = policies.map(|policy| self.policy_limit(policy, direction, at));
@@ -61,14 +64,14 @@ impl<'a> Pipeline<'a> {
         allowed.unwrap_or(self.base)
     }
 
-    /// The farthest count that one policy allows, counted from where the period began.
+    /// Returns the farthest replica count that one policy allows, relative to the count at the start of its period.
     fn policy_limit(&self, policy: &RatePolicy, direction: Direction, at: Timestamp) -> Replicas {
         let Some(moved) = self.history.changes.within(at, policy.period) else {
             return self.base;
         };
         let start = self.base.as_i128() - moved.since_start(direction);
         let value = i128::from(policy.value);
-        // Percentages are rounded away from the start: up when growing, down when shrinking.
+        // Percentages are rounded up for a scale-up, and down for a scale-down.
         Replicas::saturating(match (policy.unit, direction) {
             (RateUnit::Pods, Direction::Up) => start + value,
             (RateUnit::Pods, Direction::Down) => start - value,
@@ -77,8 +80,8 @@ impl<'a> Pipeline<'a> {
         })
     }
 
-    /// When the first change that counts at a time stops counting. With `Disabled` that time never comes.
-    fn next_budget(&self, rules: &ScalingRules, at: Timestamp) -> Option<Timestamp> {
+    /// Returns the first time after `at` when a change drops out of a policy's period. Returns `None` for `Disabled`.
+    fn next_expiry(&self, rules: &ScalingRules, at: Timestamp) -> Option<Timestamp> {
         match rules.select {
             SelectPolicy::Disabled => None,
             SelectPolicy::Max | SelectPolicy::Min => rules

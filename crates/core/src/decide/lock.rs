@@ -1,5 +1,9 @@
-//! What forbids shrinking whatever the metrics say: a rollout (R18), clocks that disagree (R17), a gap in data that
-//! cannot be probed (R2), samples from before the last shrink (R10).
+//! Blocks scaling down regardless of the metrics. There are four causes:
+//!
+//! - a rollout (R18)
+//! - clock skew (R17)
+//! - a gap in the data of a query that cannot be probed (R2)
+//! - samples that predate the last scale-down (R10)
 
 use jiff::Timestamp;
 
@@ -13,7 +17,7 @@ impl Pipeline<'_> {
         if self.direction_to(wanted) != Some(Direction::Down) {
             return wanted;
         }
-        match self.shrink_lock() {
+        match self.scale_down_lock() {
             Some((cause, until)) => self.limited(Limit {
                 wanted,
                 allowed: self.base,
@@ -24,8 +28,8 @@ impl Pipeline<'_> {
         }
     }
 
-    fn shrink_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {
-        if let Some(rollout) = self.observation.rollout.filter(|rollout| self.still_counts(rollout)) {
+    fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {
+        if let Some(rollout) = self.observation.rollout.filter(|rollout| self.rollout_blocks(rollout)) {
             return Some((LimitCause::Rollout(rollout), None));
         }
         if let Some(skew) = self.observation.clock_skew {
@@ -48,16 +52,16 @@ impl Pipeline<'_> {
         })
     }
 
-    /// The lock of a direction, if there is one.
+    /// Returns the lock that blocks scaling in `direction`, if any.
     pub(super) fn locked(&self, direction: Direction) -> Option<Hold> {
         match direction {
             Direction::Up => None,
-            Direction::Down => self.shrink_lock().map(|(_, until)| Hold { until }),
+            Direction::Down => self.scale_down_lock().map(|(_, until)| Hold { until }),
         }
     }
 
-    /// A rollout that is stuck past its progress deadline must not hold the size for ever.
-    fn still_counts(&self, rollout: &Rollout) -> bool {
+    /// Returns whether the rollout still blocks scaling down. A stuck rollout is ignored after its progress deadline.
+    fn rollout_blocks(&self, rollout: &Rollout) -> bool {
         match rollout {
             Rollout::GenerationLags => true,
             Rollout::Updating { until, .. } => until.is_none_or(|until| self.now < until),

@@ -1,4 +1,4 @@
-//! The count that one metric asks for (R6 to R9).
+//! Computes the replica count that one metric recommends (R6 to R9).
 
 use std::cmp::Ordering;
 
@@ -8,8 +8,10 @@ use crate::ratio::Ratio;
 use crate::{Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
 
 impl Pipeline<'_> {
-    /// The proposal for a reading that stands for a load. Of series that have ended, or may have, nobody knows whether they are load:
-    /// the smaller number scales up, the larger one down (R2a).
+    /// Returns the proposal for a reading with a value.
+    ///
+    /// If the value may include ended series, there are two candidate values. The smaller counts for scaling up, and
+    /// the larger for scaling down (R2a).
     pub(super) fn propose_for(
         &self,
         metric: &MetricPolicy,
@@ -37,7 +39,7 @@ impl Pipeline<'_> {
                     living
                 }
             }
-            // The target lies between the two.
+            // One value is above the target value and the other is below it, so keep the current count.
             (Some(_), Some(_)) => Proposal {
                 replicas: self.current,
                 basis: Basis::WithinTolerance,
@@ -46,18 +48,18 @@ impl Pipeline<'_> {
         }
     }
 
-    /// The proposal for a load.
+    /// Returns the proposal for `load`.
     ///
-    /// - `averageValue` (R7): `ceil(total / target)`, whatever the number of ready pods, so that a cluster that is
-    ///   breaking is not scaled down because it is breaking.
-    /// - `value` (R8): growth multiplies the ready replicas, else an interval of seconds would double the count at every
-    ///   tick while pods start; shrinking multiplies `spec.replicas`.
+    /// - `averageValue` (R7) gives `ceil(total / target)`. It ignores the number of Ready pods, so that failing pods do
+    ///   not cause a scale-down.
+    /// - `value` (R8) multiplies the ratio by the Ready replicas to scale up. Otherwise every evaluation would multiply
+    ///   the count again while pods start. To scale down, it multiplies by `spec.replicas`.
     fn propose(&self, metric: &MetricPolicy, target: Target, load: Quantity) -> Proposal {
         let load = load.or_zero_if_negative();
         let total = Ratio::new(load, target.amount());
         let (ratio, compared) = match target.kind() {
             TargetKind::Value => (total, load),
-            // Percent of requests are never compared as one number; the total would be the nearest thing.
+            // Utilization is normally computed per pod. A single value is treated like an `averageValue` total.
             TargetKind::AverageValue | TargetKind::Utilization => {
                 (total.per(self.current), load.shared_by(self.current))
             }
@@ -69,7 +71,7 @@ impl Pipeline<'_> {
             match (ratio.cmp_one(), target.kind()) {
                 (Ordering::Equal, _) => (self.current, Basis::WithinTolerance),
                 (Ordering::Less, TargetKind::Value) => (ratio.times_ceil(self.current), Basis::BelowTarget),
-                (Ordering::Greater, TargetKind::Value) => self.grow_by_ratio(metric, ratio),
+                (Ordering::Greater, TargetKind::Value) => self.scale_up_by_ratio(metric, ratio),
                 (Ordering::Less, TargetKind::AverageValue | TargetKind::Utilization) => {
                     (total.times_ceil(Replicas::new(1)), Basis::BelowTarget)
                 }
@@ -86,10 +88,12 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Growth of a `value` target: by the replicas that already carry load, and by those that did and will not come back.
-    fn grow_by_ratio(&self, metric: &MetricPolicy, ratio: Ratio) -> (Replicas, Basis) {
+    /// Returns the scale-up proposal for a target value of type `value`. It is the ratio times the Ready replicas, plus
+    /// the replicas that have stayed unready.
+    fn scale_up_by_ratio(&self, metric: &MetricPolicy, ratio: Ratio) -> (Replicas, Basis) {
         match self.observation.ready {
-            // Pods beyond spec.replicas are a rollout's surge, not capacity (R18).
+            // Pods beyond `spec.replicas` are the temporary surge pods of a rollout, so they do not count as capacity
+            // (R18).
             Some(ready) => {
                 let ready = ready.min(self.current);
                 let lost = self.history.readiness.lost(self.settling(metric), self.now);
@@ -105,12 +109,13 @@ impl Pipeline<'_> {
                 };
                 (proposal, basis)
             }
-            None if self.last_growth_settles(metric).is_some() => (self.current, Basis::AwaitsReplicas),
+            None if self.last_scale_up_settles_at(metric).is_some() => (self.current, Basis::AwaitsReplicas),
             None => (ratio.times_ceil(self.current), Basis::AboveTarget),
         }
     }
 
-    /// R9: more load than the target never asks for fewer replicas, less load never for more.
+    /// Clamps the proposal to the direction of the load (R9). Load above the target value never scales down, and load
+    /// below it never scales up.
     fn in_direction(&self, proposal: Replicas, ratio: Ratio) -> Replicas {
         match ratio.cmp_one() {
             Ordering::Greater => proposal.max(self.current),

@@ -1,4 +1,4 @@
-//! What each metric tells, the count it asks for, and the largest of them (R1 to R11).
+//! Reads each metric, computes its proposal, and merges the proposals to the largest (R1 to R11).
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -13,24 +13,25 @@ use crate::{
     Quantity, Question, Reading, Replicas, WhenMissing, WhenNan,
 };
 
-/// What all metrics together ask for.
+/// The combined recommendation of all metrics.
 pub(super) struct Merged {
     /// The largest proposal, or none if no metric made one.
     pub(super) proposal: Option<Replicas>,
-    /// There is a proposal, and every metric that counts is Fresh; otherwise the shrink window remembers the present count.
-    pub(super) may_shrink: bool,
+    /// Whether the target may scale down. That requires a proposal, and Fresh readings from all metrics that are not
+    /// ignored.
+    pub(super) may_scale_down: bool,
 }
 
-/// What a metric tells once its pods have been looked at; of a metric of one number only the reading.
-struct OfPods {
+/// A metric's reading and, for a per-pod metric, the result of evaluating its pods.
+struct EvaluatedMetric {
     reading: Reading,
     proposal: Option<Proposal>,
     pods: Option<PodCounts>,
-    /// Until when it proves nothing that it asks for less.
+    /// The time until which a scale-down must wait for newer samples.
     lags_until: Option<Timestamp>,
 }
 
-impl OfPods {
+impl EvaluatedMetric {
     fn only(reading: Reading) -> Self {
         Self {
             reading,
@@ -41,17 +42,17 @@ impl OfPods {
     }
 }
 
-/// Whether a reading that would carry a change has not been probed.
+/// Returns whether any reading still needs a probe before it may cause a change.
 pub(super) fn any_unprobed(observation: &Observation) -> bool {
     observation.readings.iter().any(|metric| metric.reading.is_unprobed())
 }
 
 impl Pipeline<'_> {
-    /// Returns whether a reading needs a probe even if it asks for no change.
+    /// Returns whether a reading needs a probe even though it recommends no change.
     ///
-    /// A late rate reads low (R2). A 0 may come from `or vector(0)`, and its failed proof would end a countdown or start
-    /// the fallback (R4).
-    pub(super) fn doubts_a_steady_reading(&self) -> bool {
+    /// There are two cases. A rate over late samples is too low, and the probe corrects it (R2). A 0 might come from
+    /// `or vector(0)`. If the probe cannot confirm such a 0, the idle timer must stop or the fallback must start (R4).
+    pub(super) fn steady_reading_needs_probe(&self) -> bool {
         let relies_on_zero = self.history.sleep.idle_since.is_some() || self.policy.fallback.is_some();
         let may_be_constant = |metric: &MetricReading| {
             metric.reading.value() == Some(Quantity::ZERO) && self.details.with_constant.contains(&metric.name)
@@ -72,7 +73,7 @@ impl Pipeline<'_> {
         let proposals = steps.iter().enumerate();
         let best = proposals
             .filter_map(|(index, step)| Some((index, step.proposal?.replicas)))
-            // The first of equals, in the user's order.
+            // On a tie, the first metric in the spec wins.
             .reduce(|best, next| if next.1 > best.1 { next } else { best });
         let blocker = steps.iter().find_map(blocker_of);
         let counted = steps.iter().any(|step| step.part != Part::Ignored);
@@ -83,17 +84,17 @@ impl Pipeline<'_> {
                 self.trail.asked = Asked::Merged { winner, proposal };
                 Some(self.never_below_current(proposal, blocker.as_ref()))
             }
-            None => self.unread(counted),
+            None => self.handle_outage(counted),
         };
         Merged {
             proposal,
-            may_shrink: blocker.is_none() && proposal.is_some(),
+            may_scale_down: blocker.is_none() && proposal.is_some(),
         }
     }
 
     fn read_one(&mut self, metric: &MetricPolicy) -> MetricStep {
-        let is_of_pods = metric.target.is_some_and(|target| target.activation().is_none());
-        if self.history.sleep.is_asleep() && is_of_pods {
+        let needs_pods = metric.target.is_some_and(|target| target.activation().is_none());
+        if self.history.sleep.is_asleep() && needs_pods {
             self.history.not_fresh_since.remove(&metric.name);
             return MetricStep {
                 metric: metric.name.clone(),
@@ -104,7 +105,7 @@ impl Pipeline<'_> {
                 part: Part::Ignored,
             };
         }
-        let OfPods {
+        let EvaluatedMetric {
             reading,
             proposal,
             pods,
@@ -138,26 +139,28 @@ impl Pipeline<'_> {
         }
     }
 
-    /// What a metric tells, and of one of every pod what it asks for. If none of the pods that count has a sample, it is
-    /// absent. A reading that was not taken is a failure of ours, not an absence of data.
-    fn read_pods(&self, metric: &MetricPolicy) -> OfPods {
-        let told = self.observation.readings.iter().find(|told| told.name == metric.name);
-        let Some(MetricReading { name: _, reading, pods }) = told else {
-            return OfPods::only(Reading::Failed(Failure::of(FailureClass::Internal)));
+    /// Returns a metric's reading and, for a per-pod metric, its proposal.
+    ///
+    /// The reading is Missing if no relevant pod has a sample. If the caller supplied no reading, that is an internal
+    /// failure, not missing data.
+    fn read_pods(&self, metric: &MetricPolicy) -> EvaluatedMetric {
+        let found = self.observation.readings.iter().find(|found| found.name == metric.name);
+        let Some(MetricReading { name: _, reading, pods }) = found else {
+            return EvaluatedMetric::only(Reading::Failed(Failure::of(FailureClass::Internal)));
         };
         let reading = reading.clone();
         let (Some(samples), Some(target)) = (pods, metric.target) else {
-            return OfPods::only(reading);
+            return EvaluatedMetric::only(reading);
         };
-        let failed = |class| OfPods::only(Reading::Failed(Failure::of(class)));
+        let failed = |class| EvaluatedMetric::only(Reading::Failed(Failure::of(class)));
         let is_missing = matches!(reading, Reading::Missing { .. });
         let pods = self.details.pods.get(&metric.name).or(self.observation.pods.as_ref());
         let pods = match pods {
             Some(pods) if is_missing || reading.value().is_some() => pods,
             None if reading.value().is_some() => return failed(FailureClass::PodsUnknown),
-            Some(_) | None => return OfPods::only(reading),
+            Some(_) | None => return EvaluatedMetric::only(reading),
         };
-        let of_pods = PodMetric {
+        let pod_metric = PodMetric {
             target: target.into(),
             tolerance: (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance),
             warm_up: metric.warm_up,
@@ -168,35 +171,35 @@ impl Pipeline<'_> {
             now: self.now,
         };
         if is_missing {
-            let pods = of_pods.counts().ok();
-            return OfPods {
+            let pods = pod_metric.counts().ok();
+            return EvaluatedMetric {
                 pods,
-                ..OfPods::only(reading)
+                ..EvaluatedMetric::only(reading)
             };
         }
-        match of_pods.propose() {
+        match pod_metric.propose() {
             Ok(PodProposal {
                 proposal,
                 counts,
                 lags_until,
-            }) => OfPods {
+            }) => EvaluatedMetric {
                 reading,
                 lags_until: lags_until.filter(|_| proposal.replicas < self.current),
                 proposal: Some(proposal),
                 pods: Some(counts),
             },
-            Err(PodMetricError::NoSamples { counts }) => OfPods {
+            Err(PodMetricError::NoSamples { counts }) => EvaluatedMetric {
                 pods: Some(counts),
-                ..OfPods::only(Reading::Missing { source_proven: false })
+                ..EvaluatedMetric::only(Reading::Missing { source_proven: false })
             },
             Err(error @ PodMetricError::NoRequest { .. }) => {
                 let failure = Failure::of(FailureClass::Internal).because(error.to_string());
-                OfPods::only(Reading::Failed(failure))
+                EvaluatedMetric::only(Reading::Failed(failure))
             }
         }
     }
 
-    /// The load a reading stands for, and how it takes part.
+    /// Returns the load that a reading represents, and the reading's role in the decision.
     fn load_of(&mut self, metric: &MetricPolicy, reading: &Reading) -> (Option<Quantity>, Part) {
         let zero = match reading {
             Reading::Missing { source_proven } => match metric.when_missing {
@@ -231,12 +234,14 @@ impl Pipeline<'_> {
         self.details.infinite.contains(&metric.name)
     }
 
-    /// A query that cannot be probed locks shrinking for one look-back after a gap of more than two intervals (R2).
-    /// A failed poll of ours says nothing about the data, unless the source was away.
+    /// Tracks gaps in a metric's data (R2).
+    ///
+    /// If a query cannot be probed, a gap of more than two intervals blocks scaling down for one lookback afterwards. A
+    /// failed request counts as a gap only if the source was down.
     fn note_gap(&mut self, metric: &MetricPolicy, reading: &Reading) {
         match reading {
             Reading::Missing { .. } => self.begin_gap(metric, Gap::Since(self.now)),
-            // Who is not there may not have asked the targets either.
+            // A source that is down may not have scraped its targets either.
             Reading::Failed(failure) if failure.class.is_absence() => self.begin_gap(metric, Gap::Suspected(self.now)),
             Reading::Fresh {
                 evidence: Evidence::Unprobeable,
@@ -263,19 +268,20 @@ impl Pipeline<'_> {
     fn begin_gap(&mut self, metric: &MetricPolicy, begun: Gap) {
         let absent = match self.history.gaps.get(&metric.name) {
             Some(absent @ (Gap::Since(_) | Gap::Suspected(_))) => *absent,
-            // Gone again before what came back was trusted: it will be young when it returns, however soon. If it was gone before at
-            // all.
-            Some(Gap::LocksUntil { suspected: false, .. }) => Gap::Since(self.long_ago()),
-            Some(Gap::LocksUntil { suspected: true, .. }) => Gap::Suspected(self.long_ago()),
+            // The series vanished again while an earlier gap still blocks scaling down. Backdate the new gap, so that
+            // the block restarts however soon the series returns. A suspected gap stays suspected.
+            Some(Gap::LocksUntil { suspected: false, .. }) => Gap::Since(self.brief_gap_cutoff()),
+            Some(Gap::LocksUntil { suspected: true, .. }) => Gap::Suspected(self.brief_gap_cutoff()),
             None => begun,
         };
         self.history.gaps.insert(metric.name.clone(), absent);
     }
 
-    /// The series is back: trusted at once after a brief gap, else when its look-back is filled again.
+    /// Ends a gap in a metric's data. After a brief gap, scaling down is allowed at once. After a longer gap, it is
+    /// blocked for one lookback.
     fn end_gap(&mut self, metric: &MetricPolicy, since: Timestamp, suspected: bool) {
         let filled = self.now.checked_add(metric.look_back.duration()).ok();
-        match filled.filter(|_| since <= self.long_ago()) {
+        match filled.filter(|_| since <= self.brief_gap_cutoff()) {
             Some(until) => {
                 let lock = Gap::LocksUntil { until, suspected };
                 self.history.gaps.insert(metric.name.clone(), lock);
@@ -284,9 +290,9 @@ impl Pipeline<'_> {
         }
     }
 
-    /// What is absent since then has been so for longer than a brief gap.
-    pub(super) fn long_ago(&self) -> Timestamp {
-        self.policy.long_ago(self.now)
+    /// Returns the cutoff time for a brief gap: a gap that began at or before this time is not brief.
+    pub(super) fn brief_gap_cutoff(&self) -> Timestamp {
+        self.policy.brief_gap_cutoff(self.now)
     }
 
     fn never_below_current(&mut self, proposal: Replicas, blocker: Option<&LimitCause>) -> Replicas {
@@ -301,21 +307,22 @@ impl Pipeline<'_> {
         })
     }
 
-    /// No metric made a proposal: hold, and after a while the fallback is a floor. It never shrinks anything.
-    fn unread(&mut self, counted: bool) -> Option<Replicas> {
+    /// Handles the case that no metric made a proposal. Returns the fallback count once it applies, and never scales
+    /// down.
+    fn handle_outage(&mut self, counted: bool) -> Option<Replicas> {
         if !counted {
-            // Every metric is absent and told to be ignored: nothing is wrong, and nothing is asked for.
+            // Every metric is missing and has `whenMissing: Ignore`, so this is not an outage.
             self.end_fallback();
             return None;
         }
-        if let Some(since) = self.unverified() {
-            // It can be read, and nobody can say whether to believe it.
+        if let Some(since) = self.probe_failing_since() {
+            // The query works and only its probe fails, so the fallback does not apply.
             self.end_fallback();
             self.trail.asked = Asked::Unread { since, floor: None };
             return None;
         }
         let since = *self.history.unread_since.get_or_insert(self.now);
-        // Nobody knows what could be read during an interruption, so the time before it does not count (R16).
+        // Metrics may have been readable while the operator was down, so the fallback timer restarts (R16).
         let known_since = self.history.uncertain_since.map_or(since, |resumed| since.max(resumed));
         let floor = self.fallback(known_since);
         self.trail.asked = Asked::Unread { since, floor };
@@ -323,15 +330,16 @@ impl Pipeline<'_> {
         Some(in_force.replicas.max(self.current))
     }
 
-    /// Since when no metric can be used although one answers, whose probe does not.
-    fn unverified(&self) -> Option<Timestamp> {
+    /// Returns the time since which no metric has been usable. Returns `None` unless some metric's query works and only
+    /// its probe fails.
+    fn probe_failing_since(&self) -> Option<Timestamp> {
         let probe = |step: &MetricStep| matches!(&step.reading, Reading::Failed(failure) if failure.question == Question::Probe);
         let steps = &self.trail.metrics;
         let since = steps.iter().filter_map(MetricStep::blocks_since).max();
         since.filter(|_| steps.iter().any(probe))
     }
 
-    /// The fallback of an outage since then.
+    /// Returns the fallback for an outage that began at `since`.
     fn fallback(&self, since: Timestamp) -> Option<Floor> {
         let fallback = self.policy.fallback.as_ref()?;
         Some(Floor {
@@ -340,7 +348,8 @@ impl Pipeline<'_> {
         })
     }
 
-    /// Something can be read again. After a fallback, or what may have been one, that is a new start of acting (R14).
+    /// Records that the metrics are readable again. If the fallback may have been active, the scale-down window and
+    /// cooldown restart (R14).
     fn end_fallback(&mut self) {
         let Some(since) = self.history.unread_since.take() else {
             return;
@@ -350,12 +359,12 @@ impl Pipeline<'_> {
         }
     }
 
-    /// How long new replicas take to show in a metric.
+    /// Returns how long new replicas take to affect the metric.
     pub(super) fn settling(&self, metric: &MetricPolicy) -> SignedDuration {
         metric.look_back.duration() + self.policy.growth_settle.duration()
     }
 
-    pub(super) fn last_growth_settles(&self, metric: &MetricPolicy) -> Option<Timestamp> {
+    pub(super) fn last_scale_up_settles_at(&self, metric: &MetricPolicy) -> Option<Timestamp> {
         self.history
             .changes
             .last_growth()?
@@ -365,7 +374,7 @@ impl Pipeline<'_> {
     }
 }
 
-/// Why a metric forbids shrinking, if it does.
+/// Returns the reason why a metric blocks scaling down, if it does.
 fn blocker_of(step: &MetricStep) -> Option<LimitCause> {
     match step.part {
         Part::BlocksShrink { since } => Some(LimitCause::MetricNotFresh {

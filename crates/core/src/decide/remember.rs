@@ -1,4 +1,5 @@
-//! What an evaluation adds to memory before it is limited by it (R13 to R16).
+//! Records an evaluation in the history. This happens before the history is used to limit the recommendation (R13 to
+//! R16).
 
 use super::Pipeline;
 use super::read::Merged;
@@ -7,21 +8,23 @@ use crate::history::horizon;
 use crate::{Change, ChangeCause, Replicas, Standing};
 
 impl Pipeline<'_> {
-    /// Changes that we did not decide, the start of acting, and lost memory: each makes the present count a
-    /// recommendation, so that nothing moves away from it before a window has passed (R14).
-    pub(super) fn notice_changes(&mut self) {
+    /// Detects three events: an external change of the replica count, the start of active scaling, and lost history.
+    ///
+    /// Each event records the current count as a recommendation, so that the count holds for one stabilization window
+    /// (R14).
+    pub(super) fn detect_changes(&mut self) {
         let known = self.history.last_replicas;
         let acts = self.observation.standing == Standing::Acts;
-        let goes_on = acts && self.history.acting;
-        if acts && !goes_on && known.is_some() {
-            // What could be read meanwhile nobody knows.
+        let was_acting = acts && self.history.acting;
+        if acts && !was_acting && known.is_some() {
+            // The metrics were not observed while the autoscaler was inactive.
             self.history.unread_since = None;
             self.history.suspect_gaps(self.policy, self.now);
         }
         if let Some(from) = known.filter(|known| *known != self.current) {
             self.trail.foreign_change = Some(Rescale { from, to: self.current });
-            // Who changes the size while we only look on, or not even that, takes nothing of ours back (R22).
-            let cause = if goes_on {
+            // A change made while the autoscaler was inactive or in dry run is not a sign of a conflict (R22).
+            let cause = if was_acting {
                 ChangeCause::Foreign
             } else {
                 ChangeCause::Activation
@@ -30,13 +33,13 @@ impl Pipeline<'_> {
             self.history
                 .shrink
                 .hold(self.current, self.now, self.policy.scale_down.window);
-        } else if acts && !goes_on {
+        } else if acts && !was_acting {
             self.start_acting();
         }
-        self.refill_lost_memory();
+        self.refill_lost_history();
     }
 
-    /// From now on our decisions are carried out (again): the clocks start anew.
+    /// Records that the autoscaler starts or resumes scaling, which restarts the scale-down window and cooldown.
     pub(super) fn start_acting(&mut self) {
         self.note(self.current, ChangeCause::Activation);
         self.history
@@ -55,8 +58,8 @@ impl Pipeline<'_> {
         self.history.changes.record(change, horizon(self.policy));
     }
 
-    /// After an interruption the present count stands for whatever would have been recommended meanwhile (R16).
-    fn refill_lost_memory(&mut self) {
+    /// Fills the windows after an interruption, using the current count for the missed recommendations (R16).
+    fn refill_lost_history(&mut self) {
         let Some(since) = self.history.uncertain_since else {
             return;
         };
@@ -69,22 +72,26 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Records what is wanted, and returns it; without any proposal the present count is wanted.
+    /// Records the recommendation in the stabilization windows and returns it. If no metric made a proposal, the
+    /// recommendation is the current count.
     ///
-    /// What could not be read, or only in part, for no more than a few evaluations is no recommendation of its own: a pod that is
-    /// replaced every few minutes, or a poll that fails now and then, would keep a window from ever ending. The one before it goes on.
+    /// A brief metric failure only keeps the previous recommendation in the window for longer. Otherwise an occasional
+    /// failed query, or a pod that is replaced every few minutes, would restart the window forever.
     pub(super) fn remember(&mut self, merged: &Merged, estimate: Replicas) -> Replicas {
-        let Merged { proposal, may_shrink } = *merged;
+        let Merged {
+            proposal,
+            may_scale_down,
+        } = *merged;
         let wanted = proposal.unwrap_or(self.current).max(estimate);
-        // One that may not shrink is not below the present count (R14): merging has seen to that.
-        if wanted > self.current || !self.is_brief_trouble() {
+        // If scaling down is blocked, merging has already raised the proposal to the current count (R14).
+        if wanted > self.current || !self.is_brief_failure() {
             self.history
                 .shrink
                 .record(wanted, self.now, self.policy.scale_down.window);
         } else {
             self.history.shrink.extend_open_to(self.now);
         }
-        if may_shrink || wanted > self.current {
+        if may_scale_down || wanted > self.current {
             self.history
                 .growth
                 .record(wanted, self.now, self.policy.scale_up.window);
@@ -92,11 +99,12 @@ impl Pipeline<'_> {
         wanted
     }
 
-    /// Whether every metric that forbids shrinking has done so for a brief time only. After an interruption nobody knows (R16).
-    fn is_brief_trouble(&self) -> bool {
+    /// Returns whether all metrics that block scaling down began to block it only a short time ago. Returns false after
+    /// evaluations were interrupted, because the duration is then unknown (R16).
+    fn is_brief_failure(&self) -> bool {
         let steps = self.trail.metrics.iter();
         let mut since = steps.filter_map(MetricStep::blocks_since).peekable();
         let is_known = self.history.uncertain_since.is_none() && since.peek().is_some();
-        is_known && since.all(|since| since > self.long_ago())
+        is_known && since.all(|since| since > self.brief_gap_cutoff())
     }
 }

@@ -1,6 +1,7 @@
-//! The last replica: it goes while there is no work, and the next one comes with the first (R25).
+//! Scales to zero while there is no work, and wakes the target when work arrives (R25).
 //!
-//! Everything else decides between 1 and the maximum. Only metrics that have a value without pods have a say here.
+//! All other steps keep the count between 1 and the maximum. This step uses only the metrics that can be read while the
+//! target has no pods, such as a queue length.
 
 use jiff::Timestamp;
 
@@ -13,26 +14,29 @@ use crate::{Decision, Direction, Limit, LimitCause, MetricPolicy, Quantity, Rate
 
 const ONE: Replicas = Replicas::new(1);
 
-/// What a metric says of the work there is. Of several the last in this order counts.
+/// What one metric shows about pending work. With several metrics, the variant that is listed last wins.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Work {
     None,
-    /// One poll that fails now and then must not keep a target awake for ever.
+    /// The metric failed briefly. An occasional failed query must not prevent scaling to zero.
     BrieflyUnknown,
-    /// None that this metric knows of, but the user says that its absence or its 0 proves nothing.
+    /// The named metric is missing or 0, but the user's settings say that this does not prove idleness.
     MayBeAbsent(String),
     Unknown,
     Some,
 }
 
 impl Pipeline<'_> {
-    /// Whether 0 replicas are nobody's pause: so it is remembered, or nothing is and 0 is the minimum.
-    pub(super) fn finds_it_asleep(&self) -> bool {
+    /// Returns whether 0 replicas means that the target is asleep, and not paused. It is asleep if the history says so,
+    /// or if the autoscaler is new and its minimum is 0.
+    pub(super) fn is_scaled_to_zero(&self) -> bool {
         let is_new = self.history.last_replicas.is_none();
         self.history.sleep.is_asleep() || is_new && self.policy.bounds.sleeps_after().is_some()
     }
 
-    /// No window, cooldown or tolerance holds the first replicas, and a reading needs no probe: to be awake for nothing costs little.
+    /// Decides for a target that is scaled to zero.
+    ///
+    /// No window, cooldown, tolerance or probe delays the first replicas, because waking needlessly costs little.
     pub(super) fn wake(mut self) -> Decision {
         self.history.sleep = Sleep::beginning(self.history.sleep.since.unwrap_or(self.now));
         let lowest = self.policy.bounds.lowest();
@@ -55,7 +59,8 @@ impl Pipeline<'_> {
         self.finish(first)
     }
 
-    /// The policies in pods hold from 0 as well; percent of nothing say nothing, and one replica always comes.
+    /// Limits the scale-up from zero to what the rate policies of type `Pods` allow. Without such a policy, the limit
+    /// is one replica. Policies of type `Percent` do not apply.
     fn first_step(&mut self, wanted: Replicas) -> Replicas {
         let rules = &self.policy.scale_up;
         let pods = rules.policies.iter().filter(|policy| policy.unit == RateUnit::Pods);
@@ -75,8 +80,8 @@ impl Pipeline<'_> {
         })
     }
 
-    /// Notes since when there has been no work. Returns whether that is long enough.
-    pub(super) fn note_idleness(&mut self) -> bool {
+    /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
+    pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
         let Some(after) = self.policy.bounds.sleeps_after() else {
             return false;
@@ -100,7 +105,7 @@ impl Pipeline<'_> {
         false
     }
 
-    /// Nothing of a metric of pods.
+    /// Returns what the metric shows about pending work, or `None` if the metric cannot be read without pods.
     fn work(&self, metric: &MetricPolicy, step: &MetricStep) -> Option<Work> {
         let Some(target) = metric.target else {
             return Some(Work::Unknown);
@@ -109,7 +114,7 @@ impl Pipeline<'_> {
         let estimated_since = self.history.estimated_since.get(&metric.name).copied();
         Some(match step.blocks_since().or(estimated_since) {
             _ if load > above || self.is_infinite(metric) => Work::Some,
-            Some(since) if since > self.long_ago() => Work::BrieflyUnknown,
+            Some(since) if since > self.brief_gap_cutoff() => Work::BrieflyUnknown,
             Some(_) => Work::Unknown,
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
                 Work::MayBeAbsent(metric.name.clone())
@@ -118,16 +123,19 @@ impl Pipeline<'_> {
         })
     }
 
-    /// Whether a metric would tell of work without pods. An adapter's does by its kind; of a query a probe has to show it.
+    /// Returns whether any metric could wake the target, or `None` if a probe must check that. A metric from a metrics
+    /// adapter is assumed to be able to, without a probe.
     pub(super) fn would_wake(&self) -> Option<bool> {
         let mut targets = self.policy.metrics.iter().filter_map(|metric| metric.target);
         let by_kind = targets.any(|target| target.activation().is_some() && target.source() == Source::Adapter);
         by_kind.then_some(true).or(self.details.would_wake)
     }
 
-    /// No replica is wanted, whatever metrics of pods ask for; unless nothing would bring one back. Several stay until the
-    /// window has forgotten the work.
-    pub(super) fn fall_asleep(&mut self, stable: Replicas) -> Replicas {
+    /// Returns 0 replicas for an idle target, regardless of per-pod metrics.
+    ///
+    /// Returns `stable` instead if no metric could wake the target, or if the stabilization window still holds several
+    /// replicas.
+    pub(super) fn scale_to_zero(&mut self, stable: Replicas) -> Replicas {
         if self.would_wake() != Some(true) {
             self.history.sleep.last_replica = Some(LastReplica::NothingWakes);
             return stable;
@@ -142,7 +150,7 @@ impl Pipeline<'_> {
     }
 }
 
-/// What a metric asks for while there are no pods: `ceil(load / target)`, whatever the kind of the target.
+/// Returns a metric's proposal at zero replicas. It is `ceil(load / target value)` for every type of target value.
 pub(super) fn propose_from_zero(target: Target, load: Quantity) -> Proposal {
     let ratio = Ratio::new(load.or_zero_if_negative(), target.amount());
     let (replicas, basis) = if target.activation().is_some_and(|above| load > above) {
@@ -158,7 +166,7 @@ pub(super) fn propose_from_zero(target: Target, load: Quantity) -> Proposal {
     }
 }
 
-/// There is work, and only a first replica can show how much.
+/// Returns a proposal of one replica. It is used when a query returns +Inf, which shows work of unknown size.
 pub(super) fn propose_one(target: Target) -> Proposal {
     Proposal {
         replicas: ONE,

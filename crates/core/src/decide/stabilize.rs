@@ -1,6 +1,8 @@
-//! Stabilization windows, as `stabilizeRecommendationWithBehaviors` in
-//! `pkg/controller/podautoscaler/horizontal.go` has them: grow only as far as every live recommendation, shrink only as
-//! far as every live recommendation, and never move against the present count.
+//! Applies the stabilization windows, like the HPA's `stabilizeRecommendationWithBehaviors` in
+//! `pkg/controller/podautoscaler/horizontal.go`.
+//!
+//! A scale-up stops at the lowest recommendation in the window, and a scale-down at the highest. A window never
+//! reverses the direction of a change.
 
 use super::Pipeline;
 use crate::decision::LimitCause;
@@ -39,7 +41,8 @@ impl Pipeline<'_> {
         })
     }
 
-    /// Whether the window still reaches back to before an interruption.
+    /// Returns whether evaluations were interrupted less than one window ago, so that the window may lack
+    /// recommendations.
     fn is_uncertain(&self, window: Seconds) -> bool {
         let since = self.history.uncertain_since;
         since.is_some_and(|since| self.now.duration_since(since) < window.duration())

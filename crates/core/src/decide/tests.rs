@@ -1,10 +1,10 @@
-//! One decision at a time. Rules are named by their number; see the scenario files for stories over time.
+//! Unit tests of single decisions. Test names start with the rule's number. The scenario files cover longer sequences.
 
 mod findings;
 mod fixtures;
+mod history;
 mod interruptions;
 mod limits;
-mod memory;
 mod metrics;
 mod pace;
 mod pods;

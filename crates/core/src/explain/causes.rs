@@ -1,12 +1,13 @@
-//! The message of each [`Cause`]: what was found, what ends it, and what the user can do.
+//! The message of each [`Cause`]: what a data check found, when the problem ends, and what the user can do.
 
 use super::{span, time};
 use crate::{Cause, Finding, Replicas};
 
-/// A selector may be as long as a query, and a message has to fit into the status.
+/// The maximum length of a selector in a message. A selector can be as long as a query, and the message must fit into
+/// the status.
 const LONGEST_SELECTOR: usize = 100;
 
-/// Returns the message of a finding, with its effect on the replica count.
+/// Returns the message for a finding of the data checks, including how the finding limits a scale-down.
 pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
     let limit = finding.limit.map(|limit| {
@@ -31,8 +32,13 @@ pub fn cause(cause: &Cause) -> String {
         Cause::LateSamples { selector, age, result } => {
             let newest = format!("the newest sample of {} is {} old", short(selector), span(*age));
             match result {
-                Some(result) => format!("the query returned {result}, but {newest}, so the result at that time counts"),
-                None => hold(&newest, "when the query's range is two scrapes longer than that delay"),
+                Some(result) => {
+                    format!("the query returned {result}, but {newest}, so the result at that time is used")
+                }
+                None => hold(
+                    &newest,
+                    "when the query's range exceeds that age by two scrape intervals",
+                ),
             }
         }
         Cause::TargetDown {
@@ -53,7 +59,7 @@ pub fn cause(cause: &Cause) -> String {
         }
         Cause::UnscrapedPods { selector, count } => hold(
             &format!(
-                "{} should supply {}, but cannot be scraped",
+                "{} should export {}, but cannot be scraped",
                 pods(*count),
                 short(selector)
             ),
@@ -65,7 +71,7 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::UnreadyPods { selector, count, until } => hold(
             &format!(
-                "{} turned unready, and the query leaves out their {}",
+                "{} became unready, and the query omits their series of {}",
                 pods(*count),
                 short(selector)
             ),
@@ -86,9 +92,9 @@ pub fn cause(cause: &Cause) -> String {
             "the query returned {result}, corrected to {corrected}, because series of {} have just ended or begun",
             short(selector)
         ),
-        Cause::DefaultResult => "the query returns its constant, because it has no series".to_owned(),
+        Cause::DefaultResult => "the query finds no series, so it returns its constant default value".to_owned(),
         Cause::SourceUnproven { look_back } => hold(
-            "the result does not count as 0 yet",
+            "an empty or default result does not count as 0 yet",
             &format!("when the source has responded to the operator for {}", span(*look_back)),
         ),
         Cause::NoScrapeTargets { look_back } => hold(
@@ -96,10 +102,13 @@ pub fn cause(cause: &Cause) -> String {
             &format!("when the source has had up series for {}", span(*look_back)),
         ),
         Cause::UnknownSender { selector } => format!(
-            "no up series has the job of {}, so its sender may have failed unnoticed: check the sender, or remove whenMissing: Zero",
+            "no up series has the same job label as {}, so the process that sends it may have failed unnoticed: \
+             check that process, or remove whenMissing: Zero",
             short(selector)
         ),
-        Cause::Infinite => "+Inf is work, and blocks scaling down until the query returns a finite number".to_owned(),
+        Cause::Infinite => {
+            "+Inf counts as work, and blocks scaling down until the query returns a finite number".to_owned()
+        }
         Cause::NeverSeen { selector } => format!(
             "{} has had no series for 6 hours: if its name, its labels or the source are wrong, nothing wakes the target",
             short(selector)

@@ -1,10 +1,10 @@
-//! "Why not more, or fewer?"
+//! Describes the limits that keep the desired replicas from following the metrics.
 
 use super::{metrics, put, span, time};
 use crate::decision::LimitCause;
 use crate::{Direction, Limit, Rollout};
 
-/// One limit: "the scaleDown stabilization window of 300 s holds 6 until 2026-11-22T12:00:00Z".
+/// Describes one limit, such as "the scaleDown stabilization window of 300 s holds 6 until 2026-11-22T12:00:00Z".
 pub fn limit(limit: &Limit) -> String {
     let allowed = limit.allowed;
     let mut text = match &limit.cause {
@@ -17,22 +17,22 @@ pub fn limit(limit: &Limit) -> String {
         } => {
             let rules = rules(*direction);
             if *uncertain {
-                format!("{UNCERTAIN}, so the {rules} stabilization window of {window} starts anew and holds {allowed}")
+                format!("{UNCERTAIN}, so the {rules} stabilization window of {window} restarts and holds {allowed}")
             } else {
                 format!("the {rules} stabilization window of {window} holds {allowed}")
             }
         }
         LimitCause::Disabled { direction } => {
             let (rules, direction) = (rules(*direction), direction.as_str());
-            format!("{rules}.selectPolicy is Disabled, so nothing scales {direction}")
+            format!("{rules}.selectPolicy is Disabled, so scaling {direction} is blocked")
         }
         LimitCause::Cooldown { direction, length } => {
             format!("the {} cooldown of {length} holds {allowed}", rules(*direction))
         }
-        LimitCause::Rollout(rollout) => format!("{}, so nothing scales down", self::rollout(rollout)),
+        LimitCause::Rollout(rollout) => format!("{}, so scaling down is blocked", self::rollout(rollout)),
         LimitCause::ClockSkew { skew } => {
             let apart = span(skew.abs());
-            format!("the clocks of the operator and the API server differ by {apart}, so nothing scales down")
+            format!("the clocks of the operator and the API server differ by {apart}, so scaling down is blocked")
         }
         LimitCause::DataGap { metric, uncertain } => {
             let gap = if *uncertain {
@@ -40,11 +40,11 @@ pub fn limit(limit: &Limit) -> String {
             } else {
                 format!("metric {metric} had a gap and reads low")
             };
-            format!("{gap}, so nothing scales down")
+            format!("{gap}, so scaling down is blocked")
         }
         LimitCause::AwaitsSamples { metric } => {
             format!(
-                "metric {metric} still looks back to before the last scale down, or a change by others, so nothing scales down"
+                "metric {metric} still includes samples from before the last scale-down or external change, so scaling down is blocked"
             )
         }
         LimitCause::Min => format!("minReplicas is {allowed}"),
@@ -56,7 +56,7 @@ pub fn limit(limit: &Limit) -> String {
     text
 }
 
-/// What an interruption leaves behind (R16).
+/// The start of the messages about a history that may be incomplete, because the operator was interrupted (R16).
 const UNCERTAIN: &str = "history is uncertain after an interruption";
 
 fn rate(limit: &Limit, direction: Direction) -> String {
@@ -73,9 +73,9 @@ fn rate(limit: &Limit, direction: Direction) -> String {
 
 fn rollout(rollout: &Rollout) -> String {
     match rollout {
-        Rollout::GenerationLags => "the target's controller has not seen the newest spec of the target yet".to_owned(),
+        Rollout::GenerationLags => "the target's controller has not observed the latest spec yet".to_owned(),
         Rollout::Updating { updated, replicas, .. } => {
-            format!("a rollout is under way ({updated} of {replicas} replicas updated)")
+            format!("a rollout is in progress ({updated} of {replicas} replicas updated)")
         }
     }
 }

@@ -1,9 +1,10 @@
-//! What an operation on a member is doing, what it waits for, how it ended: each as the sentence that a person reads who
-//! was called because of it.
+//! Describes membership operations: their phase, what they wait for, and how they ended. The messages are written for
+//! an on-call engineer.
 
 use crate::membership::{AbortCause, Aborts, Ended, Idle, Join, Leave, Operation, Retry, Stop, Wait, Work};
 
-/// What is being done: "shrinking from 5 to 4: VerneMQ@vernemq-4 is being drained, step hard".
+/// Describes an operation and its phase, such as "scaling down from 5 to 4: VerneMQ@vernemq-4 is being drained, step
+/// hard".
 pub fn operation(operation: &Operation) -> String {
     let Operation { from, to, goal, .. } = operation;
     let aim = if goal == to || *goal == *from {
@@ -17,13 +18,13 @@ pub fn operation(operation: &Operation) -> String {
             cause: AbortCause::Leftover,
             ..
         }) => format!(
-            "what an earlier operation has left of {} is being undone",
+            "undoing the effects of an earlier operation on {}",
             operation.member.name
         ),
-        Work::Leave(Leave::Aborting { .. }) => format!("shrinking from {from} to {to} is being taken back: {phase}"),
-        Work::Leave(_) => format!("shrinking from {from} to {to}{aim}: {phase}"),
-        Work::Join(Join::Withdrawing) => format!("growing from {from} to {to} is being taken back: {phase}"),
-        Work::Join(_) => format!("growing from {from} to {to}{aim}: {phase}"),
+        Work::Leave(Leave::Aborting { .. }) => format!("aborting the scale-down from {from} to {to}: {phase}"),
+        Work::Leave(_) => format!("scaling down from {from} to {to}{aim}: {phase}"),
+        Work::Join(Join::Withdrawing) => format!("aborting the scale-up from {from} to {to}: {phase}"),
+        Work::Join(_) => format!("scaling up from {from} to {to}{aim}: {phase}"),
         Work::Forget => phase,
     }
 }
@@ -32,158 +33,171 @@ fn phase(operation: &Operation) -> String {
     let name = &operation.member.name;
     let step = |index: usize| match operation.plan.steps.get(index) {
         Some(step) => format!("step {}", step.name),
-        None => "every step is done".to_owned(),
+        None => "all steps are done".to_owned(),
     };
     match operation.work {
-        Work::Leave(Leave::Gating) => format!("{name} would leave, and nothing has been done yet"),
+        Work::Leave(Leave::Gating) => format!("{name} is next to leave; the drain has not started"),
         Work::Leave(Leave::Draining { step: at, committed }) => {
             let back = if committed {
-                ", which cannot be taken back any more"
+                ", which can no longer be undone"
             } else {
                 ""
             };
             format!("{name} is being drained, {}{back}", step(at))
         }
-        Work::Leave(Leave::Drained { .. }) => format!("every drain step for {name} is done"),
+        Work::Leave(Leave::Drained { .. }) => format!("all drain steps for {name} are done"),
         Work::Leave(Leave::Patched) => format!("{name} has left, and its pod is being removed"),
-        Work::Leave(Leave::Gone) => format!("the pod of {name} is gone, and the others have to forget it"),
-        Work::Leave(Leave::Verifying) => format!("{name} is gone, and the others are watched for a while"),
+        Work::Leave(Leave::Gone) => format!("the pod of {name} is gone, and the other members must forget it"),
+        Work::Leave(Leave::Verifying) => {
+            format!("{name} is gone, and the operator verifies that the cluster stays healthy")
+        }
         Work::Leave(Leave::Aborting { cause, .. }) => cause_of(cause),
-        Work::Join(Join::Gating) => format!("{name} would come, and nothing has been done yet"),
-        Work::Join(Join::Patched) => format!("{name} is coming"),
-        Work::Join(Join::Settling) => format!("{name} has come, and the cluster is watched for a while"),
-        Work::Join(Join::Withdrawing) => format!("{name} never came into the cluster, and its pod is being removed"),
-        Work::Forget => format!("{name}, which nobody drained, is being forgotten"),
+        Work::Join(Join::Gating) => format!("{name} is next to join; the replicas have not been raised yet"),
+        Work::Join(Join::Patched) => format!("{name} is joining"),
+        Work::Join(Join::Settling) => {
+            format!("{name} has joined, and the operator verifies that the cluster stays healthy")
+        }
+        Work::Join(Join::Withdrawing) => format!("{name} never joined the cluster, and its pod is being removed"),
+        Work::Forget => format!("forgetting {name}, which was removed without a drain"),
     }
 }
 
-/// Kubernetes takes the taint as proof that nothing runs on the node, and detaches its volumes.
+/// Advice for a pod on an unreachable node. The advice has a condition, because Kubernetes takes the taint to mean that
+/// nothing runs on the node, and detaches its volumes.
 const IF_POWERED_OFF: &str = "only if the node is powered off, taint it with node.kubernetes.io/out-of-service";
 
-/// Describes a stalled step. A restart helps only if the operator will not send the step again by itself.
+/// Describes a drain step that makes no progress. Advises restarting the member only if the operator will not repeat
+/// the step by itself.
 fn stalled(operation: &Operation, step: &str) -> String {
     let mut steps = operation.plan.steps.iter();
     let advice = if steps.any(|planned| planned.name == step && planned.is_repeatable) {
         "The operator keeps repeating the step"
     } else {
-        "Only if its leave has ended with an error, restart its container: the operator then drains it again"
+        "Restart its container only if the log shows that the leave failed: the operator then drains the member again"
     };
     let name = &operation.member.name;
     format!(
-        "the step {step} has not moved for longer than the profile allows, and cannot be taken back; look at the log of the \
+        "the step {step} has made no progress for longer than the profile allows, and cannot be undone; check the log of the \
          pod of {name}. {advice}"
     )
 }
 
-/// Why it waits.
+/// Describes what an operation waits for and, if the user must act, what to do.
 pub fn wait(operation: &Operation, wait: &Wait) -> String {
     let name = &operation.member.name;
     match wait {
         Wait::Agreement => {
-            "waiting until every pod is Ready, and every member finds the cluster well and lists exactly \
+            "waiting until every pod is Ready, and every member reports a healthy cluster and lists exactly \
                             the members that have pods"
                 .to_owned()
         }
         Wait::Gate(gate) => format!("waiting for the gate {gate} to open"),
-        Wait::Target => "waiting for the rollout of the StatefulSet to end".to_owned(),
+        Wait::Target => "waiting for the rollout of the StatefulSet to finish".to_owned(),
         Wait::Quorum => format!("waiting: a cluster of {} would have no quorum", operation.to),
         Wait::StaleClaim => format!(
-            "waiting: a claim of an earlier member is left at ordinal {}, and a member that starts on it may not join; delete \
-             it if nothing on it is needed, or set persistentVolumeClaimRetentionPolicy.whenScaled: Delete",
+            "waiting: the PersistentVolumeClaim of an earlier member remains at ordinal {}, and a member that starts \
+             on it might fail to join; delete \
+             the claim if its data is not needed, or set persistentVolumeClaimRetentionPolicy.whenScaled: Delete",
             operation.member.ordinal
         ),
-        Wait::Step(step) => format!("waiting for the step {step} to be done"),
+        Wait::Step(step) => format!("waiting for the step {step} to finish"),
         Wait::Stalled(step) => stalled(operation, step),
-        Wait::InDoubt => format!("waiting to know whether {name} has begun to leave: the answer was lost"),
+        Wait::InDoubt => format!("waiting to learn whether {name} has begun to leave: the response was lost"),
         Wait::Proof => format!("waiting until every other member confirms that {name} is drained"),
         Wait::NobodyAffirms => format!(
-            "nobody is left who knew {name}: every pod that could confirm that it has left was made anew; its pod is kept"
+            "no member can confirm that {name} has left, because all pods that knew it were recreated; its pod is kept"
         ),
         Wait::LeaverServesAlone => format!(
             "{name} has left the cluster and serves clients alone (it is Ready, or has sessions): its pod is kept until \
-             that is over; once you have moved those clients, stop its process, and the operator removes the pod"
+             that ends; move those clients and stop its process, and the operator removes the pod"
         ),
-        Wait::LeaverUnknown => format!("waiting to know that {name} serves nobody any more"),
-        Wait::Patch => "waiting for the API server to take the new count".to_owned(),
-        Wait::PodGone => format!("waiting for the pod of {name} to go"),
+        Wait::LeaverUnknown => format!("waiting for {name} to confirm that it serves no clients"),
+        Wait::Patch => "waiting for the API server to accept the new replica count".to_owned(),
+        Wait::PodGone => format!("waiting for the pod of {name} to be deleted"),
         Wait::LeaverLingers => format!(
-            "the pod of {name} is not deleted: the StatefulSet controller waits until every lower pod is available; mend \
-             those"
+            "the pod of {name} is not being deleted: the StatefulSet controller waits until all pods with lower ordinals are available; fix \
+             those pods"
         ),
         Wait::DeletionStalled => format!(
-            "the pod of {name} is being deleted, and does not end: check its finalizers, its grace period and its node; \
+            "the pod of {name} is stuck terminating: check its finalizers, its grace period and its node; \
              {IF_POWERED_OFF}"
         ),
         Wait::LeftAndStays => format!(
-            "{name} has left the cluster, and its pod stays: the replicas were raised, or the pod was made anew before they were \
-             lowered. If it does not join by itself, delete its pod, with its claim if nothing on it is needed"
+            "{name} has left the cluster, but its pod remains: the replicas were raised, or the pod was recreated before they were \
+             lowered. If it does not join by itself, delete its pod, and its PersistentVolumeClaim if the data is not needed"
         ),
         Wait::Forgotten => format!("waiting until every other member has forgotten {name}"),
         Wait::NodeLost => format!("waiting, because {name} may still run on an unreachable node; {IF_POWERED_OFF}"),
         Wait::Joined => format!("waiting until {name} is Ready and every member lists it"),
         Wait::JoinStalled => {
-            format!("{name} has not joined within the profile's stallSeconds; look at the log of its pod")
+            format!("{name} has not joined within the profile's stallSeconds; check the log of its pod")
         }
-        Wait::Settled => "waiting: everybody agrees, and it has to stay so for a while".to_owned(),
-        Wait::UnderWay => "waiting: what was sent last may still arrive".to_owned(),
-        Wait::Undone(step) => format!("waiting until what the step {step} did is taken back"),
+        Wait::Settled => "waiting: all members agree, and the cluster must stay healthy for a while".to_owned(),
+        Wait::UnderWay => "waiting, because the operator's last request may still reach the member".to_owned(),
+        Wait::Undone(step) => format!("waiting until the step {step} is undone"),
         Wait::TargetReplaced => {
-            "the StatefulSet is another one now, and the operation cannot be taken back: nothing is \
-                                 done until a person has looked; delete the MetricAutoscaler to give it up"
+            "the StatefulSet was replaced, and the operation cannot be undone: the operator takes no \
+                                 further action; check the cluster, and delete the MetricAutoscaler to abandon the operation"
                 .to_owned()
         }
         Wait::Stopped => "waiting until all members are back: the StatefulSet has spec.replicas 0".to_owned(),
-        Wait::Deposed => "another replica of the operator leads".to_owned(),
+        Wait::Deposed => "another replica of the operator is the leader".to_owned(),
     }
 }
 
-/// How it ended.
+/// Describes how an operation ended.
 pub fn ended(operation: &Operation, ended: Ended) -> String {
     let Operation { from, to, .. } = operation;
     let name = &operation.member.name;
     match (operation.work, ended) {
-        (Work::Leave(_), Ended::Done) => format!("shrank from {from} to {to}: {name} has left, and everybody agrees"),
-        (Work::Join(_), Ended::Done) => format!("grew from {from} to {to}: {name} has joined, and everybody agrees"),
-        (Work::Forget, Ended::Done) => format!("{name} is forgotten by everybody"),
-        (Work::Forget, Ended::Aborted(cause)) => format!("forgetting {name} was given up: {}", cause_of(cause)),
-        (_, Ended::Aborted(AbortCause::Leftover)) => format!("what an earlier operation had left of {name} is undone"),
+        (Work::Leave(_), Ended::Done) => {
+            format!("scaled down from {from} to {to}: {name} has left, and all members agree")
+        }
+        (Work::Join(_), Ended::Done) => {
+            format!("scaled up from {from} to {to}: {name} has joined, and all members agree")
+        }
+        (Work::Forget, Ended::Done) => format!("all members have forgotten {name}"),
+        (Work::Forget, Ended::Aborted(cause)) => format!("forgetting {name} was aborted: {}", cause_of(cause)),
+        (_, Ended::Aborted(AbortCause::Leftover)) => {
+            format!("the effects of an earlier operation on {name} are undone")
+        }
         (_, Ended::Aborted(cause)) => format!(
-            "{} {name} was given up, and nothing of it is left: {}",
+            "{} {name} was aborted and fully undone: {}",
             if matches!(operation.work, Work::Join(_)) {
                 "adding"
             } else {
-                "the removal of"
+                "removing"
             },
             cause_of(cause)
         ),
         (Work::Leave(Leave::Verifying), Ended::Overtaken) => {
-            format!("{name} had left, and is a member again: its pod was kept, or made anew")
+            format!("{name} had left, but is a member again: its pod was kept or recreated")
         }
         (Work::Join(_), Ended::Overtaken) => {
-            format!("{name} is back, and waits for the next member: {to} are no majority")
+            format!("{name} is back, and waits for the next member: {to} members are not a majority")
         }
         (_, Ended::Overtaken) => format!(
             "the operation on {name} ended early: the member, its StatefulSet or the MetricAutoscaler was changed meanwhile; check \
              that every pod is a member, and that every member has a pod"
         ),
-        (_, Ended::Withdrawn) => format!("{name} never came into the cluster, and its pod was removed again"),
+        (_, Ended::Withdrawn) => format!("{name} never joined the cluster, and its pod was removed again"),
     }
 }
 
-/// Why an operation is taken back.
+/// Describes why an operation is aborted.
 pub fn cause_of(cause: AbortCause) -> String {
     match cause {
-        AbortCause::Load => "the metrics ask for the other direction now",
+        AbortCause::Load => "the metrics now recommend scaling in the other direction",
         AbortCause::Gate => "a gate closed",
-        AbortCause::Deadline => "it took longer than the profile allows",
-        AbortCause::Refused => "the member refused",
-        AbortCause::PodReplaced => "the pod is being deleted, or is another one now",
-        AbortCause::Bounds => "it would lead outside minReplicas and maxReplicas",
-        AbortCause::ReplicasChanged => "somebody changed the replicas",
-        AbortCause::TargetChanged => "the StatefulSet is another one now, or a rollout began",
-        AbortCause::Person => "a person asked for it",
+        AbortCause::Deadline => "the operation took longer than the profile allows",
+        AbortCause::Refused => "the member rejected the step",
+        AbortCause::PodReplaced => "the pod is being deleted or was replaced",
+        AbortCause::Bounds => "the replica count would be outside minReplicas and maxReplicas",
+        AbortCause::ReplicasChanged => "another writer changed the replicas",
+        AbortCause::TargetChanged => "the StatefulSet was replaced, or a rollout began",
+        AbortCause::Person => "the user requested the abort",
         AbortCause::TargetGoing => "the StatefulSet or its namespace is being deleted",
-        AbortCause::Leftover => "something of an operation was found that no status tells of",
+        AbortCause::Leftover => "the operator found effects of an operation that the status does not record",
         AbortCause::Stop(stop) => return stopped(stop).to_owned(),
     }
     .to_owned()
@@ -199,50 +213,51 @@ fn stopped(stop: Stop) -> &'static str {
     }
 }
 
-/// Why no operation begins.
+/// Describes why no operation starts.
 pub fn idle(idle: &Idle) -> String {
     match idle {
-        Idle::AtGoal => "no operation is under way".to_owned(),
-        Idle::Held => "no operation is under way: the cluster is held between two sizes that it may rest at, and goes on to one of \
+        Idle::AtGoal => "no operation is in progress".to_owned(),
+        Idle::Held => "no operation is in progress: the cluster is held between two allowed member counts, and moves to one of \
                        them when a decision allows it"
             .to_owned(),
-        Idle::Stopped => "the target has spec.replicas 0, and nothing is done until all members are back".to_owned(),
-        Idle::Stop(stop) => format!("no operation begins: {}", stopped(*stop)),
+        Idle::Stopped => "the target has spec.replicas 0, so no operation starts until you scale it up".to_owned(),
+        Idle::Stop(stop) => format!("no operation starts: {}", stopped(*stop)),
         Idle::TargetGoing => "the StatefulSet is being deleted".to_owned(),
-        Idle::NoAllowedSize => "no size that the profile allows lies within minReplicas and maxReplicas".to_owned(),
+        Idle::NoAllowedSize => "no member count that the profile allows lies within minReplicas and maxReplicas".to_owned(),
         Idle::Undrained(name) => format!(
             "{name} was removed without a drain and is still a member. If its volumes still exist, scale back up to restore it. \
              Otherwise give up its data for good with the annotation metricautoscaler.dev/forget: {name}"
         ),
-        Idle::NoPod => "the pod that would leave is not there".to_owned(),
+        Idle::NoPod => "the pod of the next member to leave does not exist".to_owned(),
         Idle::RecordLost => {
-            "the status was lost, and with it whether a member was leaving: no member is made to leave \
-                             while an earlier request may still arrive"
+            "the status was lost, so a member may be leaving without a record of it: no scale-down starts \
+                             while an earlier request may still reach a member"
                 .to_owned()
         }
         Idle::Leaving => {
-            "the highest member is leaving, although the status does not say so: this is completed once the \
-                          other members are healthy, and no member is added before"
+            "the highest member is leaving, although the status does not record it: the operator completes the leave once the \
+                          other members are healthy, and adds no member until then"
                 .to_owned()
         }
     }
 }
 
-/// Why the next shrink waits after aborts.
+/// Describes the delay before the next scale-down after aborted ones, and how the user can skip it. Returns `None` if
+/// there is no delay.
 pub fn back_off(aborts: Aborts, retry: Retry, id: &str) -> Option<String> {
     let count = aborts.count;
     let aborted = match count {
-        1 => "the last one was taken back".to_owned(),
-        _ => format!("the last {count} were taken back"),
+        1 => "the last one was aborted".to_owned(),
+        _ => format!("the last {count} were aborted"),
     };
     match retry {
         Retry::Now => None,
         Retry::After(at) => Some(format!(
-            "no shrink before {}: {aborted}; the annotation metricautoscaler.dev/retry: {id} begins at once",
+            "no scale-down before {}: {aborted}; to retry now, set the annotation metricautoscaler.dev/retry: {id}",
             super::whole_seconds(at)
         )),
         Retry::Held => Some(format!(
-            "no shrink any more: {aborted}; find out why, then edit the spec or set the annotation \
+            "no further scale-down: {aborted}; find out why, then edit the spec or set the annotation \
              metricautoscaler.dev/retry: {id}"
         )),
     }

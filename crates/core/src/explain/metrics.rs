@@ -1,4 +1,4 @@
-//! What each metric told, and what it asks for.
+//! Describes each metric's reading and recommendation.
 
 use jiff::Timestamp;
 
@@ -9,12 +9,13 @@ use crate::policy::Source;
 use crate::reading::{PartialCause, Question};
 use crate::{Cause, Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
 
-/// One metric: "metric publish-rate: 173 per replica, target 100, asks for 6".
+/// Describes one metric, such as "metric publish-rate: 173 per replica, target 100, recommends 6".
 pub fn metric(step: &MetricStep) -> String {
     described(step, "")
 }
 
-/// Describes a metric. The messages of its `findings` replace the coarser cause in its reading.
+/// Describes a metric. If the data checks have `findings` for it, these replace the less specific cause that its
+/// reading gives.
 fn described(step: &MetricStep, findings: &str) -> String {
     let name = &step.metric;
     let mut text = match step.target.zip(step.proposal) {
@@ -22,14 +23,14 @@ fn described(step: &MetricStep, findings: &str) -> String {
         None => format!("metric {name}: {}", reading_of(step)),
     };
     if step.proposal.is_some() && (findings.is_empty() || is_warned(&step.reading)) {
-        text.push_str(&reservation(&step.reading));
+        text.push_str(&caveat(&step.reading));
     }
     if let Some(counts) = step.pods {
         text.push_str(&pods(counts, source(step)));
     }
     match step.part {
         Part::Counts | Part::AssumedZero => {}
-        Part::Ignored => text.push_str(", left out (whenMissing: Ignore)"),
+        Part::Ignored => text.push_str(", ignored (whenMissing: Ignore)"),
         Part::BlocksShrink { since } => text.push_str(&blocks(since)),
     }
     text + findings
@@ -45,14 +46,15 @@ const fn is_warned(reading: &Reading) -> bool {
     )
 }
 
-/// Returns the messages of a metric's findings, each after a semicolon. The wake check has a sentence of its own.
+/// Returns the messages of a metric's findings, each after a semicolon. Omits `CannotWake`, which `last_replica`
+/// reports.
 fn findings(decision: &Decision, step: &MetricStep) -> String {
     let findings = decision.findings(&step.metric);
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
     findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding))
 }
 
-/// Returns the reading of a metric with its findings, and without its target.
+/// Describes a metric's reading and the findings of its data checks. Omits its target value.
 pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     let findings = findings(decision, step);
     match step.reading.value() {
@@ -62,26 +64,27 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     }
 }
 
-/// Describes the metrics whose missing pods limit a scale-down, if there are any.
+/// Describes the metrics that limit a scale-down because some pods have no data. Returns `None` if there are none.
 pub fn estimated(decision: &Decision) -> Option<String> {
     let limits = |step: &&MetricStep| decision.findings(&step.metric).any(|finding| finding.limit.is_some());
     let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));
     (!text.is_empty()).then_some(text)
 }
 
-/// The same within its decision: without replicas other things count (R25).
+/// Describes one metric with the findings of its data checks. If the target is scaled to zero, describes instead
+/// whether the metric wakes the target (R25).
 pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     if decision.is_asleep() {
-        of_a_sleeper(decision, step)
+        metric_at_zero(decision, step)
     } else {
         described(step, &findings(decision, step))
     }
 }
 
-/// All of them.
+/// Describes all metrics of a decision, separated by semicolons.
 pub fn metrics(decision: &Decision) -> String {
     match decision.trail.asked {
-        // Where none can be used, it is not only scaling down that they block.
+        // Omit "blocks scaling down": without a usable metric, scaling up is blocked too.
         Asked::Unread { .. } => join(decision.metrics().map(|step| match step.part {
             Part::BlocksShrink { since } => format!("{}, since {}", unusable(decision, step), time(since)),
             Part::Counts | Part::AssumedZero | Part::Ignored => metric_of(decision, step),
@@ -92,14 +95,14 @@ pub fn metrics(decision: &Decision) -> String {
     }
 }
 
-/// Those that block scaling down, if any does.
+/// Describes the metrics that block scaling down, if there are any.
 pub fn blocking(decision: &Decision) -> Option<String> {
     let blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
     let text = join(blocking.map(|step| metric_of(decision, step)));
     (!text.is_empty()).then_some(text)
 }
 
-/// A metric that blocks scaling down, whatever it asks for itself.
+/// Describes a metric that blocks scaling down, without its recommendation.
 pub(super) fn blocker(metric: &str, reading: &Reading, since: Timestamp) -> String {
     format!("metric {metric}: {}{}", self::reading(reading), blocks(since))
 }
@@ -117,7 +120,7 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
             Source::Resource | Source::Memory => {
                 " (metrics-server needs a minute for a new pod; after that try kubectl top pods)"
             }
-            Source::Adapter => " (the adapter has none: check the metric's name and selector)",
+            Source::Adapter => " (the metrics adapter has no value for it: check the metric's name and selector)",
         },
         Reading::Fresh { .. }
         | Reading::Stale { .. }
@@ -129,32 +132,29 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
     format!("metric {}: {}{pods}{advice}", step.metric, reading_in(decision, step))
 }
 
-/// That nothing could be read, with what each metric told instead.
+/// Explains that no metric is usable, with each metric's reading and the state of the fallback.
 pub(super) fn unread(decision: &Decision, since: Timestamp, floor: Option<Floor>) -> String {
-    let told = join(decision.metrics().map(|step| unusable(decision, step)));
-    let mut text = format!("no metric has been usable since {} ({told})", time(since));
+    let readings = join(decision.metrics().map(|step| unusable(decision, step)));
+    let mut text = format!("no metric has been usable since {} ({readings})", time(since));
     if let Some(floor) = floor {
         let words = format!("fallback.minReplicas ({})", floor.replicas);
         if floor.is_in_force(decision.at) {
-            put(&mut text, format_args!(", so {words} is in force"));
+            put(&mut text, format_args!(", so {words} applies"));
         } else {
-            put(
-                &mut text,
-                format_args!("; {words} comes into force at {}", time(floor.from)),
-            );
+            put(&mut text, format_args!("; {words} applies from {}", time(floor.from)));
         }
     }
     text
 }
 
-/// A number against its target, and the count that follows.
+/// Describes a metric's value, its target value and the resulting proposal.
 fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
     let reading = &step.reading;
     let per = match target.kind() {
         TargetKind::Value => "",
         TargetKind::AverageValue if step.pods.is_some() => " per pod",
         TargetKind::AverageValue => " per replica",
-        TargetKind::Utilization => " % of what the pods request",
+        TargetKind::Utilization => " % of the pods' requests",
     };
     let (compared, amount) = (amount(target, proposal.compared), amount(target, target.amount()));
     let mut text = match reading {
@@ -171,14 +171,14 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
     };
     match proposal.basis {
         Basis::WithinTolerance => text.push_str(", within tolerance"),
-        Basis::AboveTarget | Basis::BelowTarget => put(&mut text, format_args!(", asks for {}", proposal.replicas)),
+        Basis::AboveTarget | Basis::BelowTarget => put(&mut text, format_args!(", recommends {}", proposal.replicas)),
         Basis::AwaitsReplicas => text.push_str(", waiting for replicas that are still starting"),
     }
     text
 }
 
-/// Returns what qualifies the number of a reading.
-fn reservation(reading: &Reading) -> String {
+/// Returns a caveat about a reading's value, or an empty string if there is none.
+fn caveat(reading: &Reading) -> String {
     match reading {
         Reading::Partial { cause, .. } => format!(", but {}", partial(cause)),
         Reading::Fresh {
@@ -194,7 +194,8 @@ fn reservation(reading: &Reading) -> String {
     }
 }
 
-/// The pods behind a number, if it does not rest on all of them: ", 3 of 5 pods measured (2 starting)".
+/// Describes how many pods were measured, such as ", 3 of 5 pods measured (2 starting)". Returns an empty string if all
+/// were measured.
 fn pods(counts: PodCounts, source: Source) -> String {
     let PodCounts {
         measured,
@@ -208,7 +209,7 @@ fn pods(counts: PodCounts, source: Source) -> String {
     }
     let rest = [
         (unready, "starting"),
-        (young, "too young to count in full"),
+        (young, "too new to count in full"),
         (
             missing,
             if source == Source::Query {
@@ -233,7 +234,7 @@ fn source(step: &MetricStep) -> Source {
     step.target.map_or(Source::Query, Target::source)
 }
 
-/// A value or the target of a metric. Memory is told in Mi, as `kubectl top` tells it.
+/// Formats a metric's current value or target value. Memory is shown in Mi, as in `kubectl top`.
 pub fn amount(target: Target, amount: Quantity) -> String {
     let mebibytes = Quantity::from_nanos(amount.nanos() >> 20);
     let is_bytes = target.source() == Source::Memory && target.kind() != TargetKind::Utilization;
@@ -243,16 +244,16 @@ pub fn amount(target: Target, amount: Quantity) -> String {
     amount.to_string()
 }
 
-/// One metric of a target without replicas.
-fn of_a_sleeper(decision: &Decision, step: &MetricStep) -> String {
+/// Describes one metric of a target that is scaled to zero.
+fn metric_at_zero(decision: &Decision, step: &MetricStep) -> String {
     let name = &step.metric;
     match (step.target.and_then(Target::activation), step.proposal) {
         (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
-            format!("woken by metric {name}: it is +Inf without pods, asks for 1")
+            format!("woken by metric {name}: it is +Inf without pods, recommends 1")
         }
         (Some(above), Some(proposal)) if proposal.replicas > Replicas::ZERO => {
             let (compared, replicas) = (proposal.compared, proposal.replicas);
-            format!("woken by metric {name}: {compared} is above its activationValue ({above}), asks for {replicas}")
+            format!("woken by metric {name}: {compared} is above its activationValue ({above}), recommends {replicas}")
         }
         (Some(above), Some(proposal)) => {
             format!(
@@ -265,7 +266,7 @@ fn of_a_sleeper(decision: &Decision, step: &MetricStep) -> String {
     }
 }
 
-/// The reading of a metric in the words of its source: only a query has series.
+/// Describes a metric's reading in the terms of its source: a query has "no series", and a metrics API has "no sample".
 pub fn reading_of(step: &MetricStep) -> String {
     if matches!(step.reading, Reading::Missing { .. }) && source(step) != Source::Query {
         return "no sample".to_owned();
@@ -273,7 +274,7 @@ pub fn reading_of(step: &MetricStep) -> String {
     reading(&step.reading)
 }
 
-/// A reading without its target.
+/// Describes a reading, without comparing it with the metric's target value.
 pub fn reading(reading: &Reading) -> String {
     match reading {
         Reading::Fresh { value, .. } => value.to_string(),
@@ -283,8 +284,8 @@ pub fn reading(reading: &Reading) -> String {
         }
         Reading::Missing { .. } => "no series".to_owned(),
         Reading::NotANumber { .. } => "not a number".to_owned(),
-        Reading::TooMany { series, pod: None } => format!("{series} series where one is due"),
-        Reading::TooMany { series, pod: Some(pod) } => format!("{series} series for pod {pod} where one is due"),
+        Reading::TooMany { series, pod: None } => format!("{series} series instead of one"),
+        Reading::TooMany { series, pod: Some(pod) } => format!("{series} series for pod {pod} instead of one"),
         Reading::Partial { value, cause } => format!("{value}, but {}", partial(cause)),
         Reading::Failed(failure) => self::failure(failure),
     }
@@ -309,9 +310,9 @@ pub fn why_failed(failure: &Failure) -> String {
 
 fn partial(cause: &PartialCause) -> String {
     match cause {
-        PartialCause::Warning { .. } => "the source warns that the answer is not whole".to_owned(),
+        PartialCause::Warning { .. } => "the source warns that the result is incomplete".to_owned(),
         PartialCause::FewerSeries { now, before } => {
-            format!("covers only part of the load ({now} series now, {before} one look-back ago)")
+            format!("covers only part of the load ({now} series now, {before} one lookback ago)")
         }
         PartialCause::TargetsDown { down } => {
             format!("covers only part of the load (scrape targets down that had its series: {down})")
@@ -322,15 +323,15 @@ fn partial(cause: &PartialCause) -> String {
         }
         PartialCause::UnknownFill { class } => {
             let why = class.describe();
-            format!("may read low, for whether its series fill the range could not be checked ({why})")
+            format!("may read low, because the check that its series fill the query's range failed ({why})")
         }
         PartialCause::FewerPods { covered, ready } => {
-            format!("covers only part of the load ({covered} of {ready} ready pods have a series)")
+            format!("covers only part of the load ({covered} of {ready} Ready pods have a series)")
         }
     }
 }
 
-/// The metrics against their targets, for a column: `173/100 (avg)`.
+/// Formats all metrics for the TARGETS column, such as `173/100 (avg)`.
 pub fn targets(decision: &Decision) -> String {
     if decision.is_disabled() {
         return "<Paused>".to_owned();
@@ -342,7 +343,8 @@ pub fn targets(decision: &Decision) -> String {
     targets.join(", ")
 }
 
-/// One metric against its target: `173/100 (avg)`, `<Missing>/100`, and `<Failed>` if its kind is unknown.
+/// Formats one metric's current value and target value, such as `173/100 (avg)` or `<Missing>/100`. A metric of an
+/// unknown kind has no target value, and is shown as `<Failed>`.
 pub fn target(step: &MetricStep) -> String {
     let found = match step.target.zip(step.proposal) {
         Some((target, proposal)) => amount(target, proposal.compared),

@@ -1,4 +1,4 @@
-//! Why a target has no replicas, or keeps its last one (R25).
+//! Explains why a target is scaled to zero, or why it keeps its last replica (R25).
 
 use super::metrics::metrics;
 use super::{cause, reason, time};
@@ -6,7 +6,7 @@ use crate::decision::Asked;
 use crate::history::LastReplica;
 use crate::{Cause, Decision, Replicas};
 
-/// The summary of a target that sleeps on.
+/// Returns the summary of a target that stays at zero replicas, or `None` for any other target.
 pub(super) fn summary(decision: &Decision) -> Option<String> {
     let since = decision
         .history
@@ -28,16 +28,16 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
     })
 }
 
-/// That there is no work, where that is why no replica is wanted.
+/// Describes a decision to scale to zero because there is no work. Returns `None` for any other decision.
 pub(super) fn idle(decision: &Decision) -> Option<String> {
     let sleep = &decision.history.sleep;
     let since = sleep
         .idle_since
         .filter(|_| sleep.last_replica == Some(LastReplica::Goes))?;
-    Some(format!("going to sleep, no work since {}", time(since)))
+    Some(format!("scaling to zero, no work since {}", time(since)))
 }
 
-/// Why the last replica stays although there is no work, and 0 is the minimum.
+/// Explains why the last replica stays although there is no work and `minReplicas` is 0.
 pub fn last_replica(decision: &Decision) -> Option<String> {
     Some(match decision.history.sleep.last_replica.as_ref()? {
         LastReplica::Goes => return None,
@@ -56,8 +56,9 @@ pub fn last_replica(decision: &Decision) -> Option<String> {
             }
         }
         LastReplica::MayBeAbsent(metric) => format!(
-            "the last replica stays, because metric {metric} may have lost its data: remove its whenMissing if 0 means no work, or \
-             set whenMissing: Zero if an empty result does too"
+            "the last replica stays, because metric {metric} may have lost its data: remove its whenMissing field if \
+             only a value of 0 means no work, or \
+             set whenMissing: Zero if an empty result also means no work"
         ),
     })
 }

@@ -1,72 +1,76 @@
-//! Changes of size: what rate limits and cooldowns count from, and what shows a fight over the count.
+//! The log of replica changes, used for rate limits, cooldowns and detecting conflicts with other writers.
 
 use jiff::{SignedDuration, Timestamp};
 
 use crate::coverage::ReplicasBefore;
 use crate::{Direction, Replicas, Seconds};
 
-/// At most so many changes are kept.
+/// The maximum number of changes to keep.
 const CAPACITY: usize = 64;
 
-/// Two reversals within this time are a fight (R22), and we stay out of it for as long.
+/// If another writer reverts two of the operator's changes within this time, that is a conflict. The operator then
+/// stops scaling for the same time (R22).
 pub(super) const CONTENTION_SPAN: SignedDuration = SignedDuration::from_mins(10);
 
-/// One change of size.
+/// One change of the replica count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Change {
-    /// The count before.
+    /// The replica count before the change.
     pub from: Replicas,
-    /// The count after.
+    /// The replica count after the change.
     pub to: Replicas,
-    /// When it happened, or when we first saw it.
+    /// The time of the change, or the time when the operator first saw it.
     pub at: Timestamp,
-    /// Who made it.
+    /// The origin of the change.
     pub cause: ChangeCause,
 }
 
-/// Who changed the size.
+/// The origin of a replica change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChangeCause {
-    /// We did.
+    /// The operator made the change.
     Ours,
-    /// Somebody else: `kubectl scale`, GitOps, a rollout tool; or we did and died before we could write it down.
+    /// Another writer made the change (`kubectl scale`, GitOps, a rollout tool), or the operator made it and crashed
+    /// before recording it.
     Foreign,
-    /// From now on we act (again). A difference is what others did while we did not act: no answer to anything of ours.
+    /// The autoscaler became active. Any change of the count happened while it was inactive, so it is not a sign of a
+    /// conflict.
     Activation,
 }
 
-/// A fight over the count with another writer.
+/// A conflict with another writer that keeps reverting the operator's replica changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Contention {
-    /// How often our change was taken back within the last ten minutes.
+    /// The number of reverted changes within the last ten minutes.
     pub reversals: usize,
-    /// Until when we stay out of it.
+    /// The time until which the operator stops scaling.
     pub until: Timestamp,
 }
 
-/// How long a pod may be scraped after its replica was removed: twice the default grace period.
-const STOPPING: SignedDuration = SignedDuration::from_secs(60);
+/// The time for which a removed pod may still be scraped: twice the default termination grace period.
+const TERMINATION: SignedDuration = SignedDuration::from_secs(60);
 
-/// Changes, oldest first.
+/// The recent replica changes, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Changes {
     changes: Vec<Change>,
-    /// The newest of those that are not kept: a policy whose period reaches back to it allows nothing.
+    /// The time of the newest change that was dropped from the log. A rate policy whose period includes this time
+    /// allows no change.
     forgotten: Option<Timestamp>,
 }
 
 impl Changes {
-    /// Changes as decoded.
+    /// Creates the log from decoded parts.
     pub(super) const fn from_parts(changes: Vec<Change>, forgotten: Option<Timestamp>) -> Self {
         Self { changes, forgotten }
     }
 
-    /// The changes kept, oldest first.
+    /// Returns the stored changes, oldest first.
     pub fn as_slice(&self) -> &[Change] {
         &self.changes
     }
 
-    /// The newest change that was dropped for want of room.
+    /// Returns the time of the newest change that was dropped from the log.
     pub const fn forgotten(&self) -> Option<Timestamp> {
         self.forgotten
     }
@@ -81,15 +85,18 @@ impl Changes {
         }
     }
 
-    /// Two old changes of ours that went on in one direction become one at the later time, which counts for longer (R13). It uses a
-    /// budget up and adds to none: of what it adds a part may be older. Where there are none such, the oldest is forgotten.
+    /// Frees one entry of the log by merging two old changes (R13). They must be consecutive changes by the operator in
+    /// the same direction. If there is no such pair, the oldest change is dropped.
+    ///
+    /// The merged change has the later time, so it counts for longer. Part of it is older than that time. So it counts
+    /// against the rate policies of its own direction, but never allows a larger change in the other.
     fn make_room(&mut self) {
-        let goes_on = |pair: &[Change]| {
+        let can_merge = |pair: &[Change]| {
             let (one, next) = (&pair[0], &pair[1]);
-            let are_ours = one.cause != ChangeCause::Foreign && next.cause != ChangeCause::Foreign;
-            are_ours && one.to == next.from && one.direction() == next.direction()
+            let by_operator = one.cause != ChangeCause::Foreign && next.cause != ChangeCause::Foreign;
+            by_operator && one.to == next.from && one.direction() == next.direction()
         };
-        match self.changes[..CAPACITY / 2].windows(2).position(goes_on) {
+        match self.changes[..CAPACITY / 2].windows(2).position(can_merge) {
             Some(index) => {
                 let one = self.changes.remove(index);
                 self.changes[index].from = one.from;
@@ -99,7 +106,8 @@ impl Changes {
         }
     }
 
-    /// Replicas added and removed strictly within the last `period`; none if changes of that time were dropped.
+    /// Returns the replicas added and removed within the last `period`, or `None` if the log has dropped changes from
+    /// that period.
     pub fn within(&self, now: Timestamp, period: Seconds) -> Option<Moved> {
         let period = period.duration();
         if self.forgotten.is_some_and(|at| now.duration_since(at) < period) {
@@ -112,7 +120,7 @@ impl Changes {
         Some(recent.fold(Moved::default(), Moved::and))
     }
 
-    /// The earliest time at which a change leaves a period that counts it now.
+    /// Returns the earliest time at which a change within the last `period` drops out of it.
     pub fn next_to_leave(&self, now: Timestamp, period: Seconds) -> Option<Timestamp> {
         let moved = self.changes.iter().filter(|change| change.from != change.to);
         moved
@@ -123,23 +131,25 @@ impl Changes {
             .and_then(|at| at.checked_add(period.duration()).ok())
     }
 
-    /// The last change, whatever its direction.
+    /// Returns the time of the last change in either direction.
     pub fn last(&self) -> Option<Timestamp> {
         self.changes.last().map(|change| change.at).or(self.forgotten)
     }
 
-    /// The last growth, or what may have been one.
+    /// Returns the time of the last scale-up, or of a dropped change that may have been one.
     pub fn last_growth(&self) -> Option<Timestamp> {
         self.last_where(|change| change.direction() == Some(Direction::Up))
     }
 
-    /// Whether replicas came within the look-back of a query, or may have.
+    /// Returns whether replicas may have been added within the query's lookback.
     pub fn have_replicas_come(&self, look_back: SignedDuration, now: Timestamp) -> bool {
         self.last_growth().is_some_and(|at| now.duration_since(at) < look_back)
     }
 
-    /// When replicas were last removed, or may have been. What we did not decide is known by its sum only (R15): a growth
-    /// from 1 to 4 may have been one to 5 and a removal, of somebody else or of ours that nobody wrote down.
+    /// Returns the last time at which replicas may have been removed.
+    ///
+    /// Only the net effect of external changes is known (R15). An external change from 1 to 4 may have been a scale-up
+    /// to 5 followed by a scale-down, so it counts as a removal.
     pub fn last_removal(&self) -> Option<Timestamp> {
         self.last_where(|change| match change.direction() {
             Some(Direction::Down) => true,
@@ -156,13 +166,14 @@ impl Changes {
             .or(self.forgotten)
     }
 
-    /// It is not known any more when the size changed: up to now.
+    /// Drops all changes, and assumes that the last one happened at `now`.
     pub(super) fn forget_all(&mut self, now: Timestamp) {
         self.changes.clear();
         self.forgotten = Some(now);
     }
 
-    /// The largest counts that explain what a query with this look-back misses, given the present one.
+    /// Returns the highest recent replica counts. If the count is lower now, a query with this lookback is expected to
+    /// have lost series.
     pub fn replicas_before(&self, look_back: SignedDuration, now: Timestamp, present: Replicas) -> ReplicasBefore {
         let largest_within = |span: SignedDuration| {
             let since = now.checked_sub(span).unwrap_or(Timestamp::MIN);
@@ -172,14 +183,16 @@ impl Changes {
                 .fold(present, Replicas::max)
         };
         ReplicasBefore {
-            // Those that were stopping then were still scraped.
-            with_series: largest_within(look_back + STOPPING),
-            with_targets: largest_within(look_back.max(STOPPING)),
+            // Pods that were terminating one lookback ago were still scraped.
+            with_series: largest_within(look_back + TERMINATION),
+            with_targets: largest_within(look_back.max(TERMINATION)),
         }
     }
 
-    /// Whether another writer takes our changes back (R22): two reversals within ten minutes, for ten minutes after the
-    /// last.
+    /// Returns the current conflict with another writer, if any (R22).
+    ///
+    /// A *reversal* is an external change that reverts a change of the operator. A conflict begins with two reversals
+    /// within ten minutes, and ends ten minutes after the last one.
     pub fn contention(&self, now: Timestamp) -> Option<Contention> {
         let reversals: Vec<Timestamp> = (0..self.changes.len())
             .filter(|index| self.is_reversal(*index))
@@ -188,7 +201,7 @@ impl Changes {
         let close = |pair: &&[Timestamp]| pair[1].duration_since(pair[0]) < CONTENTION_SPAN;
         let last = reversals.windows(2).rfind(close)?[1];
         let until = last.checked_add(CONTENTION_SPAN).ok()?;
-        // None is later: it would be close to the last one, or `until` would have passed.
+        // No reversal is later than `last`, unless `until` has already passed.
         let recent = reversals
             .iter()
             .filter(|at| last.duration_since(**at) < CONTENTION_SPAN);
@@ -198,24 +211,28 @@ impl Changes {
         })
     }
 
-    /// When our last change was made, and the one before it to the same count, if somebody took the last one back within that time.
-    pub(super) fn taken_back_within(&self, short: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
+    /// Returns the time of the operator's last change, if another writer reverted it within `short`. Also returns the
+    /// time of the operator's previous change to the same count.
+    pub(super) fn reverted_within(&self, short: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
         let is_ours = |change: &Change| change.cause == ChangeCause::Ours;
         let index = self.changes.iter().rposition(is_ours)?;
         let last = self.changes[index].at;
-        let theirs = (index + 1..self.changes.len()).find(|index| self.is_reversal(*index))?;
+        let external = (index + 1..self.changes.len()).find(|index| self.is_reversal(*index))?;
         let before = self.changes[..index]
             .iter()
             .rfind(|change| is_ours(change) && change.to == self.changes[index].to);
-        let is_short = self.changes[theirs].at.duration_since(last) < short;
+        let is_short = self.changes[external].at.duration_since(last) < short;
         is_short.then(|| (last, before.map(|change| change.at)))
     }
 
-    /// Whether somebody went back to, or past, a count that our changes just before had come from. A tool that applies
-    /// its own number knows nothing of the steps in which we left it.
+    /// Returns whether the change at `index` is a reversal: an external change back to, or past, a count that the
+    /// operator had just moved away from.
+    ///
+    /// All of the operator's preceding changes are checked, because a tool that reapplies its own count can undo
+    /// several at once.
     fn is_reversal(&self, index: usize) -> bool {
-        let (before, theirs) = (&self.changes[..index], &self.changes[index]);
-        let Some(direction) = theirs.direction().filter(|_| theirs.cause == ChangeCause::Foreign) else {
+        let (before, external) = (&self.changes[..index], &self.changes[index]);
+        let Some(direction) = external.direction().filter(|_| external.cause == ChangeCause::Foreign) else {
             return false;
         };
         let mut ours = before
@@ -225,34 +242,34 @@ impl Changes {
             .take_while(|change| change.cause == ChangeCause::Ours);
         ours.any(|change| {
             let left = change.from;
-            Direction::between(theirs.from, left) == Some(direction)
-                && Direction::between(theirs.to, left) != Some(direction)
+            Direction::between(external.from, left) == Some(direction)
+                && Direction::between(external.to, left) != Some(direction)
         })
     }
 
-    /// The newest time in the changes.
+    /// Returns the time of the newest change.
     pub(super) fn newest(&self) -> Option<Timestamp> {
         self.last()
     }
 }
 
 impl Change {
-    /// Up, down, or neither.
+    /// Returns the direction of the change, or `None` if the count stayed the same.
     pub fn direction(&self) -> Option<Direction> {
         Direction::between(self.from, self.to)
     }
 }
 
-/// Replicas added and removed within a time.
+/// The replicas added and removed within a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Moved {
-    /// Sum over the growths.
+    /// The sum of all scale-ups.
     pub added: i128,
-    /// Sum over the shrinks.
+    /// The sum of all scale-downs.
     pub removed: i128,
-    /// Those of `added` that others did, or we and nobody wrote it down.
+    /// The part of `added` that is not recorded as the operator's own change.
     pub added_by_others: i128,
-    /// Those of `removed`, likewise.
+    /// The part of `removed` that is not recorded as the operator's own change.
     pub removed_by_others: i128,
 }
 
@@ -269,12 +286,15 @@ impl Moved {
         }
     }
 
-    /// How far below the present count a period began for the policies of one direction.
+    /// Returns the net change since the start of the period, as the rate policies of `direction` count it.
     ///
-    /// Our own changes of both directions count, as in `pkg/controller/podautoscaler/horizontal.go`. What others did uses
-    /// a budget up, and never adds to one: a `kubectl scale` from 5 to 20 is no allowance to go back to 5 at once, nor is
-    /// a shrink of unknown time, noticed after a restart, an allowance to grow by it (R14, R16). Not even what they took
-    /// back themselves is let off: one of the two may have been ours, and nobody wrote it down.
+    /// The operator's own changes count in both directions, as in the HPA's
+    /// `pkg/controller/podautoscaler/horizontal.go`. An external change counts against the policies of its own
+    /// direction, but never allows a larger change in the other (R14, R16).
+    ///
+    /// So after a `kubectl scale` from 5 to 20, the operator cannot go straight back to 5. And a scale-down that is
+    /// found after a restart does not allow a larger scale-up. Two external changes do not cancel out, because one of
+    /// them may be an unrecorded change of the operator.
     pub fn since_start(&self, direction: Direction) -> i128 {
         match direction {
             Direction::Up => self.added - (self.removed - self.removed_by_others),

@@ -1,20 +1,20 @@
-//! The stored form: words separated by blanks, times in milliseconds since 1970.
+//! The format of `status.history`: space-separated words, with times in milliseconds since the Unix epoch.
 //!
 //! ```text
 //! 1                      version
-//! acting                 the last decision was one to be carried out
-//! d3@1795348773500+      shrink window: recommendation 3 from that time on (the open run)
-//! d3-5@1795348770000+600 shrink window: 3 to 5, for 600 ms
-//! u4@1795348773500+      growth window, likewise
-//! c2>3@1795348773500o    a change of ours (o), somebody else's (f), or the start of acting (a)
-//! x@1795348773500        changes up to then are not kept: they did not fit, or their times were not to be trusted
+//! acting                 the autoscaler was active at the last decision
+//! d3@1795348773500+      scale-down window: recommendation 3 from that time on (the open run)
+//! d3-5@1795348770000+600 scale-down window: 3 to 5, for 600 ms
+//! u4@1795348773500+      scale-up window, in the same format
+//! c2>3@1795348773500o    a change by the operator (o) or another writer (f), or an activation (a)
+//! x@1795348773500        changes up to then were dropped: the log was full, or their times were not trusted
 //! n@1795348773500        no metric readable since
-//! h@1795348773500        memory incomplete since
+//! h@1795348773500        history incomplete since
 //! b@1795348773500=rate   metric `rate` not Fresh since
-//! g@1795348773500=rate   metric `rate` absent since
-//! s@1795348773500=rate   metric `rate` may be absent since: nobody looked
-//! l@1795348773500=rate   metric `rate` locks shrinking until
-//! m@1795348773500=rate   likewise, after a gap that is not proven
+//! g@1795348773500=rate   metric `rate` missing since
+//! s@1795348773500=rate   metric `rate` may be missing since (it was not observed)
+//! l@1795348773500=rate   metric `rate` blocks scaling down until
+//! m@1795348773500=rate   the same, after a suspected gap
 //! ```
 
 use std::fmt::Write as _;
@@ -26,16 +26,16 @@ use crate::Replicas;
 
 const VERSION: &str = "1";
 
-/// A stored text that this version cannot read: it is treated as lost, never guessed at.
+/// The error for a stored history that this version cannot parse. The whole history then counts as lost.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("failed to read the stored history at {word:?}")]
 pub struct DecodeHistoryError {
-    /// The first word that made no sense.
+    /// The first invalid word.
     pub word: String,
 }
 
 impl History {
-    /// The text for `status.history`. `last_replicas` has a field of its own in status.
+    /// Encodes the history for `status.history`. `last_replicas` has its own status field.
     pub fn encode(&self) -> String {
         let mut text = String::from(VERSION);
         if self.acting {
@@ -80,19 +80,20 @@ impl History {
         text
     }
 
-    /// Reads a stored text back. Open runs last until they began; [`History::resume`] extends them to now.
+    /// Parses a stored history. The end of each window's newest [`Run`] is not stored, so it equals the start time
+    /// until [`History::resume`] extends it to now.
     pub fn decode(text: &str) -> Result<Self, DecodeHistoryError> {
         let mut words = text.split_ascii_whitespace();
-        let refuse = |word: &str| DecodeHistoryError {
+        let invalid = |word: &str| DecodeHistoryError {
             word: word.chars().take(64).collect(),
         };
         match words.next() {
             Some(VERSION) => {}
-            other => return Err(refuse(other.unwrap_or_default())),
+            other => return Err(invalid(other.unwrap_or_default())),
         }
         let mut parts = Parts::default();
         for word in words {
-            parts.take(word).ok_or_else(|| refuse(word))?;
+            parts.take(word).ok_or_else(|| invalid(word))?;
         }
         Ok(parts.finish())
     }
@@ -122,7 +123,7 @@ fn word(text: &mut String, written: std::fmt::Arguments<'_>) {
     text.write_fmt(written).expect("writing to a String cannot fail");
 }
 
-/// The words read so far.
+/// The parts of a history that have been parsed so far.
 #[derive(Default)]
 struct Parts {
     history: History,
@@ -148,7 +149,7 @@ impl Parts {
             'n' => self.history.unread_since = Some(time(rest)?),
             'h' => self.history.uncertain_since = Some(time(rest)?),
             'b' => {
-                let (at, metric) = of_metric(rest)?;
+                let (at, metric) = time_and_metric(rest)?;
                 self.history.not_fresh_since.insert(metric, at);
             }
             'g' => self.gap(rest, Gap::Since)?,
@@ -161,7 +162,7 @@ impl Parts {
     }
 
     fn gap(&mut self, rest: &str, gap: impl Fn(Timestamp) -> Gap) -> Option<()> {
-        let (at, metric) = of_metric(rest)?;
+        let (at, metric) = time_and_metric(rest)?;
         self.history.gaps.insert(metric, gap(at));
         Some(())
     }
@@ -179,8 +180,8 @@ const fn locks(until: Timestamp, suspected: bool) -> Gap {
     Gap::LocksUntil { until, suspected }
 }
 
-/// A time, and the metric it is about.
-fn of_metric(rest: &str) -> Option<(Timestamp, String)> {
+/// Parses `<time>=<metric>`.
+fn time_and_metric(rest: &str) -> Option<(Timestamp, String)> {
     let (at, metric) = rest.split_once('=')?;
     Some((time(at)?, metric.to_owned()))
 }
@@ -192,7 +193,7 @@ fn run(range: &str, times: &str) -> Option<Run> {
     let last = if span.is_empty() {
         first
     } else {
-        time_of(first.as_millisecond().checked_add(span.parse().ok()?)?)?
+        time_from_millis(first.as_millisecond().checked_add(span.parse().ok()?)?)?
     };
     Some(Run {
         min: count(min)?,
@@ -223,9 +224,9 @@ fn count(text: &str) -> Option<Replicas> {
 }
 
 fn time(text: &str) -> Option<Timestamp> {
-    time_of(text.parse().ok()?)
+    time_from_millis(text.parse().ok()?)
 }
 
-fn time_of(milliseconds: i64) -> Option<Timestamp> {
+fn time_from_millis(milliseconds: i64) -> Option<Timestamp> {
     Timestamp::from_millisecond(milliseconds).ok()
 }

@@ -1,6 +1,8 @@
-//! Replicas that were Ready once and are not any more: under an overload that fails their probes only more of them help (R8).
+//! Tracks replicas that were Ready and no longer are. If overload makes their readiness probes fail, only a scale-up
+//! helps (R8).
 //!
-//! Not a part of [`History::encode`](super::History::encode), whose form older versions read too.
+//! This state is not part of the text of [`History::encode`](super::History::encode), because older operators reject
+//! unknown words in that text.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -8,22 +10,24 @@ use crate::Replicas;
 
 const VERSION: &str = "1";
 
-/// More steps than this are merged: what they have lost then counts later.
+/// The maximum number of entries in `missing`. Beyond it, the oldest entry is dropped, which only delays the time at
+/// which its replicas count as lost.
 const CAPACITY: usize = 8;
 
-/// How many replicas of one pod template were Ready at the same time, and how many of them are not.
+/// The peak number of Ready replicas of one pod template, and how many of them are now unready.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Readiness {
-    /// What the pod template is known by.
+    /// The identifier of the pod template.
     template: String,
-    /// The most that were Ready at the same time.
+    /// The highest number of replicas that were Ready at the same time.
     most: Replicas,
-    /// Since when at least so many of them are not: the fewest first, which is the longest ago.
+    /// Entries of a count and a time, in ascending order. At least that many replicas have been unready since that
+    /// time.
     missing: Vec<(Replicas, Timestamp)>,
 }
 
 impl Readiness {
-    /// So many of the replicas are Ready now. Pods of another template have never been.
+    /// Records the current number of Ready replicas. A new pod template resets the state.
     pub fn observe(&mut self, template: &str, ready: Replicas, replicas: Replicas, now: Timestamp) {
         if self.template != template {
             *self = Self {
@@ -31,7 +35,7 @@ impl Readiness {
                 ..Self::default()
             };
         }
-        // A surge is not capacity, and what was removed is not lost.
+        // Cap the peak at `replicas`, so that surge pods and removed pods never count as lost.
         self.most = self.most.max(ready).min(replicas);
         let missing = Replicas::new(self.most.get().saturating_sub(ready.get()));
         let fewer = self.missing.partition_point(|(count, _)| *count < missing);
@@ -44,27 +48,28 @@ impl Readiness {
         }
     }
 
-    /// How many have been missing for longer than that.
+    /// Returns how many replicas have been unready for more than `longer_than`.
     pub fn lost(&self, longer_than: SignedDuration, now: Timestamp) -> Replicas {
         let mut missing = self.missing.iter().rev();
         let lost = missing.find(|(_, since)| now.duration_since(*since) > longer_than);
         lost.map_or(Replicas::ZERO, |(count, _)| *count)
     }
 
-    /// Returns how many replicas turned unready within a time and still are, and when the last of them did.
+    /// Returns how many replicas became unready within the last `within` and still are, and when the last one did.
     pub fn turned_unready(&self, within: SignedDuration, now: Timestamp) -> Option<(Replicas, Timestamp)> {
         let (missing, since) = self.missing.last()?;
         let recent = missing.get().saturating_sub(self.lost(within, now).get());
         (recent > 0).then_some((Replicas::new(recent), *since))
     }
 
-    /// Whoever takes over does not know what was Ready meanwhile: nothing is missing for longer than since now (R16).
+    /// Restarts the timers of the unready replicas after an interruption, because they may have been Ready meanwhile
+    /// (R16).
     pub fn interrupted(&mut self, now: Timestamp) {
         let missing = self.missing.pop();
         self.missing = missing.map(|(count, _)| (count, now)).into_iter().collect();
     }
 
-    /// The text for `status.readiness`.
+    /// Encodes the state for `status.readiness`.
     pub fn encode(&self) -> String {
         let missing = self.missing.iter();
         let missing = missing.map(|(count, since)| format!(" {count}@{}", since.as_millisecond()));
@@ -72,7 +77,7 @@ impl Readiness {
         format!("{VERSION} {} {}{missing}", self.most, self.template)
     }
 
-    /// Reads a stored text back; what makes no sense is forgotten, and nothing counts as lost.
+    /// Parses a stored state. Invalid text gives the empty state, in which no replica counts as lost.
     pub fn decode(text: &str) -> Self {
         Self::read(text).unwrap_or_default()
     }
@@ -107,7 +112,7 @@ mod tests {
         Timestamp::from_second(1_795_348_000 + minute * 60).unwrap()
     }
 
-    /// What is lost after so many were Ready of ten, one minute after the other.
+    /// Returns the number of lost replicas out of ten, given the Ready count of each minute.
     fn lost(ready: &[u32]) -> u32 {
         let mut readiness = Readiness::default();
         let mut now = at(0);
@@ -120,23 +125,23 @@ mod tests {
     }
 
     #[test]
-    fn r8_replicas_are_lost_once_they_have_been_missing_for_long() {
+    fn r8_replicas_count_as_lost_capacity_once_they_stay_unready_beyond_the_limit() {
         assert_eq!(lost(&[10, 0, 0, 0]), 0);
         assert_eq!(lost(&[10, 0, 0, 0, 0]), 10);
-        // One after the other, and some of them back.
+        // Replicas fail in stages, or some of them recover.
         assert_eq!(lost(&[10, 6, 6, 0, 0]), 4);
         assert_eq!(lost(&[10, 0, 0, 0, 6]), 4);
         assert_eq!(lost(&[10, 0, 0, 10, 0]), 0);
     }
 
     #[test]
-    fn r8_replicas_that_were_never_ready_are_not_lost() {
+    fn r8_replicas_that_were_never_ready_do_not_count_as_lost_capacity() {
         assert_eq!(lost(&[0, 0, 0, 0, 0, 0]), 0);
         assert_eq!(lost(&[4, 4, 4, 4, 4, 4]), 0);
     }
 
     #[test]
-    fn r8_another_pod_template_and_removed_replicas_are_not_lost() {
+    fn r8_replicas_removed_by_a_scale_down_or_rollout_do_not_count_as_lost_capacity() {
         let mut readiness = Readiness::default();
         readiness.observe("a", Replicas::new(10), Replicas::new(10), at(0));
         readiness.observe("a", Replicas::new(4), Replicas::new(4), at(1));
@@ -148,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn r16_after_an_interruption_nothing_has_been_missing_for_long() {
+    fn r16_missed_evaluations_restart_the_timer_of_unready_replicas() {
         let mut readiness = Readiness::default();
         readiness.observe("a", Replicas::new(10), Replicas::new(10), at(0));
         readiness.observe("a", Replicas::ZERO, Replicas::new(10), at(1));
@@ -158,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_is_forgotten() {
+    fn invalid_stored_readiness_decodes_to_the_empty_state() {
         for text in ["", "2 10 a", "1 ten a", "1 10", "1 10 a 4", "1 10 a 4@x"] {
             assert_eq!(Readiness::decode(text), Readiness::default(), "{text:?}");
         }

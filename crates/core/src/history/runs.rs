@@ -1,48 +1,53 @@
-//! Recommendations as runs (R13): a constant metric is one run however long it lasts, and noise makes at most about
-//! ten runs in a window, each written twice at most, so the stored text stays short and is rewritten seldom.
+//! Stores the recommendations of a stabilization window (R13). Consecutive recommendations that are equal or close
+//! together in time are stored as one [`Run`].
+//!
+//! A constant metric needs one `Run`. A noisy metric needs about ten per window, and each is written at most twice. So
+//! the stored text stays short and rarely changes.
 
 use jiff::{SignedDuration, Timestamp};
 
 use crate::{Replicas, Seconds};
 
-/// At most so many runs are kept; the oldest two merge beyond it.
+/// The maximum number of `Run` entries per window. Beyond it, the oldest two are merged.
 const CAPACITY: usize = 64;
 
-/// Recommendations close together in time, or equal.
+/// A group of consecutive recommendations that are equal or close together in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Run {
-    /// Lowest recommendation of the run.
+    /// The lowest recommendation in the group.
     pub min: Replicas,
-    /// Highest.
+    /// The highest recommendation in the group.
     pub max: Replicas,
-    /// First evaluation.
+    /// The time of the group's first recommendation.
     pub first: Timestamp,
-    /// Last evaluation.
+    /// The time of the group's last recommendation.
     pub last: Timestamp,
 }
 
-/// Runs, oldest first. The last one is open: evaluations may still extend it, and its `last` is not stored.
+/// The recommendations of one stabilization window, as a list of [`Run`] entries, oldest first. The last entry is
+/// *open*: it can still be extended, and its end is not stored.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Runs(Vec<Run>);
 
 impl Runs {
-    /// Runs as decoded.
+    /// Creates the list from decoded entries.
     pub(super) const fn from_vec(runs: Vec<Run>) -> Self {
         Self(runs)
     }
 
-    /// The runs, oldest first.
+    /// Returns the groups of recommendations, oldest first.
     pub fn as_slice(&self) -> &[Run] {
         &self.0
     }
 
-    /// Records one recommendation, which may share a run with those of the last tenth of the window. Without a window nothing is
-    /// kept.
+    /// Records a recommendation. It joins the newest [`Run`] if that began within the last tenth of the window. A
+    /// window of zero seconds keeps nothing.
     pub fn record(&mut self, replicas: Replicas, now: Timestamp, window: Seconds) {
         self.add(replicas, now, window, window.duration() / 10);
     }
 
-    /// Records a count that is no recommendation of the metrics (R14): by itself, so that until when it holds is known at once.
+    /// Records a count that must hold for one window (R14). It gets its own [`Run`], so that the time when it leaves
+    /// the window is known at once.
     pub fn hold(&mut self, replicas: Replicas, now: Timestamp, window: Seconds) {
         self.add(replicas, now, window, SignedDuration::ZERO);
     }
@@ -53,8 +58,8 @@ impl Runs {
             return;
         }
         let window = window.duration();
-        // What goes on is one run even if it was evaluated longer than a window ago: else each evaluation would begin a new
-        // one, and write it (R24).
+        // An unchanged recommendation extends the newest `Run`, even if that has left the window. Otherwise a window
+        // shorter than the interval would start a new `Run`, and write the status, at every evaluation (R24).
         let same = self.0.pop_if(|open| open.min == replicas && open.max == replicas);
         self.0.retain(|run| is_live(run, now, window));
         match (same, self.0.last_mut()) {
@@ -62,7 +67,7 @@ impl Runs {
                 last: open.last.max(now),
                 ..open
             }),
-            // What was recorded in this very instant is a hold.
+            // A `Run` that began at this same instant was added by `hold`, and must stay separate.
             (None, Some(open)) if open.first != now && now.duration_since(open.first) <= shared => {
                 open.min = open.min.min(replicas);
                 open.max = open.max.max(replicas);
@@ -78,34 +83,36 @@ impl Runs {
         self.merge_oldest();
     }
 
-    /// The highest recommendation that is live, with the time until which `count` replicas cannot become fewer because of
-    /// any of them, if that is fixed already: one that is not the highest holds just as much if it is not below the count.
+    /// Returns the highest recommendation in the window, and the time until which it limits a scale-down, if known.
+    ///
+    /// That time also covers lower recommendations that are at least `count`, because they block a scale-down too.
     pub fn highest(&self, now: Timestamp, window: Seconds, count: Replicas) -> Option<(Replicas, Option<Timestamp>)> {
         let highest = self.live(now, window).map(|run| run.max).max()?;
         let holds = highest.min(count);
         Some((highest, self.expiry(now, window, |run| run.max >= holds)))
     }
 
-    /// The lowest recommendation that is live, with the time until which `count` replicas cannot become more, likewise.
+    /// Returns the lowest recommendation in the window, and the time until which it limits a scale-up, if known.
     pub fn lowest(&self, now: Timestamp, window: Seconds, count: Replicas) -> Option<(Replicas, Option<Timestamp>)> {
         let lowest = self.live(now, window).map(|run| run.min).min()?;
         let holds = lowest.max(count);
         Some((lowest, self.expiry(now, window, |run| run.min <= holds)))
     }
 
-    /// The newest time in the runs.
+    /// Returns the time of the newest recommendation.
     pub(super) fn newest(&self) -> Option<Timestamp> {
         self.0.last().map(|run| run.last)
     }
 
-    /// The open run lasts until now: it may have gone on unseen.
+    /// Extends the newest [`Run`] to `now`, because its recommendation may have continued while no evaluation recorded
+    /// it.
     pub(crate) fn extend_open_to(&mut self, now: Timestamp) {
         if let Some(open) = self.0.last_mut() {
             open.last = open.last.max(now);
         }
     }
 
-    /// No time of it is later than `now`.
+    /// Clamps the times of all recommendations to `now`.
     pub(super) fn cut_at(&mut self, now: Timestamp) {
         for run in &mut self.0 {
             run.first = run.first.min(now);
@@ -118,7 +125,8 @@ impl Runs {
         self.0.iter().filter(move |run| is_live(run, now, window))
     }
 
-    /// When the last run chosen by `binds` expires; none if that is the open run, whose end is not known yet.
+    /// Returns when the last `Run` that matches `binds` leaves the window, or `None` if that `Run` can still be
+    /// extended.
     fn expiry(&self, now: Timestamp, window: Seconds, binds: impl Fn(&Run) -> bool) -> Option<Timestamp> {
         let last = self
             .live(now, window)
@@ -142,7 +150,8 @@ impl Runs {
     }
 }
 
-/// Strictly younger than the window, as `pkg/controller/podautoscaler/horizontal.go` compares.
+/// Returns whether the last recommendation of `run` is less than one window old, as in
+/// `pkg/controller/podautoscaler/horizontal.go`.
 fn is_live(run: &Run, now: Timestamp, window: SignedDuration) -> bool {
     now.duration_since(run.last) < window
 }

@@ -1,34 +1,34 @@
-//! What is remembered of a target that may have no replicas (R25). It is stored beside the text of the history, in which an older
-//! operator must find no word that it does not know.
+//! The scale-to-zero state (R25). It is stored apart from the history text, because older operators reject unknown
+//! words in that text.
 
 use jiff::Timestamp;
 
-/// See the module.
+/// The scale-to-zero state of a target. "Asleep" means that the target was scaled to zero because it had no work.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sleep {
-    /// Since when the target has no replicas for want of work. Without it 0 replicas are a pause.
+    /// The time when the target was scaled to zero. If this is `None`, 0 replicas means that the user paused it.
     pub since: Option<Timestamp>,
-    /// Since when the target has replicas and no work.
+    /// The time since which the target has had replicas but no work.
     pub idle_since: Option<Timestamp>,
-    /// What the last decision found of the last replica, if there is no work. Not stored.
+    /// Whether the last decision kept or removed the last replica of an idle target, and why. It is not stored.
     pub last_replica: Option<LastReplica>,
 }
 
-/// What becomes of the last replica while there is no work.
+/// Whether the last replica of an idle target is removed, and if not, why.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LastReplica {
-    /// It goes, as soon as policies, cooldown and locks allow.
+    /// The replica is removed as soon as no rate policy, cooldown or other limit blocks that.
     Goes,
-    /// It stays until then.
+    /// The replica stays until the idle timer ends at this time.
     StaysUntil(Timestamp),
-    /// It stays: no metric is known to tell of work without it.
+    /// The replica stays, because no metric could wake the target.
     NothingWakes,
-    /// It stays: this metric may merely know of no work.
+    /// The replica stays, because the named metric is missing or 0 and that does not prove idleness.
     MayBeAbsent(String),
 }
 
 impl Sleep {
-    /// One that begins then.
+    /// Creates the state of a target that was scaled to zero at `since`.
     pub fn beginning(since: Timestamp) -> Self {
         Self {
             since: Some(since),
@@ -36,7 +36,7 @@ impl Sleep {
         }
     }
 
-    /// Whether 0 replicas are no pause.
+    /// Returns whether the target is scaled to zero, as opposed to running or paused.
     pub const fn is_asleep(&self) -> bool {
         self.since.is_some()
     }

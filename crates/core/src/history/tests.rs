@@ -16,7 +16,7 @@ fn replicas(count: u32) -> Replicas {
 }
 
 #[test]
-fn everything_remembered_comes_back_from_the_text() {
+fn history_round_trips_through_its_text_format() {
     let mut history = History {
         acting: true,
         ..History::default()
@@ -59,7 +59,7 @@ fn everything_remembered_comes_back_from_the_text() {
 }
 
 #[test]
-fn a_text_of_another_version_or_with_an_unknown_word_is_refused() {
+fn decode_rejects_unknown_versions_and_invalid_words() {
     for text in ["", "2", "1 z@1", "1 d3", "1 d3@x+", "1 c3>4@17", "1 d-3@17+", "1 b@17"] {
         assert!(History::decode(text).is_err(), "{text:?}");
     }
@@ -91,7 +91,7 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn the_text_loses_nothing_but_the_end_of_the_open_run(history in any_history()) {
+    fn encoding_preserves_the_history_except_the_time_of_the_newest_recommendation(history in any_history()) {
         let mut back = History::decode(&history.encode()).unwrap();
         let end = history.shrink.newest().unwrap_or(at(0));
         back.shrink.extend_open_to(end);
@@ -99,19 +99,20 @@ proptest! {
     }
 
     #[test]
-    fn no_text_makes_the_decoder_panic(text in "1 [acduxnhbgslm0-9>@+=ofa -]{0,80}") {
+    fn decoding_arbitrary_history_text_never_panics(text in "1 [acduxnhbgslm0-9>@+=ofa -]{0,80}") {
         let _ = History::decode(&text);
     }
 
     #[test]
-    fn the_text_fits_its_field(history in any_history()) {
+    fn encoded_history_fits_the_status_field(history in any_history()) {
         prop_assert!(history.encode().len() <= 8192);
     }
 }
 
 #[test]
-fn r16_memory_that_is_lost_was_acting() {
-    // Else the first evaluation after the loss would count as a start of acting, which forgives what others did.
+fn r16_autoscaler_with_a_lost_history_is_assumed_to_have_been_active() {
+    // If the autoscaler counted as inactive, the next evaluation would be an activation. An external change would then
+    // not count as a sign of a conflict.
     let skew = SignedDuration::from_secs(5);
     let resumed = History::resume(Stored::Lost, Continuity::Unbroken, at(0), skew);
     assert!(resumed.acting);
@@ -119,7 +120,7 @@ fn r16_memory_that_is_lost_was_acting() {
 }
 
 #[test]
-fn a_change_is_remembered_for_as_long_as_anything_asks_for_it() {
+fn changes_are_kept_long_enough_for_conflicts_lookbacks_and_cooldowns() {
     let metric = |look_back: u32| MetricPolicy {
         name: "load".to_owned(),
         target: None,
@@ -141,14 +142,15 @@ fn a_change_is_remembered_for_as_long_as_anything_asks_for_it() {
         interval: Seconds::new(15),
         growth_settle: Seconds::new(60),
     };
-    // Three times the span of a fight (R22), until the new replicas show in the query (R8), or until the cooldown ends.
+    // Changes are kept for the longest of three times: the cooldown, the lookback plus the settling time (R8), and
+    // three times the ten minutes of a conflict (R22).
     assert_eq!(horizon(&policy(60, 0)), SignedDuration::from_mins(30));
     assert_eq!(horizon(&policy(7_200, 0)), SignedDuration::from_secs(7_260));
     assert_eq!(horizon(&policy(60, 86_400)), SignedDuration::from_hours(24));
 }
 
 #[test]
-fn a_change_counts_strictly_within_a_period() {
+fn recorded_change_expires_exactly_at_the_end_of_its_period() {
     let horizon = SignedDuration::from_secs(100);
     let change = |second| Change {
         from: replicas(2),
@@ -164,8 +166,8 @@ fn a_change_counts_strictly_within_a_period() {
     changes.record(change(99), horizon);
     assert_eq!(changes.as_slice().len(), 2);
     changes.record(change(100), horizon);
-    assert_eq!(changes.as_slice().len(), 2, "the first is dropped");
-    // So it is with the time of those that there was no room for.
+    assert_eq!(changes.as_slice().len(), 2, "the oldest change should be dropped");
+    // The time of the newest dropped change expires in the same way.
     let mut changes = Changes::from_parts(Vec::new(), Some(at(0)));
     changes.record(change(99), horizon);
     assert_eq!(changes.forgotten(), Some(at(0)));
@@ -174,7 +176,7 @@ fn a_change_counts_strictly_within_a_period() {
 }
 
 #[test]
-fn the_last_removal_and_the_largest_count_of_a_time_are_found() {
+fn change_log_returns_the_last_scale_down_and_the_highest_recent_replica_counts() {
     let mut changes = Changes::default();
     for (from, to, second) in [(2, 5, 0), (5, 3, 10), (3, 4, 20)] {
         let (from, to, at, cause) = (replicas(from), replicas(to), at(second), ChangeCause::Ours);
@@ -189,7 +191,7 @@ fn the_last_removal_and_the_largest_count_of_a_time_are_found() {
         let before = changes.replicas_before(look_back, at(100), replicas(present));
         (before.with_series.get(), before.with_targets.get())
     };
-    // A minute is added: a pod that stops is scraped until it has, and its series are found a look-back later still.
+    // One minute is added to the lookback, because a terminating pod is still scraped.
     assert_eq!(
         (largest(30, 4), largest(29, 4), largest(29, 9)),
         ((5, 4), (4, 4), (9, 9))
@@ -198,25 +200,25 @@ fn the_last_removal_and_the_largest_count_of_a_time_are_found() {
 }
 
 #[test]
-fn r16_a_growth_that_we_did_not_decide_may_hide_a_removal() {
+fn r16_external_scale_up_counts_as_possibly_having_removed_pods() {
     let last_removal = |cause| {
         let mut changes = Changes::default();
         let (from, to, at) = (replicas(1), replicas(4), at(45));
         changes.record(Change { from, to, at, cause }, SignedDuration::from_hours(1));
         changes.last_removal()
     };
-    // 1 -> 5 by somebody, and 5 -> 4 by us, killed before it was written down.
+    // A user may have scaled from 1 to 5, and the operator from 5 to 4 just before it crashed.
     assert_eq!(last_removal(ChangeCause::Foreign), Some(at(45)));
     assert_eq!(last_removal(ChangeCause::Activation), Some(at(45)));
     assert_eq!(last_removal(ChangeCause::Ours), None);
     let mut changes = Changes::default();
     let (from, to, at, cause) = (replicas(4), replicas(4), at(45), ChangeCause::Activation);
     changes.record(Change { from, to, at, cause }, SignedDuration::from_hours(1));
-    assert_eq!(changes.last_removal(), None, "to begin to act is no change of size");
+    assert_eq!(changes.last_removal(), None, "an activation alone removes no replica");
 }
 
 #[test]
-fn r22_reversals_are_close_and_recent_strictly_within_ten_minutes() {
+fn r22_conflict_needs_two_reverted_changes_less_than_ten_minutes_apart() {
     let contention = |times: &[i64], now: i64| {
         let mut changes = Changes::default();
         for second in times {
@@ -231,14 +233,14 @@ fn r22_reversals_are_close_and_recent_strictly_within_ten_minutes() {
     assert_eq!(contention(&[0, 599], 599), Some((2, at(1_199))));
     assert_eq!(contention(&[0, 599], 1_199), None);
     assert_eq!(contention(&[0, 600], 600), None);
-    // Of three the first is told only while it is of the last ten minutes.
+    // The first of three reversals counts only if it is within the last ten minutes.
     assert_eq!(contention(&[0, 300, 599], 599), Some((3, at(1_199))));
     assert_eq!(contention(&[0, 300, 600], 600), Some((2, at(1_200))));
 }
 
 #[test]
-fn r22_what_does_not_reach_back_to_where_we_came_from_is_no_reversal() {
-    let is_fight = |ours: (u32, u32), theirs: (u32, u32)| {
+fn r22_external_change_counts_as_a_revert_only_if_it_reaches_the_previous_count() {
+    let is_conflict = |ours: (u32, u32), theirs: (u32, u32)| {
         let mut changes = Changes::default();
         for second in [0, 60] {
             for ((from, to), cause) in [(ours, ChangeCause::Ours), (theirs, ChangeCause::Foreign)] {
@@ -248,14 +250,20 @@ fn r22_what_does_not_reach_back_to_where_we_came_from_is_no_reversal() {
         }
         changes.contention(at(60)).is_some()
     };
-    assert!(is_fight((3, 9), (9, 3)));
-    assert!(is_fight((3, 9), (9, 2)));
-    assert!(!is_fight((3, 9), (9, 5)), "part of the way back");
-    assert!(!is_fight((3, 9), (9, 12)), "further on the same way");
+    assert!(is_conflict((3, 9), (9, 3)));
+    assert!(is_conflict((3, 9), (9, 2)));
+    assert!(
+        !is_conflict((3, 9), (9, 5)),
+        "going only part of the way back is not a revert"
+    );
+    assert!(
+        !is_conflict((3, 9), (9, 12)),
+        "going further in the same direction is not a revert"
+    );
 }
 
 #[test]
-fn the_newest_time_is_that_of_the_last_change_kept_or_not() {
+fn newest_time_of_the_change_log_includes_changes_that_were_dropped() {
     let mut changes = Changes::from_parts(Vec::new(), Some(at(7)));
     assert_eq!(changes.newest(), Some(at(7)));
     let (from, to, cause) = (replicas(3), replicas(5), ChangeCause::Ours);
@@ -272,7 +280,7 @@ fn the_newest_time_is_that_of_the_last_change_kept_or_not() {
 }
 
 #[test]
-fn r13_changes_that_do_not_fit_merge_where_one_went_on_with_the_other() {
+fn r13_full_change_log_merges_consecutive_changes_by_the_operator() {
     let recorded = |cause: fn(u32) -> ChangeCause| {
         let mut changes = Changes::default();
         for step in 0..65 {
@@ -286,7 +294,7 @@ fn r13_changes_that_do_not_fit_merge_where_one_went_on_with_the_other() {
             (first.from.get(), first.to.get(), first.at),
         )
     };
-    // It counts for as long as the later one.
+    // The merged change has the time of the later one.
     assert_eq!(recorded(|_| ChangeCause::Ours), (64, None, (0, 2, at(1))));
     let alternates = |step: u32| {
         if step.is_multiple_of(2) {
@@ -298,9 +306,10 @@ fn r13_changes_that_do_not_fit_merge_where_one_went_on_with_the_other() {
     assert_eq!(recorded(alternates), (64, Some(at(0)), (1, 2, at(1))));
 }
 
-/// Of three in four of these replicas it is not known any more when they came: the target may not be shrunk by them as well.
+/// The full log merges three quarters of these scale-ups, which lose their exact times. So they must not allow a larger
+/// scale-down.
 #[test]
-fn r13_changes_that_have_merged_use_budgets_up_and_add_to_none() {
+fn r13_merged_scale_ups_count_against_rate_policies_and_never_allow_a_larger_scale_down() {
     let mut changes = Changes::default();
     let cause = ChangeCause::Ours;
     for step in 0..256 {
@@ -310,7 +319,7 @@ fn r13_changes_that_have_merged_use_budgets_up_and_add_to_none() {
     let moved = changes.within(at(255), Seconds::new(3600)).unwrap();
     assert_eq!(moved.since_start(Direction::Up), 256);
     assert!(moved.since_start(Direction::Down) <= 64, "{moved:?}");
-    // What is new is known as it was.
+    // Recent changes are not merged.
     let lately = changes.within(at(255), Seconds::new(30)).unwrap();
     assert_eq!(lately.since_start(Direction::Down), 30);
 }

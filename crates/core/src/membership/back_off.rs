@@ -1,47 +1,48 @@
-//! After an abort the next attempt waits, longer each time: a drain's own reconnects move the metric that asked for it
-//! (M6).
+//! Exponential back-off after an aborted leave (M6). A drain makes clients reconnect, which can raise the metric and
+//! abort the next leave too.
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::operation::{AbortCause, Ended, Operation, Work};
 
-/// The pause after the first abort.
-const FIRST: SignedDuration = SignedDuration::from_mins(5);
-/// So many aborts in a row are enough: a person has to look.
-const ENOUGH: u32 = 3;
+/// The delay after the first abort.
+const FIRST_DELAY: SignedDuration = SignedDuration::from_mins(5);
+/// The number of consecutive aborts after which the operator waits for the user.
+const MAX_ABORTS: u32 = 3;
 
-/// The aborts since the last operation that came to its end, or since a person changed something.
+/// The consecutive aborts since the last completed leave, or since the user last edited the autoscaler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Aborts {
-    /// How many in a row.
+    /// The number of consecutive aborts.
     pub count: u32,
-    /// When the last of them ended.
+    /// The time when the last abort ended.
     pub last: Option<Timestamp>,
 }
 
 /// Whether another operation may begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Retry {
-    /// At once.
+    /// The next operation may begin at once.
     Now,
-    /// Not before.
+    /// The next operation may begin at this time.
     After(Timestamp),
-    /// Not until the spec or an annotation changes.
+    /// No operation may begin until the user changes the spec or an annotation.
     Held,
 }
 
 impl Aborts {
-    /// As of the end of an operation: a shrink that came to its end begins the count anew, one that was taken back adds to it.
+    /// Returns the abort count after an operation has ended. A completed leave resets the count, and an aborted leave
+    /// raises it.
     #[must_use]
     pub fn after(self, operation: &Operation, ended: Ended, now: Timestamp) -> Self {
         match ended {
             Ended::Done if matches!(operation.work, Work::Leave(_)) => Self::default(),
-            Ended::Aborted(cause) if is_taken_back(operation, cause) => self.and_another(now),
+            Ended::Aborted(cause) if triggers_back_off(operation, cause) => self.and_another(now),
             Ended::Done | Ended::Aborted(_) | Ended::Withdrawn | Ended::Overtaken => self,
         }
     }
 
-    /// One more.
+    /// Returns the state after one more abort at `now`.
     #[must_use]
     pub fn and_another(self, now: Timestamp) -> Self {
         Self {
@@ -50,21 +51,22 @@ impl Aborts {
         }
     }
 
-    /// When the next operation may begin.
+    /// Returns when the next operation may begin.
     pub fn retry(self, now: Timestamp) -> Retry {
         let Some(last) = self.last else { return Retry::Now };
-        if self.count >= ENOUGH {
+        if self.count >= MAX_ABORTS {
             return Retry::Held;
         }
         let doublings = self.count.saturating_sub(1);
-        let pause = FIRST.saturating_mul(1 << doublings);
+        let pause = FIRST_DELAY.saturating_mul(1 << doublings);
         let after = last.saturating_add(pause).unwrap_or(Timestamp::MAX);
         if now >= after { Retry::Now } else { Retry::After(after) }
     }
 }
 
-/// Whether something was really taken back, by itself, or a person wants it to be left: then the next attempt has to wait.
-fn is_taken_back(operation: &Operation, cause: AbortCause) -> bool {
+/// Returns whether an abort triggers the back-off. It does if the user aborted a leave, or if the leave had already
+/// sent a drain step.
+fn triggers_back_off(operation: &Operation, cause: AbortCause) -> bool {
     let is_leave = matches!(operation.work, Work::Leave(_));
     match cause {
         AbortCause::Person => is_leave,
@@ -91,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn m6_each_abort_waits_twice_as_long_as_the_one_before() {
+    fn m6_back_off_doubles_with_each_abort() {
         let none = Aborts::default();
         assert_eq!(none.retry(at(0)), Retry::Now);
         let one = none.and_another(at(0));
@@ -103,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn m6_after_three_aborts_a_person_has_to_look() {
+    fn m6_third_abort_blocks_further_operations_until_the_user_intervenes() {
         let three = Aborts::default()
             .and_another(at(0))
             .and_another(at(5))
@@ -113,26 +115,26 @@ mod tests {
     }
 
     #[test]
-    fn m6_only_a_shrink_that_came_to_its_end_begins_the_count_anew() {
+    fn m6_only_a_completed_leave_resets_the_abort_count() {
         let one = Aborts::default().and_another(at(0));
         let leave = crate::membership::tests::a_leave();
-        let growth = Operation {
+        let join = Operation {
             work: Work::Join(Join::Settling),
             ..leave.clone()
         };
-        assert_eq!(one.after(&growth, Ended::Done, at(1)), one);
+        assert_eq!(one.after(&join, Ended::Done, at(1)), one);
         assert_eq!(one.after(&leave, Ended::Done, at(1)), Aborts::default());
     }
 
     #[test]
-    fn m6_only_what_was_begun_is_taken_back() {
+    fn m6_abort_triggers_the_back_off_only_after_a_drain_step_or_on_user_request() {
         for reached in [0, 1] {
             let operation = Operation {
                 reached,
                 ..crate::membership::tests::a_leave()
             };
-            assert_eq!(is_taken_back(&operation, AbortCause::Load), reached > 0);
-            assert!(is_taken_back(&operation, AbortCause::Person));
+            assert_eq!(triggers_back_off(&operation, AbortCause::Load), reached > 0);
+            assert!(triggers_back_off(&operation, AbortCause::Person));
         }
     }
 }

@@ -1,30 +1,30 @@
-//! The stored form of an operation: words separated by blanks, times in milliseconds since 1970, names percent-encoded.
+//! The stored format of an operation: space-separated words, with times in milliseconds since the Unix epoch and
+//! percent-encoded names.
 //!
 //! ```text
 //! 1                          version
-//! leave:draining:1:committed what is done, and how far it is
-//! id=4f2a                    the operation's name
-//! epoch=7                    the term that last looked after it
+//! leave:draining:1:committed kind and phase
+//! id=4f2a                    operation ID
+//! epoch=7                    the last leader term that handled the operation
 //! target=<uid>               the target's UID
-//! size=5>4>3                 before, after, and the goal
-//! floor=2                    the minimum when it began
-//! member=4/<uid>/<name>      ordinal, UID of the pod (empty: to come), name in the cluster
+//! size=5>4>3                 replicas before and after, and the goal
+//! floor=2                    minReplicas at the start
+//! member=4/<uid>/<name>      ordinal, pod UID (empty if the pod does not exist yet), member name
 //! with=<uid>                 another pod of the cluster, one word for each
-//! reached=1                  steps that were intended at least once
-//! digest=<digest>            of the profile
-//! step=hard/cr               a step: commits (c), repeatable (r), undo (u), which ends with the pod (p)
-//! began=1795348773500        when it began
-//! since=1795348773500        since when it is where it is
-//! sent=1795348773500         when the last act was intended
-//! attempt=2@1795348773500=expected   the last act here: its number, when, and what came back, if anything
-//! progress=17@1795348773500  the last number that moved, and since when
-//! turned=1                   looks that found the wish turned round
-//! undone=1795348773500       every look since then found that a commit did not happen
-//! drained=1795348773500      every look since then found the member drained
+//! reached=1                  number of drain steps that may have been sent
+//! digest=<digest>            digest of the profile
+//! step=hard/cr               a drain step: commits (c), repeatable (r), has an undo (u), ends with the pod (p)
+//! began=1795348773500        start of the operation
+//! since=1795348773500        start of the current phase
+//! sent=1795348773500         time when the last action was stored
+//! attempt=2@1795348773500=expected   last attempt in this phase: number, time, and response if any
+//! progress=17@1795348773500  last progress value, and when it last changed
+//! turned=1                   consecutive decisions against the operation
+//! undone=1795348773500       every check since then found that the commit had no effect
+//! drained=1795348773500      every check since then found the member drained
 //! ```
 //!
-//! A word that this version does not know is an error: an operator that was rolled back holds what it does not understand
-//! (M9).
+//! An unknown word is an error, so that an operator that was rolled back leaves a newer operation untouched (M9).
 
 use std::fmt::Write as _;
 
@@ -35,19 +35,19 @@ use super::profile::{DrainStep, Undo};
 use crate::Replicas;
 
 const VERSION: &str = "1";
-/// What came back.
+/// Every variant of [`Reply`].
 const REPLIES: [Reply; 3] = [Reply::Expected, Reply::Refused, Reply::Unclear];
 
-/// A stored operation that this version cannot read: it is held, never guessed at (M9).
+/// The error for a stored operation that this version cannot parse. The operator leaves it untouched (M9).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("failed to read the stored operation at {word:?}")]
 pub struct DecodeOperationError {
-    /// The first word that made no sense.
+    /// The first invalid word.
     pub word: String,
 }
 
 impl Operation {
-    /// The text for `status.operation.record`. Times are kept to the millisecond.
+    /// Encodes the operation for `status.operation.record`. Times have millisecond precision.
     pub fn encode(&self) -> String {
         let Self {
             id,
@@ -99,7 +99,7 @@ impl Operation {
         text
     }
 
-    /// Reads a stored text back.
+    /// Parses a stored operation.
     pub fn decode(text: &str) -> Result<Self, DecodeOperationError> {
         decoded_operation(text).map_err(|word| DecodeOperationError {
             word: word.chars().take(64).collect(),
@@ -107,7 +107,7 @@ impl Operation {
     }
 }
 
-/// Reads all of it. Whatever is missing, comes twice or makes no sense is refused with the word.
+/// Parses an operation. The error is the first invalid or repeated word, or the whole text if a word is missing.
 fn decoded_operation(text: &str) -> Result<Operation, &str> {
     let mut words = text.split_ascii_whitespace();
     match words.next() {
@@ -123,7 +123,7 @@ fn decoded_operation(text: &str) -> Result<Operation, &str> {
     parts.finish(work).ok_or(text)
 }
 
-/// The words read so far.
+/// The fields of an operation that have been parsed so far.
 #[derive(Default)]
 struct Parts {
     id: Option<String>,
@@ -273,7 +273,7 @@ fn encoded_member(Member { ordinal, uid, name }: &Member) -> String {
 
 fn decoded_member(value: &str) -> Option<Member> {
     let (ordinal, rest) = value.split_once('/')?;
-    let (uid, called) = rest.split_once('/')?;
+    let (uid, name) = rest.split_once('/')?;
     let uid = (!uid.is_empty()).then_some(uid);
     Some(Member {
         ordinal: ordinal.parse().ok()?,
@@ -281,7 +281,7 @@ fn decoded_member(value: &str) -> Option<Member> {
             Some(uid) => Some(unescaped(uid)?),
             None => None,
         },
-        name: unescaped(called)?,
+        name: unescaped(name)?,
     })
 }
 
@@ -307,13 +307,13 @@ fn encoded_step(step: &DrainStep) -> String {
 }
 
 fn decoded_step(value: &str) -> Option<DrainStep> {
-    let (called, flags) = value.split_once('/')?;
+    let (name, flags) = value.split_once('/')?;
     let has = |flag| flags.contains(flag);
     if flags.chars().any(|flag| !"crup".contains(flag)) || (has('p') && !has('u')) {
         return None;
     }
     Some(DrainStep {
-        name: unescaped(called)?,
+        name: unescaped(name)?,
         commits: has('c'),
         is_repeatable: has('r'),
         undo: has('u').then_some(Undo {
@@ -397,7 +397,7 @@ fn decoded_time(text: &str) -> Option<Timestamp> {
     Timestamp::from_millisecond(text.parse().ok()?).ok()
 }
 
-/// A name without blanks and without any character that parts words.
+/// Percent-encodes a name, so that it contains no spaces or separators.
 fn escaped(name: &str) -> String {
     let mut text = String::with_capacity(name.len());
     for byte in name.bytes() {
@@ -410,7 +410,7 @@ fn escaped(name: &str) -> String {
     text
 }
 
-/// The reverse of the percent-encoding.
+/// Decodes a percent-encoded name.
 fn unescaped(text: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.bytes();

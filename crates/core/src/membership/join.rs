@@ -1,25 +1,25 @@
-//! A member more: gates, patch, and a pod that is not only Ready but in the cluster.
+//! Adds one member: waits for a healthy cluster, raises the replicas, and waits until the new pod has joined.
 
 use super::operation::{Attempt, Join, Looks, Member, Operation, Work};
-use super::plan::{asked, others};
+use super::plan::{others, recommended};
 use super::profile::Profile;
 use super::world::{Fact, Listed, View, World};
-use super::{AbortCause, Effect, Ended, Reply, Round, Step, Wait, act, end, has_passed, look, wait};
+use super::{AbortCause, Check, Effect, Ended, Reply, Step, Wait, act, check_again, end, has_passed, wait};
 
-/// One look at a member that comes.
-type Joining<'a> = Round<'a, Join>;
+/// One membership check of a join.
+type Joining<'a> = Check<'a, Join>;
 
 pub(super) fn step(joining: Joining<'_>) -> Step {
-    let Round {
+    let Check {
         operation,
         at,
         world,
         profile,
         ..
     } = joining;
-    let noted = noted(operation, world, profile);
-    let joining = Round {
-        operation: &noted,
+    let updated = updated(operation, world, profile);
+    let joining = Check {
+        operation: &updated,
         ..joining
     };
     if at != Join::Gating && world.target.uid != operation.target {
@@ -33,11 +33,12 @@ pub(super) fn step(joining: Joining<'_>) -> Step {
     }
 }
 
-/// A growth is withdrawn, as a shrink is, after two Fresh decisions that want it no more (M5, M8).
-fn noted(operation: &Operation, world: &World, profile: &Profile) -> Operation {
-    let is_turned = asked(world, profile).is_some_and(|asked| asked < operation.to);
+/// Returns the operation updated with this check's observations. Like a leave, a join is withdrawn after two decisions
+/// that recommend against it, both based on Fresh readings (M5, M8).
+fn updated(operation: &Operation, world: &World, profile: &Profile) -> Operation {
+    let is_reversed = recommended(world, profile).is_some_and(|count| count < operation.to);
     let pods = || world.pods.iter().filter(|pod| pod.ordinal != operation.member.ordinal);
-    // A rollout replaces the pods of those who were there before, one by one.
+    // A rollout replaces the existing members' pods one by one, so refresh their UIDs.
     let are_known = knows(operation, world) && world.is_known_among(pods).is_yes();
     Operation {
         survivors: if are_known {
@@ -46,14 +47,14 @@ fn noted(operation: &Operation, world: &World, profile: &Profile) -> Operation {
             operation.survivors.clone()
         },
         looks: Looks {
-            turned: operation.looks.turned_by(&world.wish, is_turned),
+            turned: operation.looks.count_reversals(&world.wish, is_reversed),
             ..operation.looks
         },
         ..operation.clone()
     }
 }
 
-/// Whether somebody is there who was before the one that comes.
+/// Returns whether any pod that was a member before the join still exists.
 fn knows(operation: &Operation, world: &World) -> bool {
     world.pods.iter().any(|pod| operation.knows(pod))
 }
@@ -61,25 +62,26 @@ fn knows(operation: &Operation, world: &World) -> bool {
 impl Joining<'_> {
     fn gating(self) -> Step {
         let Self { operation, now, .. } = self;
-        if let Some(cause) = self.hinders() {
+        if let Some(cause) = self.abort_cause() {
             return end(operation, Ended::Aborted(cause));
         }
-        match self.holds() {
+        match self.blocked_by() {
             Some(_) if has_passed(Some(operation.started), self.profile.times.total, now) => {
                 end(operation, Ended::Aborted(AbortCause::Deadline))
             }
             Some(hold) => wait(operation, hold),
-            None => self.let_in().unwrap_or_else(|| {
+            None => self.undo_exclusion().unwrap_or_else(|| {
                 act(
-                    operation.at(Work::Join(Join::Patched), now).intending(now),
+                    operation.at(Work::Join(Join::Patched), now).with_attempt(now),
                     self.raise(),
                 )
             }),
         }
     }
 
-    /// A member of that name has left, or was removed, and something keeps the next one out (M21).
-    fn let_in(self) -> Option<Step> {
+    /// Undoes a drain step that is still in effect from an earlier member with the same name. That step would keep the
+    /// new member out of the cluster (M21).
+    fn undo_exclusion(self) -> Option<Step> {
         let left = self.outliving.left_behind(self.operation, self.world, Fact::Yes)?;
         Some(self.operation.undoing(left, self.profile, self.now))
     }
@@ -89,46 +91,48 @@ impl Joining<'_> {
         Effect::Raise { from, to }
     }
 
-    fn hinders(self) -> Option<AbortCause> {
+    fn abort_cause(self) -> Option<AbortCause> {
         let Self {
             operation,
             world,
             profile,
             ..
         } = self;
-        let called_off = operation.why_called_off(world, profile);
+        let cancel_reason = operation.cancel_reason(world, profile);
         let is_too_large = || (operation.to > world.wish.ceiling).then_some(AbortCause::Bounds);
-        let is_turned = || operation.looks.is_turned().then_some(AbortCause::Load);
-        called_off.or_else(is_too_large).or_else(is_turned)
+        let is_reversed = || operation.looks.is_reversed().then_some(AbortCause::Load);
+        cancel_reason.or_else(is_too_large).or_else(is_reversed)
     }
 
-    fn holds(self) -> Option<Wait> {
+    fn blocked_by(self) -> Option<Wait> {
         let world = self.world;
         if !world.target.is_settled {
             return Some(Wait::Target);
         }
-        if !world.is_in_order() && !self.is_missed() || self.is_majority_lost() {
+        if !world.is_in_order() && !self.can_restore_from_claim() || self.is_majority_lost() {
             return Some(Wait::Agreement);
         }
-        if !self.is_return() && !self.is_missed() && !world.subject.has_stale_claim.is_no() {
+        if !self.is_still_listed() && !self.can_restore_from_claim() && !world.subject.has_stale_claim.is_no() {
             return Some(Wait::StaleClaim);
         }
-        // The gates of the profile are for whoever leaves: a cluster that is short of a member must get one.
+        // The profile's gates apply only to a leave, because a cluster that needs another member must get one.
         None
     }
 
-    /// The member that comes was never drained: it is listed still, what it holds is in its claim, and to bring it back
-    /// heals the cluster (M10).
-    fn is_return(self) -> bool {
+    /// Returns whether the cluster still lists the joining member, because it was removed earlier without a drain. The
+    /// member's data is still on its PVC, so bringing the member back repairs the cluster (M10).
+    fn is_still_listed(self) -> bool {
         let Self { operation, world, .. } = self;
         world
-            .views_there()
+            .views_with_pods()
             .any(|view| view.lists(&operation.member.name).is_yes())
     }
 
-    /// The same, by what it holds itself: the others may have no quorum without it, and tell nothing before it is back. Without its
-    /// data it would not come back but join, and an empty member beside one without a quorum starts a second cluster.
-    fn is_missed(self) -> bool {
+    /// Returns whether the member can be restored from its PVC although the other members do not list it.
+    ///
+    /// They may be unable to respond, because they have no quorum without it. The PVC must exist, because an empty
+    /// member next to a cluster without a quorum would start a second cluster.
+    fn can_restore_from_claim(self) -> bool {
         let Member { ordinal, name, .. } = &self.operation.member;
         let knows_itself = |own: &View| own.lists(name).is_yes();
         let is_held =
@@ -136,7 +140,8 @@ impl Joining<'_> {
         is_held && !self.world.survivors(*ordinal).any(|view| view.lists(name).is_no())
     }
 
-    /// Too many have gone with what they held: those that are left cannot agree on letting anybody in.
+    /// Returns whether so many members have been lost, along with their data, that the rest lack the quorum to admit a
+    /// new member.
     fn is_majority_lost(self) -> bool {
         let Self { world, profile, .. } = self;
         let listed = world.views.iter().filter_map(|view| view.lists.as_ref()).map(Vec::len);
@@ -144,10 +149,11 @@ impl Joining<'_> {
         world.subject.has_stale_claim.is_no() && listed.max().is_some_and(is_lost)
     }
 
-    /// It is back, and there is no majority even so: nobody can be Ready before the next one is back as well (M10).
-    fn is_too_few(self) -> bool {
+    /// Returns whether the cluster still lacks a majority although this member is back. If so, no pod can become Ready
+    /// until the next member returns too (M10).
+    fn still_lacks_majority(self) -> bool {
         let Self { world, profile, .. } = self;
-        let (here, missing) = (world.pods.len(), world.views.len() - world.views_there().count());
+        let (here, missing) = (world.pods.len(), world.views.len() - world.views_with_pods().count());
         world.subject.uid.is_some() && profile.quorum.is_lost(here, here + missing)
     }
 
@@ -162,33 +168,33 @@ impl Joining<'_> {
         let replicas = world.target.replicas;
         let is_done = |attempt: Attempt| attempt.reply == Some(Reply::Expected);
         if replicas == operation.from && operation.attempt.is_none_or(is_done) {
-            // It was not ours, or it has happened, and somebody has taken it back.
+            // Either the operator never raised the replicas, or another writer has reverted the change.
             return end(operation, Ended::Aborted(AbortCause::ReplicasChanged));
         }
         if replicas == operation.from {
-            // The patch has not happened (yet). It is sent again unless nobody wants it any more, or something stands in its way now.
+            // The patch has not taken effect yet. Send it again, unless the join is no longer wanted or is blocked.
             let may_arrive = !has_passed(Some(operation.since), profile.times.in_flight, now);
-            return match (self.hinders(), self.holds()) {
+            return match (self.abort_cause(), self.blocked_by()) {
                 (Some(_), _) if may_arrive => wait(operation, Wait::Patch),
                 (Some(cause), _) => end(operation, Ended::Aborted(cause)),
                 (None, Some(hold)) if may_arrive => wait(operation, hold),
-                (None, Some(_)) => look(operation.at(Work::Join(Join::Gating), now)),
-                (None, None) => act(operation.intending(now), self.raise()),
+                (None, Some(_)) => check_again(operation.at(Work::Join(Join::Gating), now)),
+                (None, None) => act(operation.with_attempt(now), self.raise()),
             };
         }
         if replicas != operation.to {
             return end(operation, Ended::Aborted(AbortCause::ReplicasChanged));
         }
         if world.is_in_order() {
-            return look(operation.at(Work::Join(Join::Settling), now));
+            return check_again(operation.at(Work::Join(Join::Settling), now));
         }
         if self.is_unwanted() && self.never_joined().is_yes() {
-            return look(operation.at(Work::Join(Join::Withdrawing), now));
+            return check_again(operation.at(Work::Join(Join::Withdrawing), now));
         }
-        if let Some(step) = self.let_in() {
+        if let Some(step) = self.undo_exclusion() {
             return step;
         }
-        if self.is_too_few() {
+        if self.still_lacks_majority() {
             return end(operation, Ended::Overtaken);
         }
         let stalled = has_passed(Some(operation.since), profile.times.stall, now);
@@ -211,9 +217,11 @@ impl Joining<'_> {
         let Operation { from, to, .. } = *operation;
         if world.target.replicas == to {
             return match self.never_joined() {
-                Fact::Yes if self.is_unwanted() => act(operation.intending(now), Effect::Lower { from: to, to: from }),
+                Fact::Yes if self.is_unwanted() => {
+                    act(operation.with_attempt(now), Effect::Lower { from: to, to: from })
+                }
                 Fact::Unknown if self.is_unwanted() => wait(operation, Wait::LeaverUnknown),
-                _ => look(operation.at(Work::Join(Join::Patched), now)),
+                _ => check_again(operation.at(Work::Join(Join::Patched), now)),
             };
         }
         if world.target.replicas != from {
@@ -227,19 +235,25 @@ impl Joining<'_> {
 
     fn is_unwanted(self) -> bool {
         let wish = &self.world.wish;
-        wish.stop.is_some() || self.operation.is_to_abort(wish) || self.operation.looks.is_turned()
+        wish.stop.is_some() || self.operation.is_to_abort(wish) || self.operation.looks.is_reversed()
     }
 
     fn never_joined(self) -> Fact {
-        // We have added it: if it never ran it holds nothing, as long as somebody is left who would know it.
+        // A pod has no data if the operator added it and it never ran. Only a member from before the join can confirm
+        // that the pod is new.
         let is_new = knows(self.operation, self.world);
         never_joined(self.world, self.profile, &self.operation.member, is_new)
     }
 }
 
-/// Whether a new pod holds nothing of anybody: no survivor lists it, nor it any of them, it serves nobody, and nothing waits there for
-/// a client that is away (M8). One that is stopped cannot tell: where it is not known to be new it may be the only one that is left of a
-/// cluster whose other pods were made anew (M2).
+/// Returns whether a new pod never joined and holds no data (M8). That requires all of the following:
+///
+/// - The pod and the other members do not list each other.
+/// - The pod has no clients.
+/// - The pod stores nothing for offline clients.
+///
+/// A stopped pod cannot report any of this, so it qualifies only if `is_new`. Otherwise it may be the last original
+/// member of a cluster whose other pods were recreated (M2).
 pub(super) fn never_joined(world: &World, profile: &Profile, member: &Member, is_new: bool) -> Fact {
     let subject = &world.subject;
     let is_unlisted = match world.listed_by_survivors(member.ordinal, &member.name) {
@@ -251,22 +265,22 @@ pub(super) fn never_joined(world: &World, profile: &Profile, member: &Member, is
         return is_unlisted;
     }
     let is_empty = match world.progress {
-        // Where the profile cannot tell, a pod that we have not added may be the first of a new cluster, which its neighbours have not
-        // joined yet.
+        // Without a progress metric, nothing shows whether the pod holds data. If the operator did not add it, it may
+        // be the first member of a new cluster that the other pods have not joined yet.
         _ if !profile.has_progress => {
-            let are_a_cluster = world.survivors_in_company(member.ordinal).next().is_some();
+            let are_a_cluster = world.survivors_with_peers(member.ordinal).next().is_some();
             (is_new || are_a_cluster).into()
         }
         Some(left) => (left == 0).into(),
         None => Fact::Unknown,
     };
     let own = world.view(member.ordinal).and_then(|own| own.lists.as_ref());
-    let lists_nobody = own.map_or(Fact::Unknown, |lists| {
+    let lists_no_peers = own.map_or(Fact::Unknown, |lists| {
         lists.iter().all(|listed| *listed == member.name).into()
     });
     let is_stopped = if is_new { subject.is_stopped } else { Fact::No };
     Fact::all([
         is_unlisted,
-        Fact::all([lists_nobody, subject.is_idle, is_empty]).max(is_stopped),
+        Fact::all([lists_no_peers, subject.is_idle, is_empty]).max(is_stopped),
     ])
 }

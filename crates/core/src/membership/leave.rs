@@ -1,8 +1,14 @@
-//! The highest member leaves, as a list of waits: for the gates, the drain, the proof, the pod to go, the member to be
-//! forgotten, and the cluster to settle.
+//! Removes the member with the highest ordinal. A leave waits for each of these in turn:
 //!
-//! Before the commit any trouble takes it back, last step first ([`abort`]); afterwards there is only forward, or waiting (M1).
-//! What a look shows is answered in [`evidence`].
+//! 1. The gates open.
+//! 2. The drain finishes.
+//! 3. The members give the proof.
+//! 4. The pod is deleted.
+//! 5. The cluster forgets the member.
+//! 6. The cluster settles.
+//!
+//! Before the commit, any failure aborts the leave and undoes its steps in reverse order ([`abort`]). After the commit,
+//! the leave can only continue or wait (M1). [`evidence`] interprets the results of each membership check.
 
 mod abort;
 mod evidence;
@@ -10,21 +16,21 @@ mod evidence;
 use super::operation::{AbortCause, Join, Leave, Member, Operation, Work};
 use super::profile::DrainStep;
 use super::world::{Fact, Listed, Stop};
-use super::{Effect, Ended, Reply, Round, Step, Wait, act, end, has_passed, look, wait};
+use super::{Check, Effect, Ended, Reply, Step, Wait, act, check_again, end, has_passed, wait};
 use crate::Replicas;
 use evidence::is_done;
 
-/// One look at a member that leaves.
-type Leaving<'a> = Round<'a, Leave>;
+/// One membership check of a leave.
+type Leaving<'a> = Check<'a, Leave>;
 
 pub(super) fn step(leaving: Leaving<'_>) -> Step {
-    let noted = leaving.noted();
-    let leaving = Round {
-        operation: &noted,
+    let updated = leaving.updated();
+    let leaving = Check {
+        operation: &updated,
         ..leaving
     };
     if leaving.serves_again() {
-        return end(&noted, Ended::Overtaken);
+        return end(&updated, Ended::Overtaken);
     }
     match leaving.at {
         Leave::Gating => leaving.await_gates(),
@@ -37,40 +43,40 @@ pub(super) fn step(leaving: Leaving<'_>) -> Step {
     }
 }
 
-/// The waits, in the order in which a member passes them.
+/// One handler for each phase, in the order of the phases.
 impl Leaving<'_> {
-    /// Nothing has been done yet: the target must be settled, the cluster whole and agreed, and every gate open.
+    /// Waits until the target has no rollout, all members are Ready and agree, and every gate is open.
     fn await_gates(self) -> Step {
         let Self { operation, now, .. } = self;
-        if let Some(cause) = self.hinders() {
+        if let Some(cause) = self.abort_cause() {
             return end(operation, Ended::Aborted(cause));
         }
-        // It seems that a person, or an operation that was cut off, has made it leave.
+        // The member is already leaving, because of the user or an interrupted operation.
         if let Some(step) = operation.plan.commit_sent_once()
             && self.world.is_leaving(operation.member.ordinal)
         {
-            return look(operation.sent_by_somebody(step, now));
+            return check_again(operation.committed_externally(step, now));
         }
-        match self.holds_at_start() {
-            Some(_) if self.is_newcomer() => look(self.withdrawing()),
+        match self.blocked_at_start() {
+            Some(_) if self.is_newcomer() => check_again(self.withdrawing()),
             Some(_) if self.is_overdue() => end(operation, Ended::Aborted(AbortCause::Deadline)),
             Some(hold) => wait(operation, hold),
-            None => look(operation.at(first(operation), now)),
+            None => check_again(operation.at(first(operation), now)),
         }
     }
 
-    /// Each step of the drain is sent and must be seen to be done before the next one.
+    /// Sends each drain step, and waits until a check shows that it is done before sending the next.
     fn await_drain(self, step: usize, committed: bool) -> Step {
         let Self {
             operation, world, now, ..
         } = self;
         let Some(planned) = operation.plan.steps.get(step) else {
-            return look(operation.at(Work::Leave(Leave::Drained { committed }), now));
+            return check_again(operation.at(Work::Leave(Leave::Drained { committed }), now));
         };
         let done = world.done.get(step).copied().unwrap_or(Fact::Unknown);
-        // That it has left is no news from survivors that were made anew and know of nobody (M2).
-        let is_hearsay = planned.commits && !committed && !self.are_of_the_cluster();
-        if done.is_yes() && is_hearsay {
+        // Recreated pods never knew this member, so its absence from their lists does not prove that it has left (M2).
+        let is_unconfirmed = planned.commits && !committed && !self.survivors_are_original_cluster();
+        if done.is_yes() && is_unconfirmed {
             return self.stopped().unwrap_or_else(|| {
                 if self.is_overdue() {
                     self.abort(AbortCause::Deadline)
@@ -80,9 +86,9 @@ impl Leaving<'_> {
             });
         }
         if done.is_yes() {
-            // Whoever did it: what commits cannot be taken back.
+            // A committing step is irreversible, even if the operator did not send it.
             let committed = committed || planned.commits;
-            return look(operation.at(
+            return check_again(operation.at(
                 Work::Leave(Leave::Draining {
                     step: step + 1,
                     committed,
@@ -107,8 +113,8 @@ impl Leaving<'_> {
         }
     }
 
-    /// A step that commits is intended, or comes after one, and it is not done. It is in doubt until the world tells:
-    /// done, or certainly not (M1).
+    /// Handles an unfinished drain step at or after the commit. The step's outcome is unknown until a check shows that
+    /// it is done, or that it certainly had no effect (M1).
     fn await_commit(self, step: usize, planned: &DrainStep) -> Step {
         let Self {
             operation,
@@ -130,7 +136,8 @@ impl Leaving<'_> {
         wait(operation, Wait::Step(name))
     }
 
-    /// Every step is done. The replicas are lowered once the proof that the member has left has held for a while (M2, M3).
+    /// Lowers the replica count once the member is proven to have left. The proof must hold for the profile's confirm
+    /// time (M2, M3).
     fn await_proof(self, committed: bool) -> Step {
         let Self {
             operation,
@@ -145,9 +152,9 @@ impl Leaving<'_> {
             return step;
         }
         match self.proof() {
-            // Somebody raised them: it has left, and its pod stays. Nothing but a new pod brings it back.
+            // Another writer raised the replicas, so the pod stays although its member has left.
             Ok(()) if self.world.target.replicas > operation.from => {
-                look(operation.at(Work::Leave(Leave::Verifying), now))
+                check_again(operation.at(Work::Leave(Leave::Verifying), now))
             }
             Ok(()) if has_passed(operation.looks.drained, profile.times.confirm, now) => self.lower(),
             Ok(()) => wait(operation, Wait::Proof),
@@ -158,42 +165,44 @@ impl Leaving<'_> {
         }
     }
 
-    /// The replicas are being lowered: the patch is repeated while the proof holds, and then the pod must go.
+    /// Repeats the patch that lowers the replica count, as long as the proof is valid. Then waits for the pod to be
+    /// deleted.
     fn await_pod_gone(self) -> Step {
         let Self {
             operation, world, now, ..
         } = self;
         let (target, member) = (&world.target, &operation.member);
         let is_other_pod = world.subject.uid != member.uid;
-        // One that was made anew with the same pod and count is lowered as the first would have been.
+        // A recreated target with the same pod and replica count is scaled down like the original.
         let is_lowered = operation.attempt.is_some() && target.replicas == operation.to;
         let is_other_target = target.uid != operation.target && !is_lowered;
         if is_other_target && is_other_pod {
-            // Nothing that was proven is about its pods.
+            // The proof does not apply to the new target's pods.
             return end(operation, Ended::Overtaken);
         }
         if is_other_target && target.replicas != operation.from {
             return self.target_replaced();
         }
-        // Its pod went as it was to, and somebody wants another one since.
-        let is_wanted_anew = world.subject.uid.is_none() && operation.attempt.is_some_and(is_done);
-        if target.replicas == operation.from && !self.is_replaced() && !self.is_outside() && !is_wanted_anew {
+        // The pod was deleted as planned, and another writer has since raised the replicas again.
+        let is_raised_again = world.subject.uid.is_none() && operation.attempt.is_some_and(is_done);
+        if target.replicas == operation.from && !self.is_replaced() && !self.is_outside() && !is_raised_again {
             return match self.proof() {
                 Ok(()) => self.lower(),
                 Err(_) if self.is_back() => self.came_back(),
-                // A patch that arrives late is still ours.
-                Err(hold) if operation.attempt.is_some() && self.is_under_way() => wait(operation, hold),
+                // The earlier patch may still take effect.
+                Err(hold) if operation.attempt.is_some() && self.is_in_flight() => wait(operation, hold),
                 Err(_) if let Some(step) = self.commit_to_repeat() => self.repeat(step),
-                // Nothing that was done is final, and somebody has undone it.
+                // The drain was undone externally. The profile has no irreversible step, so the drain can safely start
+                // again.
                 Err(_) if !operation.plan.steps.iter().any(|planned| planned.commits) => {
-                    look(operation.at(first(operation), now))
+                    check_again(operation.at(first(operation), now))
                 }
                 Err(hold) => wait(operation, hold),
             };
         }
         if target.ordinals().contains(&member.ordinal) {
-            // Somebody raised the replicas again: its pod stays, or is made anew, and everybody must agree about it.
-            return look(operation.at(Work::Leave(Leave::Verifying), now));
+            // Another writer raised the replicas again. The pod stays or is recreated, so its member must rejoin.
+            return check_again(operation.at(Work::Leave(Leave::Verifying), now));
         }
         if is_other_pod {
             return self.removed();
@@ -201,7 +210,7 @@ impl Leaving<'_> {
         wait(operation, self.until_gone())
     }
 
-    /// The pod is gone, and so must the member be, from the list of every survivor (M4).
+    /// Waits until no remaining member lists the member whose pod is gone (M4).
     fn await_forgotten(self) -> Step {
         let Self {
             operation,
@@ -211,16 +220,17 @@ impl Leaving<'_> {
             ..
         } = self;
         let member = &operation.member;
-        let verifying = || look(operation.at(Work::Leave(Leave::Verifying), now));
+        let verifying = || check_again(operation.at(Work::Leave(Leave::Verifying), now));
         if world.target.ordinals().contains(&member.ordinal) {
-            return verifying(); // a pod of that name is to come: it is no leftover
+            return verifying(); // a new pod will use that name, so it must not be forgotten
         }
         if world.subject.uid.is_some() {
-            // Another pod of that name, not gone yet.
+            // Another pod with that name still exists.
             return wait(operation, self.until_gone());
         }
-        // Some stay members until they are forgotten. Whoever is listed although that was no part of the proof had come back before its
-        // pod went, and what it took in since then may be on its claim: then nobody but a person has it forgotten (M10).
+        // Some systems keep listing a drained member until it is forgotten, which is safe to do. But if a listed member
+        // no longer counts as drained, it rejoined before its pod was deleted. Its PVC may then hold new data, so only
+        // the user may allow forgetting it (M10).
         let holds_nothing = world.drained.is_yes() || world.subject.has_stale_claim.is_no();
         let may_forget = holds_nothing && operation.may_be_forgotten(profile, now);
         let is_kept = !holds_nothing && world.drained.is_no();
@@ -229,8 +239,9 @@ impl Leaving<'_> {
                 Some(index) => operation.undoing(index, profile, now),
                 None => verifying(),
             },
-            Listed::ByAll | Listed::BySome if may_forget => act(operation.intending(now), Effect::Forget),
-            // Its claim may be deleted a little later than the pod.
+            Listed::ByAll | Listed::BySome if may_forget => act(operation.with_attempt(now), Effect::Forget),
+            // The PVC may be deleted a little later than the pod, so wait for the profile's stall time before giving
+            // up.
             Listed::ByAll | Listed::BySome
                 if is_kept && has_passed(Some(operation.since), profile.times.stall, now) =>
             {
@@ -240,7 +251,7 @@ impl Leaving<'_> {
         }
     }
 
-    /// Everybody must agree that it is gone, and for a while (M4).
+    /// Waits until all members have agreed for the settle time that the member is gone (M4).
     fn await_settled(self) -> Step {
         let Self {
             operation, world, now, ..
@@ -252,14 +263,15 @@ impl Leaving<'_> {
             .any(|view| view.lists(&member.name).is_yes());
         let is_left_behind = self.outliving.left_behind(operation, world, Fact::Unknown).is_some();
         if (is_listed || is_left_behind) && !is_again {
-            // It had come back for a moment before its pod went, or an act came late: what is left behind is repaired.
-            return look(operation.at(Work::Leave(Leave::Gone), now));
+            // Either the member rejoined briefly before its pod was deleted, or a drain request arrived late. So forget
+            // the member and undo its drain steps again.
+            return check_again(operation.at(Work::Leave(Leave::Gone), now));
         }
         let may_go = world.target.replicas == operation.from && operation.to > Replicas::ZERO;
         let is_there = world.subject.uid == operation.member.uid;
         if is_again && may_go && is_there && self.proof().is_ok() {
-            // Raised and lowered again: it is the pod of this member that goes next.
-            return look(operation.at(Work::Leave(Leave::Patched), now));
+            // The replicas were raised and lowered again, so this member's pod is again the next to be removed.
+            return check_again(operation.at(Work::Leave(Leave::Patched), now));
         }
         if is_again {
             return self.await_rejoin();
@@ -267,14 +279,16 @@ impl Leaving<'_> {
         self.settle((operation.work, Wait::Agreement))
     }
 
-    /// It has left, and the target is to have a pod of that name: somebody raised the replicas, or the pod was made anew before
-    /// they were lowered. It is let in again as far as the operation has shut it out. Either it comes back by itself, or a person
-    /// has to see to it; in neither case has anything shrunk. There is no deadline: no other operation could begin here, and the
-    /// message that says what to do would be lost.
+    /// Waits for a member to rejoin after it has left. Its pod stays, because the replica count was raised, or because
+    /// the pod was recreated before the count was lowered.
+    ///
+    /// This first undoes the drain steps that keep the member out. The member then rejoins by itself, or with the
+    /// user's help. There is no deadline: giving up would let no other operation begin, and would remove the
+    /// instructions for the user from the status.
     fn await_rejoin(self) -> Step {
         let Self { operation, world, .. } = self;
         let left = self
-            .last_left()
+            .last_residue()
             .or_else(|| self.outliving.left_behind(operation, world, Fact::Yes));
         match left {
             Some(index) => operation.undoing(index, self.profile, self.now),
@@ -283,9 +297,9 @@ impl Leaving<'_> {
     }
 }
 
-/// The ways out of a wait: an act, another phase, or the end.
+/// The transitions out of a phase: an action, another phase, or the end of the operation.
 impl Leaving<'_> {
-    /// It is looked after as one that we added, which may still join, or be withdrawn (M8), whichever pod it is by then.
+    /// Turns the leave into a join of the same ordinal, so that the pod can still join or be withdrawn (M8).
     fn withdrawing(self) -> Operation {
         let member = Member {
             uid: None,
@@ -299,22 +313,25 @@ impl Leaving<'_> {
         }
     }
 
-    /// The act of a step, once what it intends is stored. That of a commit is in doubt from then on (M1).
+    /// Returns the step that stores and then sends a drain request. Once a commit is stored, it counts as possibly sent
+    /// (M1).
     fn send(self, step: usize, planned: &DrainStep) -> Step {
         let committed = planned.commits || !self.operation.can_abort();
-        let mut sent = self.operation.intending(self.now);
+        let mut sent = self.operation.with_attempt(self.now);
         sent.work = Work::Leave(Leave::Draining { step, committed });
         sent.reached = sent.reached.max(step + 1);
         act(sent, Effect::Drain(step))
     }
 
-    /// What an operation that can be taken back does instead of going on: it is, or it waits. Not for long if something was done to the
-    /// member already: it is missed where another one is in trouble.
+    /// Returns an abort or a wait if the leave cannot continue before its commit.
+    ///
+    /// If the member is already partly drained, the leave waits only for the stall time and is then aborted. The
+    /// cluster needs the member back while another member is failing.
     fn stopped(self) -> Option<Step> {
-        if let Some(cause) = self.hinders() {
+        if let Some(cause) = self.abort_cause() {
             return Some(self.abort(cause));
         }
-        let hold = self.holds_on_the_way()?;
+        let hold = self.blocked_during_drain()?;
         let is_shut_out = self.operation.reached > 0;
         let has_waited = has_passed(Some(self.operation.since), self.profile.times.stall, self.now);
         Some(if self.is_overdue() || is_shut_out && has_waited {
@@ -324,8 +341,10 @@ impl Leaving<'_> {
         })
     }
 
-    /// That is believed only when it was seen twice, so far apart that news would have come round, with nothing under way
-    /// any more the first time. Then it goes on from its first step, or is taken back if nobody would begin it now.
+    /// Handles a member that is still in the cluster after the commit.
+    ///
+    /// Two checks must find it there, at least the profile's gossip time apart. No request may be in flight at the
+    /// first check. The leave then restarts from its first step, unless a reason to abort it has arisen.
     fn came_back(self) -> Step {
         let Self {
             operation,
@@ -336,29 +355,29 @@ impl Leaving<'_> {
         if !has_passed(operation.looks.undone, profile.times.gossip, now) {
             return wait(operation, Wait::InDoubt);
         }
-        if let Some(cause) = self.would_not_begin() {
+        if let Some(cause) = self.reason_not_to_restart() {
             return self.abort(cause);
         }
-        // One that has sent nothing yet has its gates before it.
+        // A leave that has sent no request yet must pass its gates first.
         let has_sent = operation.reached > 0;
         let again = if has_sent {
             first(operation)
         } else {
             Work::Leave(Leave::Gating)
         };
-        look(operation.at(again, now))
+        check_again(operation.at(again, now))
     }
 
     fn repeat(self, step: usize) -> Step {
         let again = Work::Leave(Leave::Draining { step, committed: true });
-        look(self.operation.at(again, self.now))
+        check_again(self.operation.at(again, self.now))
     }
 
-    /// Somebody lowered the replicas of an operation that cannot be taken back, or its pod is another one now: what is
-    /// left of it is dealt with.
+    /// Skips to the `Patched` phase if the pod is removed externally after the commit. That happens if another writer
+    /// lowers the replica count, or if the pod is replaced.
     fn overtaken(self) -> Option<Step> {
         let is_changed = self.world.target.replicas < self.operation.from || self.is_replaced() || self.is_outside();
-        is_changed.then(|| look(self.operation.at(Work::Leave(Leave::Patched), self.now)))
+        is_changed.then(|| check_again(self.operation.at(Work::Leave(Leave::Patched), self.now)))
     }
 
     fn lower(self) -> Step {
@@ -367,20 +386,21 @@ impl Leaving<'_> {
         }
         let Operation { from, to, .. } = *self.operation;
         if to == Replicas::ZERO {
-            // Nobody but a person stops the whole cluster (M11): it has left, and its pod stays.
-            return look(self.operation.at(Work::Leave(Leave::Verifying), self.now));
+            // Only the user may stop the whole cluster (M11), so the last pod stays although its member has left.
+            return check_again(self.operation.at(Work::Leave(Leave::Verifying), self.now));
         }
         let sent = match self.operation.work {
-            Work::Leave(Leave::Patched) => self.operation.intending(self.now),
+            Work::Leave(Leave::Patched) => self.operation.with_attempt(self.now),
             _ => self
                 .operation
                 .at(Work::Leave(Leave::Patched), self.now)
-                .intending(self.now),
+                .with_attempt(self.now),
         };
         act(sent, Effect::Lower { from, to })
     }
 
-    /// The pod of a member that has left cannot be removed as it was meant to be: a person has to look, and may give it up.
+    /// Waits for the user to intervene, because lowering the replica count would no longer remove the drained pod.
+    /// Deleting the autoscaler ends the wait.
     fn target_replaced(self) -> Step {
         if self.world.wish.stop == Some(Stop::Deleted) {
             return end(self.operation, Ended::Overtaken);
@@ -388,25 +408,29 @@ impl Leaving<'_> {
         wait(self.operation, Wait::TargetReplaced)
     }
 
-    /// The pod is gone. Whoever is listed still although this operation never lowered the replicas was removed by somebody
-    /// else, undrained: what it holds is in its claim, and nobody but a person has it forgotten (M4, M10).
+    /// Chooses the next phase once the leaving member's pod is gone.
+    ///
+    /// If this operation never lowered the replicas and the member is still listed, another writer removed it without a
+    /// drain. Its PVC still holds data, so only the user may have it forgotten (M4, M10).
     fn removed(self) -> Step {
         let Self {
             operation, world, now, ..
         } = self;
         let member = &operation.member;
-        let is_ours = operation.attempt.is_some();
+        let has_patched = operation.attempt.is_some();
         match world.listed_by_survivors(member.ordinal, &member.name) {
-            Listed::ByAll | Listed::BySome if !is_ours => end(operation, Ended::Aborted(AbortCause::ReplicasChanged)),
-            Listed::Unknown if !is_ours => wait(operation, Wait::Forgotten),
+            Listed::ByAll | Listed::BySome if !has_patched => {
+                end(operation, Ended::Aborted(AbortCause::ReplicasChanged))
+            }
+            Listed::Unknown if !has_patched => wait(operation, Wait::Forgotten),
             Listed::ByNone | Listed::ByAll | Listed::BySome | Listed::Unknown => {
-                look(operation.at(Work::Leave(Leave::Gone), now))
+                check_again(operation.at(Work::Leave(Leave::Gone), now))
             }
         }
     }
 }
 
-/// Where an operation goes from its gates.
+/// Returns the first phase after the gates.
 fn first(operation: &Operation) -> Work {
     Work::Leave(if operation.plan.steps.is_empty() {
         Leave::Drained { committed: false }

@@ -1,5 +1,8 @@
-//! What a step leaves with the others that outlives the pod of its member, such as its name on a list of those that get no data: the
-//! next pod of that name would be kept out for ever (M21). And how a step is undone, be it for that or because a leave is taken back.
+//! Handles drain steps whose effect remains after the member's pod is deleted (M21). Also retries the undo of any drain
+//! step.
+//!
+//! For example, a step may put the member's name on a list of members that get no data. That would exclude the next pod
+//! with the same name forever.
 
 use jiff::Timestamp;
 
@@ -8,17 +11,19 @@ use super::profile::{DrainStep, Profile};
 use super::world::{Fact, World};
 use super::{Effect, Step, Wait, act, wait};
 
-/// The steps of a profile, by name, whose effect the others keep by the name of the member when its pod is gone.
+/// The names of the drain steps whose effect outlives the pod. An example is Elasticsearch's list of excluded node
+/// names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Outliving(pub Vec<String>);
 
 impl Outliving {
-    /// Where they stand among these steps.
+    /// Returns the indices of those `steps` whose effect outlives the pod.
     pub fn places(&self, steps: &[DrainStep]) -> impl DoubleEndedIterator<Item = usize> {
         (0..steps.len()).filter(move |index| self.0.contains(&steps[*index].name))
     }
 
-    /// An operation as it begins after a look at this world.
+    /// Adjusts a new operation that only cleans up after an earlier member. If it undoes an effect that outlived that
+    /// member's pod, it need not wait for requests in flight.
     pub fn begun(&self, mut operation: Operation, world: &World) -> Operation {
         let is_adopted = matches!(
             operation.work,
@@ -28,19 +33,21 @@ impl Outliving {
             })
         );
         if is_adopted && !world.is_record_lost && self.left_behind(&operation, world, Fact::Yes).is_some() {
-            // It was there before the pod, and nothing is on its way: whoever is kept out is let in at once.
+            // The effect is older than the current pod, so no drain request is in flight and the undo need not wait.
             operation.sent = None;
         }
         operation
     }
 
-    /// The last step that has left something behind, with at least this certainty.
+    /// Returns the index of the last drain step whose effect outlives the pod and is still in place. If `certainty` is
+    /// `Unknown`, an effect that could not be checked counts too.
     pub(super) fn left_behind(&self, operation: &Operation, world: &World, certainty: Fact) -> Option<usize> {
         let is_left = |index: &usize| world.residue.get(*index).is_some_and(|residue| *residue >= certainty);
         self.places(&operation.plan.steps).rfind(is_left)
     }
 
-    /// Whether an act is about the name of the member and not about its pod, which may be gone or another one.
+    /// Returns whether `effect` undoes a drain step whose effect outlives the pod. Such an undo applies to the member's
+    /// name, so it is valid even if the pod is gone or was replaced.
     pub fn is_undone_by(&self, operation: &Operation, effect: Effect) -> bool {
         self.places(&operation.plan.steps)
             .any(|index| effect == Effect::Undo(index))
@@ -48,10 +55,10 @@ impl Outliving {
 }
 
 impl Operation {
-    /// The undo of one step, sent again after a pause.
+    /// Returns the action that undoes a drain step, or a wait if the retry delay has not passed.
     pub(super) fn undoing(&self, index: usize, profile: &Profile, now: Timestamp) -> Step {
         if self.is_due(profile.times.retry, now) {
-            return act(self.intending(now), Effect::Undo(index));
+            return act(self.with_attempt(now), Effect::Undo(index));
         }
         let planned = self.plan.steps.get(index);
         let name = planned.map(|planned| planned.name.clone()).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! One member that leaves, comes, or is forgotten: how far it is, in the form in which it is stored before each act.
+//! The stored state of an operation, in which one member leaves, joins or is forgotten.
 
 use jiff::Timestamp;
 
@@ -8,59 +8,61 @@ use super::has_passed;
 use super::profile::{DrainStep, Profile};
 use super::world::{PodState, Stop, Wish, World};
 
-/// Everything about the one operation of a target. It is stored, with its resourceVersion, before what it intends is done.
+/// The state of a target's current operation. The operator stores it before each action, with the `resourceVersion` as
+/// a precondition.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Operation {
-    /// Its name, which the annotations of people carry (M14a).
+    /// The operation's ID, which users put into the `abort` and `retry` annotations (M14a).
     pub id: String,
-    /// The term of leadership that last looked after it (M15).
+    /// The last leader term that handled the operation (M15).
     pub epoch: u64,
-    /// UID of the `StatefulSet`.
+    /// The UID of the StatefulSet.
     pub target: String,
-    /// The size that this operation is a step towards (M20).
+    /// The final member count, toward which this operation is one step (M20).
     pub goal: Replicas,
-    /// `spec.replicas` before it.
+    /// The value of `spec.replicas` before the operation.
     pub from: Replicas,
-    /// `spec.replicas` after it.
+    /// The value of `spec.replicas` after the operation.
     pub to: Replicas,
-    /// `minReplicas` when it began: it never goes below, whatever is edited later (M9).
+    /// The value of `minReplicas` at the start. The operation never goes below it, even after an edit (M9).
     pub floor: Replicas,
-    /// The member.
+    /// The member that leaves, joins or is forgotten.
     pub member: Member,
-    /// UIDs of the other pods when it began: members that were of the cluster which this one leaves.
+    /// The UIDs of the other pods that are known to belong to the member's cluster.
     pub survivors: Vec<String>,
-    /// Steps of the drain that were intended at least once: something of them may be left. Of a member that is forgotten once more, 1.
+    /// The number of drain steps that may have been sent, and so may need an undo. In a forget operation, 1 means that
+    /// an earlier operation already sent the forget request.
     pub reached: usize,
-    /// What of the profile it needs, as it was when it began (M9).
+    /// A copy of the needed parts of the profile, taken at the start (M9).
     pub plan: Plan,
-    /// How far it is.
+    /// The kind of operation and its current phase.
     pub work: Work,
-    /// When it began.
+    /// The start time of the operation.
     pub started: Timestamp,
-    /// Since when it is where it is.
+    /// The start time of the current phase.
     pub since: Timestamp,
-    /// When the last of all acts was intended: it may be under way for a while, whoever waits for it.
+    /// The time when the last action of any phase was stored. Its request may be in flight for a while after that.
     pub sent: Option<Timestamp>,
-    /// The last act that was intended where it is.
+    /// The last attempt at an action in the current phase.
     pub attempt: Option<Attempt>,
-    /// The last number that showed it going on.
+    /// The last progress value of the current phase.
     pub progress: Option<Progress>,
-    /// What looks found one after the other.
+    /// The counters and timers that span consecutive membership checks.
     pub looks: Looks,
 }
 
-/// The member, in the words of Kubernetes and of the cluster.
+/// A member's identity in Kubernetes and in its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Member {
-    /// The number at the end of the pod's name.
+    /// The pod's ordinal in the StatefulSet.
     pub ordinal: u32,
-    /// The pod's UID; none of a pod that is still to come.
+    /// The pod's UID, or `None` if the operation began without a pod.
     pub uid: Option<String>,
-    /// What the cluster calls it.
+    /// The member's name in the cluster.
     pub name: String,
 }
 
-/// What an operation keeps of its profile.
+/// The parts of the profile that an operation copies at its start.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Plan {
     /// The digest of the profile.
@@ -69,152 +71,155 @@ pub struct Plan {
     pub steps: Vec<DrainStep>,
 }
 
-/// What is being done, and how far it is.
+/// The kind of an operation, and its current phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Work {
-    /// The highest member leaves.
+    /// The member with the highest ordinal leaves.
     Leave(Leave),
-    /// A member more is taken in.
+    /// A new member joins.
     Join(Join),
-    /// A member that nobody drained is forgotten (M10).
+    /// The cluster forgets a member that was removed without a drain (M10).
     Forget,
 }
 
-/// How far a member is on its way out.
+/// The phase of a leave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Leave {
-    /// The gates are asked; nothing has been done.
+    /// The operator is checking the gates, and has sent no request yet.
     Gating,
-    /// This step of the drain.
+    /// A drain step is in progress.
     Draining {
-        /// Its index.
+        /// The index of the step.
         step: usize,
-        /// Its act may have happened and cannot be taken back (M1).
+        /// Whether an irreversible request may have been sent (M1).
         committed: bool,
     },
-    /// Every step is done: the two-sided proof is waited for (M2).
+    /// All drain steps are done, and the operator waits for the proof (M2).
     Drained {
-        /// A step has committed.
+        /// Whether one of the drain steps was irreversible.
         committed: bool,
     },
     /// The replicas are being lowered.
     Patched,
-    /// The pod is gone; so must the member be.
+    /// The pod is gone, and the operator waits until no member lists it.
     Gone,
-    /// Everybody agrees; it has to stay so for a while.
+    /// The operator waits until all members have agreed for the settle time.
     Verifying,
-    /// It is taken back, last step first.
+    /// The leave is being aborted, and its steps are undone in reverse order.
     Aborting {
-        /// Steps whose residue is still to be looked at: those before this index.
+        /// The number of steps that may still need an undo.
         left: usize,
-        /// Why.
+        /// The reason for the abort.
         cause: AbortCause,
     },
 }
 
-/// How far a member is on its way in.
+/// The phase of a join.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Join {
-    /// The gates are asked; nothing has been done.
+    /// The operator is checking the preconditions, and has changed nothing yet.
     Gating,
     /// The replicas are being raised.
     Patched,
-    /// The pod is there, and everybody agrees; it has to stay so for a while.
+    /// The new member has joined, and the cluster must stay in agreement for the settle time.
     Settling,
-    /// The pod never came into the cluster: the replicas are being lowered again (M8).
+    /// The pod never joined, so the replicas are being lowered again (M8).
     Withdrawing,
 }
 
-/// Why an operation is taken back.
+/// The reason why an operation is aborted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AbortCause {
-    /// The metrics ask for the other direction (M5).
+    /// The metrics now recommend the opposite direction (M5).
     Load,
     /// A gate closed.
     Gate,
-    /// Nothing moved for too long, or all of it took too long.
+    /// A step stalled, or the whole operation exceeded its deadline.
     Deadline,
-    /// The member refused the step.
+    /// The member rejected a drain step.
     Refused,
-    /// The pod is being deleted, or is another one now.
+    /// The pod is being deleted or was replaced.
     PodReplaced,
-    /// It would lead outside of what the bounds are now.
+    /// The new replica count would violate the current `minReplicas` or `maxReplicas`.
     Bounds,
-    /// Somebody changed the replicas.
+    /// Another writer changed the replicas.
     ReplicasChanged,
-    /// The target is another one now, or a rollout began.
+    /// The target was recreated, or a rollout began.
     TargetChanged,
-    /// A person asked for it (M14a).
+    /// The user requested the abort (M14a).
     Person,
     /// The target, or its namespace, is being deleted.
     TargetGoing,
-    /// Nobody knows of an operation, and something of one is left (M13).
+    /// The operator found drain steps in effect, but the stored state of their operation is lost (M13).
     Leftover,
-    /// What was wished for has changed.
+    /// The autoscaler is no longer allowed to run operations.
     Stop(Stop),
 }
 
-/// One act that was intended.
+/// One attempt at an action. It is stored before the request is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Attempt {
-    /// 1 for the first.
+    /// The attempt's number, starting at 1.
     pub number: u32,
-    /// When it was intended.
+    /// The time when the attempt was stored.
     pub at: Timestamp,
-    /// What came back, if it was seen.
+    /// The response, if one was received.
     pub reply: Option<Reply>,
 }
 
-/// What came back of an act. It is told, and proves nothing but a refusal.
+/// The response to an action. Only a rejection is conclusive. After any other response, a membership check must confirm
+/// the effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Reply {
-    /// As the profile's `okWhen` expects it.
+    /// The response matches the profile's `okWhen`.
     Expected,
-    /// Understood and not done, for certain: the act had no effect.
+    /// The request was rejected, and certainly had no effect.
     Refused,
-    /// Something else, or nothing.
+    /// The response was unexpected, or none arrived.
     Unclear,
 }
 
-/// The last number that moved.
+/// The last value of the profile's progress metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Progress {
-    /// The number.
+    /// The value of the metric.
     pub value: i64,
-    /// Since when.
+    /// The time when the value last changed.
     pub since: Timestamp,
 }
 
-/// So many Fresh decisions one after the other take a wish back (M5).
-const TURNED: u8 = 2;
+/// An operation is aborted after this many consecutive decisions against it, each based on Fresh readings (M5).
+const DECISIONS_TO_ABORT: u8 = 2;
 
-/// Looks one after the other that told the same.
+/// The counters and timers that span consecutive membership checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Looks {
-    /// How many decisions found the wish turned round, 2 at most (M5).
+    /// The number of consecutive decisions against the operation, capped at 2 (M5).
     pub turned: u8,
-    /// Since when every look found that a commit did not happen.
+    /// The time since which every check has found that the commit had no effect.
     pub undone: Option<Timestamp>,
-    /// Since when every look found the member drained.
+    /// The time since which every check has found the member drained.
     pub drained: Option<Timestamp>,
 }
 
-/// How an operation ended.
+/// The outcome of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Ended {
-    /// As it was meant to.
+    /// The operation completed as planned.
     Done,
-    /// Taken back; nothing of it is left.
+    /// The operation was aborted, and its steps were undone.
     Aborted(AbortCause),
-    /// A growth was withdrawn (M8).
+    /// The join was withdrawn (M8).
     Withdrawn,
-    /// A member had left, and somebody else went on: its pod is one of a member again, or the target is another one (M14). Or a member
-    /// is back, and cannot be Ready before the next one is (M10).
+    /// The operation was superseded by one of these events:
+    ///
+    /// - The member rejoined, or the target was recreated, after the leave (M14).
+    /// - A restored member cannot become Ready until the next member is restored too (M10).
     Overtaken,
 }
 
 impl Work {
-    /// The stable word for how far it is: in status, in labels.
+    /// Returns the stable name of the phase, as used in the status and in metric labels.
     pub const fn phase(self) -> &'static str {
         match self {
             Self::Leave(Leave::Gating) | Self::Join(Join::Gating) => "Gating",
@@ -230,7 +235,7 @@ impl Work {
         }
     }
 
-    /// What is done: in status, in labels.
+    /// Returns the stable name of the kind of operation, as used in the status and in metric labels.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Leave(_) => "Leave",
@@ -241,7 +246,7 @@ impl Work {
 }
 
 impl AbortCause {
-    /// Every cause.
+    /// All abort causes.
     pub const ALL: [Self; 16] = [
         Self::Load,
         Self::Gate,
@@ -261,7 +266,7 @@ impl AbortCause {
         Self::Stop(Stop::Deleted),
     ];
 
-    /// The stable word of a cause: in the stored form, in labels, in the log.
+    /// Returns the stable name of the cause, as used in the stored operation, metric labels and logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Load => "load",
@@ -285,12 +290,12 @@ impl AbortCause {
 }
 
 impl Operation {
-    /// Whether this pod is known to be of the cluster, from the looks before.
+    /// Returns whether an earlier check found this pod in the cluster.
     pub(super) fn knows(&self, pod: &PodState) -> bool {
         self.survivors.contains(&pod.uid)
     }
 
-    /// Whether it can still be taken back (M1).
+    /// Returns whether the operation can still be aborted (M1).
     pub fn can_abort(&self) -> bool {
         match self.work {
             Work::Leave(Leave::Draining { committed, .. } | Leave::Drained { committed }) => !committed,
@@ -301,29 +306,31 @@ impl Operation {
         }
     }
 
-    /// Whether a person can still call it off before its next act: what is stored for that has to ask (M9, M14a).
+    /// Returns whether the user can still cancel the next action. If so, the caller must check for edits of the
+    /// autoscaler before it stores the action (M9, M14a).
     pub fn can_be_called_off(&self) -> bool {
         self.can_abort() || matches!(self.work, Work::Join(Join::Patched) | Work::Forget)
     }
 
-    /// Whether an act is due now: none was intended here, or the last is so long ago that it may be repeated.
+    /// Returns whether an action is due: this phase has no attempt yet, or the last one is at least `pause` old.
     pub(super) fn is_due(&self, pause: Seconds, now: Timestamp) -> bool {
         self.attempt
             .is_none_or(|attempt| has_passed(Some(attempt.at), pause, now))
     }
 
-    /// Whether what was sent last may still arrive.
-    pub(super) fn is_under_way(&self, in_flight: Seconds, now: Timestamp) -> bool {
+    /// Returns whether the last request may still be in flight.
+    pub(super) fn is_in_flight(&self, in_flight: Seconds, now: Timestamp) -> bool {
         self.sent.is_some() && !has_passed(self.sent, in_flight, now)
     }
 
-    /// Whether a person asked for this very operation to be aborted (M14a).
+    /// Returns whether the `abort` annotation names this operation (M14a).
     pub(super) fn is_to_abort(&self, wish: &Wish) -> bool {
         wish.abort.as_ref() == Some(&self.id)
     }
 
-    /// Why it can be no more what it was begun as, whether a member leaves or comes: what people want, or the target.
-    pub(super) fn why_called_off(&self, world: &World, profile: &Profile) -> Option<AbortCause> {
+    /// Returns the reason to cancel a leave or a join because the autoscaler, the profile or the target changed, if
+    /// any.
+    pub(super) fn cancel_reason(&self, world: &World, profile: &Profile) -> Option<AbortCause> {
         let (target, wish) = (&world.target, &world.wish);
         if self.is_to_abort(wish) {
             Some(AbortCause::Person)
@@ -340,19 +347,20 @@ impl Operation {
         }
     }
 
-    /// The latest instant at which anything was seen to move here.
+    /// Returns the time of the last progress in the current phase, or the start of the phase.
     pub(super) fn last_moved(&self) -> Timestamp {
         let progress = self.progress.map_or(self.since, |progress| progress.since);
         progress.max(self.since)
     }
 }
 
-/// The same operation after something: a look, an act, a step, or a clock that was set right.
+/// State transitions. Each returns an updated copy, except `timestamps_mut`.
 impl Operation {
-    /// The same with what a later look has seen, and not with what it would have begun.
+    /// Returns a copy that takes over what the check in `later` observed. It does not take over the phase change or the
+    /// pending action of `later`.
     #[must_use]
     pub fn having_seen(&self, later: &Self) -> Self {
-        // What would have begun elsewhere counts nothing of it yet.
+        // A phase change has reset the timers in `later`, so keep the timers of the current phase.
         let looks = if later.work == self.work {
             later.looks
         } else {
@@ -370,8 +378,8 @@ impl Operation {
         }
     }
 
-    /// The same with one act intended.
-    pub(super) fn intending(&self, now: Timestamp) -> Self {
+    /// Returns a copy with a new attempt recorded at `now`.
+    pub(super) fn with_attempt(&self, now: Timestamp) -> Self {
         let number = self.attempt.map_or(0, |attempt| attempt.number);
         let attempt = Attempt {
             number: number.saturating_add(1),
@@ -389,7 +397,7 @@ impl Operation {
         }
     }
 
-    /// The same with its act intended at that time, which is when it is stored.
+    /// Returns a copy whose pending action is dated `now`, the time at which it is stored.
     #[must_use]
     pub fn sent_at(&self, now: Timestamp) -> Self {
         Self {
@@ -399,7 +407,7 @@ impl Operation {
         }
     }
 
-    /// The same, further on: what was counted where it was counts no more.
+    /// Returns a copy in the phase `work`, with the attempts, progress and timers of the previous phase reset.
     pub(super) fn at(&self, work: Work, now: Timestamp) -> Self {
         Self {
             work,
@@ -414,13 +422,14 @@ impl Operation {
         }
     }
 
-    /// The same, made to leave, and not by this operation: that is in doubt, and never sent blindly a second time.
-    pub(super) fn sent_by_somebody(&self, step: usize, now: Timestamp) -> Self {
+    /// Returns a copy that treats the commit as already sent, because the member is leaving without this operation's
+    /// request. The operation then waits to learn the outcome, instead of sending the commit.
+    pub(super) fn committed_externally(&self, step: usize, now: Timestamp) -> Self {
         let committed = Work::Leave(Leave::Draining { step, committed: true });
-        self.at(committed, now).intending(now)
+        self.at(committed, now).with_attempt(now)
     }
 
-    /// Every timestamp: a clock may have to be set right, and a model counts in ages.
+    /// Returns all timestamps for modification, to correct a clock or to normalize times in the model checker.
     pub fn timestamps_mut(&mut self) -> impl Iterator<Item = &mut Timestamp> {
         let Self {
             started,
@@ -433,7 +442,7 @@ impl Operation {
                 undone,
                 drained,
             },
-            // Named, so that nobody adds one here that is forgotten.
+            // Every field is listed, so that the compiler flags a new one that may hold a timestamp.
             id: _,
             epoch: _,
             target: _,
@@ -455,23 +464,23 @@ impl Operation {
 }
 
 impl Looks {
-    /// How many decisions in a row found the wish turned round, with this look: one without a new decision adds nothing.
-    pub(super) fn turned_by(self, wish: &Wish, is_turned: bool) -> u8 {
-        match (wish.is_new, is_turned) {
-            (true, true) => self.turned.saturating_add(1).min(TURNED),
+    /// Returns the number of consecutive decisions against the operation. A check without a new decision adds nothing.
+    pub(super) fn count_reversals(self, wish: &Wish, is_reversed: bool) -> u8 {
+        match (wish.is_new, is_reversed) {
+            (true, true) => self.turned.saturating_add(1).min(DECISIONS_TO_ABORT),
             (true, false) => 0,
             (false, _) => self.turned,
         }
     }
 
-    /// Whether the wish is turned round for good (M5).
-    pub(super) fn is_turned(self) -> bool {
-        self.turned >= TURNED
+    /// Returns whether enough consecutive decisions were against the operation to abort it (M5).
+    pub(super) fn is_reversed(self) -> bool {
+        self.turned >= DECISIONS_TO_ABORT
     }
 }
 
 impl Plan {
-    /// What an operation keeps of a profile.
+    /// Copies the parts of a profile that an operation needs.
     pub fn of(profile: &Profile) -> Self {
         Self {
             digest: profile.digest.clone(),
@@ -479,8 +488,10 @@ impl Plan {
         }
     }
 
-    /// The step that commits, if it is never sent a second time. By a profile that may repeat it a member that a person has shut out
-    /// looks as if it were leaving.
+    /// Returns the index of the commit, unless that step is repeatable.
+    ///
+    /// A repeatable commit is excluded, because a member that the user put into maintenance then looks the same as a
+    /// leaving one.
     pub(super) fn commit_sent_once(&self) -> Option<usize> {
         self.steps.iter().position(|step| step.commits && !step.is_repeatable)
     }

@@ -1,4 +1,4 @@
-//! Which operation comes next, if any.
+//! Chooses the next operation, if any.
 
 use jiff::Timestamp;
 
@@ -7,34 +7,35 @@ use super::profile::Profile;
 use super::world::World;
 use crate::Replicas;
 
-/// Why no operation begins.
+/// The reason why no operation begins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Idle {
-    /// The cluster has the size that is asked for.
+    /// The cluster has the desired member count.
     AtGoal,
-    /// It is held at a size that is none to rest at (M20).
+    /// A limit holds the cluster at a member count that the profile's `sizes` does not allow (M20).
     Held,
-    /// All of it was stopped by a person: `spec.replicas` is 0, or not every member is back since (M11).
+    /// The user stopped the cluster: `spec.replicas` is 0 (M11).
     Stopped,
-    /// What stands in the way of every operation now.
+    /// The autoscaler is not allowed to run operations now.
     Stop(super::Stop),
     /// The target, or its namespace, is being deleted.
     TargetGoing,
-    /// No allowed size lies within the bounds.
+    /// No allowed member count lies within the bounds.
     NoAllowedSize,
-    /// A member of this name left without a drain, and nobody has allowed to forget it (M10).
+    /// The named member was removed without a drain, and the user has not allowed forgetting it (M10).
     Undrained(String),
-    /// The pod that would leave is not there.
+    /// The pod that would leave does not exist.
     NoPod,
-    /// The status was lost, and a leave that was sent before may still arrive: a second one must not begin beside it (M13).
+    /// The status was lost and an earlier leave request may still be in flight, so no second leave may begin (M13).
     RecordLost,
-    /// The highest member is leaving, which no status tells, and the others are not well enough to go on with it: nobody comes in
-    /// above it (M13).
+    /// The highest member is leaving, but no operation is stored for it and the cluster is too unhealthy to continue
+    /// that leave. No member with a higher ordinal may join meanwhile (M13).
     Leaving,
 }
 
-/// The operation that leads to the size wished for, one member at a time (M20). `name` is what the cluster will call a
-/// member, by its ordinal.
+/// Returns the next operation toward the desired member count, or the reason why none begins (M20).
+///
+/// `name` maps a pod's ordinal to its member name in the cluster.
 pub fn begin(
     world: &World,
     profile: &Profile,
@@ -66,8 +67,8 @@ pub fn begin(
     };
     let missing = undrained(world, &name);
     if goal > from {
-        // While somebody is missing a profile may say so of every other one (VerneMQ waits with a leave until all are up), and to bring
-        // back who is missing heals the cluster (M10).
+        // While a member is missing, a profile may report every other member as leaving (VerneMQ delays a leave until
+        // all members are up). So restore the missing member anyway, which repairs the cluster (M10).
         if world.subject.is_leaving.is_yes() && missing.is_none() {
             return Err(Idle::Leaving);
         }
@@ -76,7 +77,8 @@ pub fn begin(
     }
     if let Some((ordinal, name)) = missing {
         let is_allowed = world.may_forget(&name);
-        // Where the load wants it back and the sizes do not let it, it is held: to forget it would be taken back at once.
+        // If the load needs the member back but the profile's `sizes` field forbids that count, do not forget the
+        // member: that operation would be aborted at once.
         if is_allowed && !wish.is_called_off && wish.desired <= from {
             return Ok(next(from, ordinal, Work::Forget));
         }
@@ -90,9 +92,10 @@ pub fn begin(
         world.pod(ordinal).ok_or(Idle::NoPod)?;
         return Ok(next(Replicas::new(count - 1), ordinal, Work::Leave(Leave::Gating)));
     }
-    // Only where nobody is down: it would come to nothing again.
-    let is_well = world.is_whole() && world.is_agreed().is_yes() && !wish.is_called_off;
-    let mut unrepaired = wish.unrepaired.iter().filter(|_| is_well);
+    // Repeat a forget request only while all members are healthy. Otherwise the transfer of the forgotten member's data
+    // would fail again.
+    let is_healthy = world.is_whole() && world.is_agreed().is_yes() && !wish.is_called_off;
+    let mut unrepaired = wish.unrepaired.iter().filter(|_| is_healthy);
     if let Some(ordinal) = unrepaired.find(|ordinal| !target.ordinals().contains(ordinal)) {
         let again = next(from, *ordinal, Work::Forget);
         return Ok(Operation { reached: 1, ..again });
@@ -104,17 +107,19 @@ pub fn begin(
     })
 }
 
-/// The size to go to from the one of now, if the profile allows one (M20).
+/// Returns the member count to scale to, or `None` if the profile allows no count within the bounds (M20).
 pub(super) fn goal(world: &World, profile: &Profile) -> Option<Replicas> {
     let (wish, from) = (&world.wish, world.target.replicas);
     let fit = |size| profile.sizes.fit(size, wish.floor, wish.ceiling);
     let nearest = fit(wish.desired)?;
-    // Something holds the cluster here, and nobody asks for more. Who is missing is brought back all the same (M10).
+    // If only a limit keeps the cluster at its current count, do not round that count up to an allowed one. The
+    // exception is a missing member that must be restored (M10).
     let is_held = wish.desired == from && wish.asked != Some(from);
-    if is_held && nearest > from && !world.lists_others() {
+    if is_held && nearest > from && !world.lists_removed_members() {
         return Some(from);
     }
-    // A limit of rate that allows a part of the way to the next smaller size allows that size, or it would never be reached.
+    // A rate policy may allow only part of the way down to the next allowed member count. Go the whole way then,
+    // because that count would otherwise never be reached.
     if wish.desired < from && nearest >= from {
         let farther = (wish.at_any_rate.get()..wish.desired.get()).rev().map(Replicas::new);
         return farther.filter_map(fit).find(|size| *size < from).or(Some(nearest));
@@ -122,15 +127,17 @@ pub(super) fn goal(world: &World, profile: &Profile) -> Option<Replicas> {
     Some(nearest)
 }
 
-/// The size that the metrics ask for while an operation is under way. A window that holds the size of now is no load that comes
-/// back (M5).
-pub(super) fn asked(world: &World, profile: &Profile) -> Option<Replicas> {
+/// Returns the metrics' recommendation, rounded to an allowed member count.
+///
+/// It ignores the stabilization window, because a window that holds the count does not mean that load has returned
+/// (M5).
+pub(super) fn recommended(world: &World, profile: &Profile) -> Option<Replicas> {
     let wish = &world.wish;
     let asked = wish.asked?;
     Some(profile.sizes.fit(asked, wish.floor, wish.ceiling).unwrap_or(asked))
 }
 
-/// What every operation begins with.
+/// The inputs that every new operation needs.
 #[derive(Clone, Copy)]
 struct Beginning<'a> {
     world: &'a World,
@@ -140,7 +147,7 @@ struct Beginning<'a> {
 }
 
 impl Beginning<'_> {
-    /// One about the member at this ordinal, which the cluster calls so.
+    /// Creates an operation for the member with this ordinal and name.
     fn operation(self, (from, to): (Replicas, Replicas), (ordinal, name): (u32, String), work: Work) -> Operation {
         let Self {
             world,
@@ -148,7 +155,7 @@ impl Beginning<'_> {
             id,
             now,
         } = self;
-        // One that comes, or is forgotten, has no pod.
+        // A member that joins or is forgotten has no pod.
         let pod = world.pod(ordinal).filter(|_| matches!(work, Work::Leave(_)));
         Operation {
             id: id.to_owned(),
@@ -177,15 +184,16 @@ impl Beginning<'_> {
     }
 }
 
-/// The pods of the other members, by UID.
+/// Returns the UIDs of all pods except the one at `ordinal`.
 pub(super) fn others(world: &World, ordinal: u32) -> Vec<String> {
     let others = world.pods.iter().filter(|pod| pod.ordinal != ordinal);
     others.map(|pod| pod.uid.clone()).collect()
 }
 
-/// What is done about something that is left of an operation of which no status tells (M13): it is taken back, or, where
-/// the member is in the middle of leaving and that cannot be taken back, gone on with. The look is about the pod at this
-/// ordinal. It was the highest when the operation began: whatever is above it somebody has added since.
+/// Creates an operation that cleans up after a leave whose stored state is lost (M13).
+///
+/// The new operation undoes the drain, or finishes the leave if it is past the commit. `world` must describe the pod at
+/// `ordinal`. That pod was the highest when the leave began, so any pods above it were added later.
 pub fn adopt(
     world: &World,
     profile: &Profile,
@@ -195,7 +203,7 @@ pub fn adopt(
     now: Timestamp,
 ) -> Option<Operation> {
     let target = &world.target;
-    // What is left of one that is on its way out anyway goes with it.
+    // If the pod is being removed anyway, the effects of its drain go with it.
     let stays = !target.is_going && target.ordinals().contains(&ordinal);
     if !stays || world.pod(ordinal).is_none() {
         return None;
@@ -204,7 +212,7 @@ pub fn adopt(
     let (from, to) = (Replicas::new(below + 1), Replicas::new(below));
     let reached = profile.drain.len();
     let cause = AbortCause::Leftover;
-    let taken_back = Work::Leave(Leave::Aborting { left: reached, cause });
+    let aborting = Work::Leave(Leave::Aborting { left: reached, cause });
     let beginning = Beginning {
         world,
         profile,
@@ -212,28 +220,30 @@ pub fn adopt(
         now,
     };
     let adopted = Operation {
-        // It stays, if it can be kept.
+        // The goal is to keep the member, if that is still possible.
         goal: from,
         reached,
         sent: Some(now),
-        ..beginning.operation((from, to), (ordinal, name(ordinal)), taken_back)
+        ..beginning.operation((from, to), (ordinal, name(ordinal)), aborting)
     };
     match adopted.plan.commit_sent_once() {
-        Some(step) if world.is_leaving(ordinal) => Some(adopted.sent_by_somebody(step, now)),
+        Some(step) if world.is_leaving(ordinal) => Some(adopted.committed_externally(step, now)),
         _ => world.residue.iter().any(|residue| residue.is_yes()).then_some(adopted),
     }
 }
 
-/// The lowest member that somebody lists and that has no place in the target any more: nobody drained it (M10).
+/// Returns the member with the lowest ordinal that was removed without a drain (M10). The other members still list it,
+/// but the target no longer has its ordinal.
 pub fn undrained(world: &World, name: impl Fn(u32) -> String) -> Option<(u32, String)> {
-    // As many as a person may have taken away at once; they are looked for one after the other.
-    const REACH: u32 = 1_000;
-    if !world.lists_others() {
+    // The number of ordinals to search beyond the target's highest one. Members with even higher ordinals are not
+    // detected.
+    const MAX_ORDINALS: u32 = 1_000;
+    if !world.lists_removed_members() {
         return None;
     }
     let end = world.target.ordinals().end;
     let is_listed = |name: &String| world.views.iter().any(|view| view.lists(name).is_yes());
-    let mut beyond = (end..end.saturating_add(REACH)).map(|ordinal| (ordinal, name(ordinal)));
-    // One whose pod is still going is not gone.
+    let mut beyond = (end..end.saturating_add(MAX_ORDINALS)).map(|ordinal| (ordinal, name(ordinal)));
+    // A member whose pod is still terminating is not gone yet.
     beyond.find(|(ordinal, name)| world.pod(*ordinal).is_none() && is_listed(name))
 }

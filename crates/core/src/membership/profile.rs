@@ -1,91 +1,94 @@
-//! What the machine has to know of the system whose members come and go. How a step is carried out, and how a fact is
-//! found, is not its business.
+//! The parts of a membership profile that the state machine needs. How to send a request or read a fact is up to the
+//! caller.
 
 use crate::{Replicas, Seconds};
 
-/// One kind of clustered system.
+/// The description of one kind of clustered system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Profile {
-    /// Of the whole profile: an operation keeps that of its own (M9).
+    /// The digest of the whole profile. An operation stores it to detect edits (M9).
     pub digest: String,
-    /// What makes a member leave, in order.
+    /// The steps that make a member leave, in order.
     pub drain: Vec<DrainStep>,
-    /// Whether there is a way to forget a member that is gone but still listed.
+    /// Whether the profile has a request to forget a member that is gone but still listed.
     pub can_forget: bool,
-    /// Whether there is a number that shows a drain going on.
+    /// Whether the profile has a metric for the progress of a drain.
     pub has_progress: bool,
-    /// Sizes that the cluster may rest at (M20).
+    /// The member counts that are allowed in steady state (M20).
     pub sizes: Sizes,
-    /// The fewest members that keep a quorum, or any count.
+    /// The quorum that the cluster needs.
     pub quorum: Quorum,
-    /// Times.
+    /// The timeouts and delays.
     pub times: Times,
 }
 
 /// One step of the drain.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct DrainStep {
-    /// Its name in the profile.
+    /// The step's name in the profile.
     pub name: String,
-    /// Nothing takes it back, and it is in doubt from the moment it is intended (M1).
+    /// Whether the step is irreversible. The operator assumes that such a step may have taken effect as soon as it has
+    /// stored the intent to send it (M1).
     pub commits: bool,
-    /// It may be sent again while it is not known to be done.
+    /// Whether the step may be sent again until it is known to be done.
     pub is_repeatable: bool,
-    /// There is an act that takes it back.
+    /// The undo of the step, if it has one.
     pub undo: Option<Undo>,
 }
 
-/// How a step is taken back.
+/// The properties of a drain step's undo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Undo {
-    /// What is to be undone is in the memory of the pod, and is gone with it (M7).
+    /// Whether the step's effect is only in the pod's memory, so it needs no undo once the pod is gone (M7).
     pub ends_with_pod: bool,
 }
 
-/// Sizes that the cluster may rest at.
+/// The member counts that a cluster may have in steady state.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Sizes {
-    /// Every size.
+    /// Any member count.
     Any,
-    /// Odd ones, for a majority is no larger with one more.
+    /// Only odd counts, because an even count tolerates no more failures than the odd count below it.
     Odd,
-    /// These, in ascending order.
+    /// Only these counts, in ascending order.
     List(Vec<Replicas>),
 }
 
-/// How many members must be well.
+/// The number of healthy members that a cluster needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Quorum {
-    /// One is enough.
+    /// One member is enough.
     One,
-    /// More than half; from two members to one only if it is allowed.
+    /// More than half of the members are needed.
     Majority {
-        /// Whether a cluster of two may become one of one.
+        /// Whether the cluster may scale down from two members to one.
         down_to_one: bool,
     },
 }
 
-/// How long things may take.
+/// The timeouts and delays of a profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Times {
-    /// How long news takes to reach every member.
+    /// The time that a membership change takes to reach every member.
     pub gossip: Seconds,
-    /// Without progress for so long, a step is stuck.
+    /// The time without progress after which a step counts as stalled.
     pub stall: Seconds,
-    /// How long a whole operation may take before it is taken back, if it still can be.
+    /// The deadline for a whole operation. After it, an operation that has not committed is aborted.
     pub total: Seconds,
-    /// Between two attempts at one act.
+    /// The delay between two attempts at an action.
     pub retry: Seconds,
-    /// How long every look must have found the member drained before it is believed; none: one look is enough.
+    /// The time for which every check must find the member drained. With zero, one check is enough.
     pub confirm: Seconds,
-    /// How long an act may be under way, whoever sent it: until then nothing is concluded from seeing no effect.
+    /// The maximum time that a request may be in flight. Until it has passed, a request that shows no effect may still
+    /// take effect.
     pub in_flight: Seconds,
-    /// How long the cluster must be well and agreed before an operation is at its end.
+    /// The time for which the cluster must be healthy and in agreement before an operation ends.
     pub settle: Seconds,
 }
 
 impl Sizes {
-    /// The size to go to for a wish within bounds: rounded up to an allowed one, else down to the largest (M20).
+    /// Rounds a desired count up to the next allowed member count within the bounds. If there is none, rounds it down
+    /// to the largest such count (M20).
     pub fn fit(&self, wish: Replicas, floor: Replicas, ceiling: Replicas) -> Option<Replicas> {
         let wish = wish.clamp(floor, ceiling.max(floor));
         let allowed = |size: &Replicas| self.allows(*size) && (floor..=ceiling).contains(size);
@@ -107,7 +110,7 @@ impl Sizes {
         }
     }
 
-    /// Whether the cluster may rest at a size.
+    /// Returns whether the cluster may have this member count in steady state.
     pub fn allows(&self, size: Replicas) -> bool {
         match self {
             Self::Any => true,
@@ -118,12 +121,12 @@ impl Sizes {
 }
 
 impl Quorum {
-    /// Whether so many members that are left of a cluster can agree on nothing.
+    /// Returns whether `left` out of `members` members are too few for a quorum.
     pub fn is_lost(self, left: usize, members: usize) -> bool {
         matches!(self, Self::Majority { .. }) && left * 2 <= members
     }
 
-    /// Whether a cluster of `from` members, all of them well, may let one go.
+    /// Returns whether one member may leave a healthy cluster of `from` members.
     pub fn allows_leaving(self, from: Replicas) -> bool {
         match self {
             Self::One => from.get() > 1,

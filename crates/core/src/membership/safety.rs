@@ -1,6 +1,7 @@
-//! What no operation may ever do, whatever happens. Each wrong has one name, whoever finds it: the machine holds every removal
-//! against them in debug builds, the model check and random stories what happens in their cluster, and the crash walk every revision that a real
-//! API server has stored.
+//! The safety invariants of membership operations, with one name for each violation.
+//!
+//! In debug builds, the state machine checks every removal against them. The model checker and the random scenarios
+//! check their simulated cluster against them. The crash tests check every revision that a real API server stored.
 
 use std::fmt;
 
@@ -9,83 +10,83 @@ use super::profile::Profile;
 use super::{Effect, Event, Step, Then};
 use crate::Replicas;
 
-/// What must never happen.
+/// A violation of a safety invariant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Wrong {
     /// More than one member was added or removed by one write.
     SeveralAtOnce,
-    /// Nobody is left.
+    /// The last member was removed.
     LastMember,
-    /// Somebody was made to leave for good although `minReplicas` wants all of them.
+    /// A leave committed although it takes the cluster below `minReplicas`.
     BelowMinimum,
-    /// Somebody was made to leave for good from among too few to agree on it.
+    /// A leave committed although it leaves too few members for a quorum.
     NoQuorum,
-    /// The pod that goes is not the one that was made to leave.
+    /// The removed pod is not the one that was drained.
     OtherPod,
-    /// Not every survivor affirms that the member has left.
+    /// Not every remaining member confirmed that the member has left.
     NotAffirmed,
-    /// The member serves clients.
+    /// The removed member still serves clients.
     Serving,
-    /// A member was made to leave while another one was leaving.
+    /// A leave began while another member was leaving.
     TwoLeave,
-    /// What cannot be taken back was begun a second time.
+    /// An irreversible step was sent twice.
     ToldTwice,
-    /// A member was forgotten whose pod is there.
+    /// A member was forgotten although its pod exists.
     ForgottenAlive,
-    /// A member was forgotten that holds what nobody else has.
+    /// A member was forgotten although it holds the only copy of some data.
     ForgottenWithData,
-    /// An operation was taken back, and something of it is left.
+    /// An aborted operation left an effect behind.
     Residue,
-    /// An operation was taken back although the member had left.
+    /// An operation was aborted although the member had left.
     TakenBackTooLate,
-    /// An operation is at its end, and whoever is gone is listed still.
+    /// An operation ended while the removed member was still listed.
     StillListed,
-    /// A member stays, and is kept from serving.
+    /// A member stays in the cluster but is blocked from serving clients.
     ShutOut,
-    /// An operation is at its end, and whoever has left is there and no member.
+    /// An operation ended although the member that left still has a pod and has not rejoined.
     LeftAlone,
 }
 
 impl fmt::Display for Wrong {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Self::SeveralAtOnce => "more than one member at a time",
-            Self::LastMember => "nobody is left",
-            Self::BelowMinimum => "fewer than minReplicas would be left",
-            Self::NoQuorum => "too few would be left for a quorum",
-            Self::OtherPod => "the pod that was removed had not been made to leave",
-            Self::NotAffirmed => "not every survivor affirmed that it had left",
-            Self::Serving => "it still served clients",
-            Self::TwoLeave => "two members leave at once",
-            Self::ToldTwice => "it was made to leave a second time",
-            Self::ForgottenAlive => "a member was forgotten whose pod is there",
-            Self::ForgottenWithData => "a member was forgotten that holds what nobody else has",
-            Self::Residue => "something is left after an abort",
-            Self::TakenBackTooLate => "an operation was taken back after its commit",
+            Self::SeveralAtOnce => "more than one member was added or removed at once",
+            Self::LastMember => "the last member was removed",
+            Self::BelowMinimum => "fewer members than minReplicas would remain",
+            Self::NoQuorum => "too few members would remain for a quorum",
+            Self::OtherPod => "the removed pod is not the one that was drained",
+            Self::NotAffirmed => "not every remaining member confirmed the leave",
+            Self::Serving => "the removed member still served clients",
+            Self::TwoLeave => "two members were leaving at once",
+            Self::ToldTwice => "an irreversible step was sent twice",
+            Self::ForgottenAlive => "a member was forgotten although its pod exists",
+            Self::ForgottenWithData => "a member was forgotten although it holds the only copy of some data",
+            Self::Residue => "an aborted operation left an effect behind",
+            Self::TakenBackTooLate => "an operation was aborted after its commit",
             Self::StillListed => "a member that is gone is still listed",
-            Self::ShutOut => "a member stays that is kept from serving",
-            Self::LeftAlone => "it ended although who had left is no member again",
+            Self::ShutOut => "a remaining member is blocked from serving clients",
+            Self::LeftAlone => "the operation ended although the member that left has not rejoined",
         })
     }
 }
 
-/// The moment at which the count is lowered because a member has left (M2, M3).
+/// The facts at the moment when the replicas are lowered for a member that has left (M2, M3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Removal {
-    /// Before.
+    /// The replica count before the write.
     pub from: Replicas,
-    /// After.
+    /// The replica count after the write.
     pub to: Replicas,
-    /// The pod that goes is the one that was made to leave.
+    /// Whether the pod to be removed is the one that was drained.
     pub is_that_pod: bool,
-    /// Every survivor affirms that it has left.
+    /// Whether every remaining member confirms that the member has left.
     pub is_affirmed: bool,
-    /// It serves nobody.
+    /// Whether the member serves no clients.
     pub is_quiet: bool,
 }
 
 impl Removal {
-    /// All that is wrong with it, the worst first. Of several at once nothing more is said.
+    /// Returns all violations, the most severe first. `SeveralAtOnce` is always returned alone.
     pub fn wrongs(self) -> Vec<Wrong> {
         if self.to.get().saturating_add(1) != self.from.get() {
             return vec![Wrong::SeveralAtOnce];
@@ -99,8 +100,8 @@ impl Removal {
     }
 }
 
-/// All that is wrong with what a step is about to do that cannot be taken back, by the very look that it rests on.
-pub(super) fn wrongs_of(before: &Operation, step: &Step, event: &Event, profile: &Profile) -> Vec<Wrong> {
+/// Returns the invariants that an irreversible action would violate, given the check that it is based on.
+pub(super) fn violations_of(before: &Operation, step: &Step, event: &Event, profile: &Profile) -> Vec<Wrong> {
     let (Event::Looked(world), Work::Leave(work), Then::Act(effect)) = (event, step.operation.work, &step.then) else {
         return Vec::new();
     };
@@ -136,7 +137,7 @@ fn broken(rules: impl IntoIterator<Item = (bool, Wrong)>) -> Vec<Wrong> {
 mod tests {
     use super::*;
 
-    const AS_IT_SHOULD_BE: Removal = Removal {
+    const SAFE_REMOVAL: Removal = Removal {
         from: Replicas::new(3),
         to: Replicas::new(2),
         is_that_pod: true,
@@ -145,8 +146,8 @@ mod tests {
     };
 
     #[test]
-    fn m2_a_removal_is_wrong_in_every_way_that_it_can_be() {
-        let removal = AS_IT_SHOULD_BE;
+    fn m2_each_unsafe_removal_reports_its_own_violation() {
+        let removal = SAFE_REMOVAL;
         assert_eq!(removal.wrongs(), []);
         let one = Replicas::new(1);
         let wrongs = [
@@ -184,5 +185,29 @@ mod tests {
         for (removal, wrong) in wrongs {
             assert_eq!(removal.wrongs(), [wrong]);
         }
+    }
+
+    #[test]
+    fn violation_messages_match_the_snapshot() {
+        let violations = [
+            Wrong::SeveralAtOnce,
+            Wrong::LastMember,
+            Wrong::BelowMinimum,
+            Wrong::NoQuorum,
+            Wrong::OtherPod,
+            Wrong::NotAffirmed,
+            Wrong::Serving,
+            Wrong::TwoLeave,
+            Wrong::ToldTwice,
+            Wrong::ForgottenAlive,
+            Wrong::ForgottenWithData,
+            Wrong::Residue,
+            Wrong::TakenBackTooLate,
+            Wrong::StillListed,
+            Wrong::ShutOut,
+            Wrong::LeftAlone,
+        ];
+        let lines = violations.map(|violation| format!("{violation:?}: {violation}"));
+        insta::assert_snapshot!(lines.join("\n"));
     }
 }

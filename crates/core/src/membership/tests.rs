@@ -1,20 +1,20 @@
-//! The rules M1 to M21, one by one, on worlds made by hand.
+//! Unit tests of the rules M1 to M21. Each test builds the result of a membership check directly.
 
+mod after_leave;
 mod agreement;
+mod external_changes;
 mod fixtures;
 mod forgetting;
-mod growth;
+mod join;
+mod leave;
 mod left_behind;
-mod lost;
-mod people;
+mod lost_record;
 mod removal;
-mod shrink;
 mod sizes;
-mod stays;
 mod waits;
 mod words;
 
-/// A member that is to leave.
+/// Returns a new leave from three members to two.
 pub(super) fn a_leave() -> super::Operation {
     fixtures::begun(&fixtures::world(3, 2))
 }

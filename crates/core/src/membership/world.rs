@@ -1,32 +1,32 @@
-//! What one look at a cluster told: the target, its pods, what each member believes, and what is wished for.
+//! The result of one membership check: the target, its pods, each member's view of the cluster, and the desired state.
 //!
-//! Every fact may be unknown, and what is unknown is never taken for the better case.
+//! Any fact may be unknown. The state machine then assumes the less favorable answer.
 
 use crate::Replicas;
 
-/// Something that was asked: known to hold, known not to, or not known at all.
+/// A three-valued result of a check: true, false or unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fact {
-    /// Known not to hold.
+    /// The condition is known to be false.
     No,
-    /// Nobody answered, or the answer could not be read.
+    /// There was no response, or the response could not be parsed.
     Unknown,
-    /// Known to hold.
+    /// The condition is known to be true.
     Yes,
 }
 
 impl Fact {
-    /// Known to hold.
+    /// Returns whether the condition is known to be true.
     pub fn is_yes(self) -> bool {
         self == Self::Yes
     }
 
-    /// Known not to hold.
+    /// Returns whether the condition is known to be false.
     pub fn is_no(self) -> bool {
         self == Self::No
     }
 
-    /// The weakest of several: `Yes` of none.
+    /// Returns the three-valued AND of the facts, which is `Yes` for an empty list.
     pub fn all(facts: impl IntoIterator<Item = Self>) -> Self {
         facts.into_iter().min().unwrap_or(Self::Yes)
     }
@@ -38,53 +38,53 @@ impl From<bool> for Fact {
     }
 }
 
-/// Everything one step may depend on, apart from the operation and its profile.
+/// The result of one membership check. With the operation and the profile, it is the state machine's only input.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct World {
-    /// The term of leadership in which this was looked at (M15).
+    /// The leader term in which the check ran (M15).
     pub epoch: u64,
-    /// The `StatefulSet`.
+    /// The state of the StatefulSet.
     pub target: TargetState,
-    /// Its pods, read live, each ordinal once.
+    /// The target's pods, read directly from the API server. Each ordinal occurs once.
     pub pods: Vec<PodState>,
-    /// What the members believe, one view for each pod that exists; and one for each member that is to come back, as what it holds
-    /// tells, if nobody has drained it (M10).
+    /// Each existing pod's view of the cluster. There is also a view for a member that is about to be restored after a
+    /// removal without a drain. That view is derived from the member's stored data (M10).
     pub views: Vec<View>,
-    /// The pod that the operation is about, as far as it can be asked itself.
+    /// The state of the pod that leaves or joins.
     pub subject: SubjectState,
-    /// Gates of the profile and of Kubernetes (disruption budgets), in the profile's order.
+    /// The profile's gates, in the profile's order, and the gates for pod disruption budgets.
     pub gates: Vec<Gate>,
-    /// Of each step of the operation whether its `doneWhen` holds.
+    /// For each drain step, whether the condition in its `doneWhen` field holds.
     pub done: Vec<Fact>,
-    /// Of each step of the operation whether what its `undo` takes back is still there.
+    /// For each drain step, whether its effect is still in place and so needs an undo.
     pub residue: Vec<Fact>,
-    /// Whether every survivor affirms, in the profile's words, that the member is drained (M2).
+    /// Whether every remaining member confirms that the member is drained, as the profile defines it (M2).
     pub drained: Fact,
-    /// What the profile's `progress` reads; none if it has none, or no sample.
+    /// The value of the profile's `progress` metric, or `None` if there is no such metric or no sample.
     pub progress: Option<i64>,
-    /// The status was lost, and what was sent before that may still arrive at a member (M13).
+    /// Whether the status was lost so recently that an earlier request may still be in flight (M13).
     pub is_record_lost: bool,
-    /// What people and metrics want.
+    /// The desired state, from the metrics and the user.
     pub wish: Wish,
 }
 
-/// The `StatefulSet`, read live.
+/// The state of the StatefulSet, read directly from the API server.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct TargetState {
-    /// Its UID.
+    /// The StatefulSet's UID.
     pub uid: String,
     /// `spec.replicas`.
     pub replicas: Replicas,
     /// `spec.ordinals.start`.
     pub first_ordinal: u32,
-    /// No rollout, and its controller has seen the newest generation.
+    /// Whether no rollout is in progress and the controller has observed the newest generation.
     pub is_settled: bool,
-    /// It, or its namespace, is being deleted.
+    /// Whether the StatefulSet or its namespace is being deleted.
     pub is_going: bool,
 }
 
 impl TargetState {
-    /// The ordinals of the pods it should have.
+    /// Returns the ordinals of the pods that the StatefulSet should have.
     pub fn ordinals(&self) -> std::ops::Range<u32> {
         self.first_ordinal..self.first_ordinal.saturating_add(self.replicas.get())
     }
@@ -93,97 +93,99 @@ impl TargetState {
 /// One pod of the target.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct PodState {
-    /// The number at the end of its name.
+    /// The pod's ordinal in the StatefulSet.
     pub ordinal: u32,
-    /// Its UID: a pod that is made anew has another.
+    /// The pod's UID, which changes when the pod is recreated.
     pub uid: String,
-    /// What the cluster calls it.
+    /// The pod's member name in the cluster.
     pub member: String,
-    /// Ready, and not being deleted.
+    /// Whether the pod is Ready and not being deleted.
     pub is_ready: bool,
-    /// Being deleted.
+    /// Whether the pod is being deleted.
     pub is_terminating: bool,
 }
 
-/// What one member believes.
+/// One member's view of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct View {
-    /// The pod that was asked.
+    /// The ordinal of the pod that was queried.
     pub ordinal: u32,
-    /// The members it lists; none if it did not answer.
+    /// The names in the member's list, or `None` if it did not respond.
     pub lists: Option<Vec<String>>,
-    /// Whether it finds the cluster well.
+    /// Whether the member reports the cluster as healthy.
     pub is_healthy: Fact,
 }
 
-/// The pod at the ordinal that an operation is about, asked itself.
+/// The state of the pod that leaves or joins, as the pod itself and the API server report it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct SubjectState {
-    /// UID of the pod that is there now; none after a live GET that found nothing.
+    /// The UID of the current pod at this ordinal, or `None` if a direct GET found no pod.
     pub uid: Option<String>,
-    /// It is Ready, and not being deleted.
+    /// Whether the pod is Ready and not being deleted.
     pub is_ready: bool,
-    /// It is stopped: its own process does not run any more.
+    /// Whether the member's process has stopped.
     pub is_stopped: Fact,
-    /// It is in the middle of leaving, by its own account.
+    /// Whether the member reports that it is leaving.
     pub is_leaving: Fact,
-    /// No client is connected to it.
+    /// Whether the member has no connected clients.
     pub is_idle: Fact,
-    /// Its node is deleted or out of service, so that nothing of it can still run (M4).
+    /// Whether the pod's node is deleted or out of service, so the pod cannot still be running (M4).
     pub is_node_lost: bool,
-    /// A claim of an earlier member of this ordinal is there (M16).
+    /// Whether a PVC of an earlier member with this ordinal exists (M16).
     pub has_stale_claim: Fact,
 }
 
-/// When a gate is asked.
+/// The point in a leave at which a gate is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum GateTime {
-    /// Before the first act only.
+    /// Only before the first action.
     Start,
-    /// Before every act, until the commit is intended (M19).
+    /// Before every action up to the commit (M19).
     Always,
 }
 
 /// A gate, and whether it is open.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Gate {
-    /// Its name in the profile.
+    /// The gate's name in the profile.
     pub name: String,
-    /// When it is asked.
+    /// The point at which the gate is checked.
     pub time: GateTime,
-    /// Open, closed, or not known.
+    /// Whether the gate is open.
     pub is_open: Fact,
 }
 
-/// What people and metrics want at this moment.
+/// The desired state: the latest scaling decision, the bounds, and the user's annotations.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Wish {
-    /// The count that the decision asks for, after its limits.
+    /// The desired replica count, after all limits.
     pub desired: Replicas,
-    /// The same before its limit of rate.
+    /// The desired replica count before the rate policies apply.
     pub at_any_rate: Replicas,
-    /// The count that the metrics ask for, whatever holds it back; none unless all of them are known.
+    /// The metrics' recommendation before any limit, or `None` unless all metrics are readable.
     pub asked: Option<Replicas>,
-    /// Whether it was decided since the last look: looks come more often than decisions, and one decision counts once.
+    /// Whether the scaling decision is new since the last membership check. Checks run more often than decisions, and
+    /// each decision must count only once.
     pub is_new: bool,
     /// `minReplicas`.
     pub floor: Replicas,
     /// `maxReplicas`.
     pub ceiling: Replicas,
-    /// Why no operation may go on that can still be taken back (M9, M12, M13).
+    /// The reason to abort any operation that has not committed, if there is one (M9, M12, M13).
     pub stop: Option<Stop>,
-    /// The operation that a person asked to abort, by its id (M14a).
+    /// The ID of the operation that the user wants to abort (M14a).
     pub abort: Option<String>,
-    /// The operation that a person asked to abort is the one that ended last: nobody is forgotten as long as that stands (M10).
+    /// Whether the `abort` annotation names the last finished operation. While it does, no operation to forget a member
+    /// begins (M10).
     pub is_called_off: bool,
-    /// Members that a person allowed to be forgotten without a drain (M10).
+    /// The members that the user allows the cluster to forget without a drain (M10).
     pub forget: Vec<String>,
-    /// Ordinals of members that are forgotten, and of which nobody knows whether the others have taken over what they held: others were
-    /// down then (M10).
+    /// The ordinals of members that were forgotten while other members were down. The remaining members might not have
+    /// taken over their data (M10).
     pub unrepaired: Vec<u32>,
 }
 
-/// Why an operation that can still be taken back is taken back.
+/// A reason why the autoscaler is not allowed to run operations. It aborts any operation that has not committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stop {
     /// `mode` is no longer Active.
@@ -199,42 +201,42 @@ pub enum Stop {
 }
 
 impl World {
-    /// The pod at an ordinal.
+    /// Returns the pod at an ordinal.
     pub fn pod(&self, ordinal: u32) -> Option<&PodState> {
         self.pods.iter().find(|pod| pod.ordinal == ordinal)
     }
 
-    /// What the member at an ordinal believes, if it was asked.
+    /// Returns the view of the member at an ordinal, if it was queried.
     pub fn view(&self, ordinal: u32) -> Option<&View> {
         self.views.iter().find(|view| view.ordinal == ordinal)
     }
 
-    /// Whether every pod that the target should have is there and Ready, and no other is.
+    /// Returns whether the target has exactly its expected pods, and all of them are Ready.
     pub fn is_whole(&self) -> bool {
         let ordinals = self.target.ordinals();
         self.pods.len() == ordinals.len() && ordinals.clone().all(|at| self.pod(at).is_some_and(|pod| pod.is_ready))
     }
 
-    /// The first gate that is not open, among those of the time; closed before unknown.
+    /// Returns the first applicable gate that is not open. A closed gate takes priority over an unknown one.
     pub fn shut_gate(&self, at_start: bool) -> Option<&Gate> {
-        let asked = |gate: &&Gate| at_start || gate.time == GateTime::Always;
-        let shut = self.gates.iter().filter(asked).filter(|gate| !gate.is_open.is_yes());
+        let applies = |gate: &&Gate| at_start || gate.time == GateTime::Always;
+        let shut = self.gates.iter().filter(applies).filter(|gate| !gate.is_open.is_yes());
         shut.min_by_key(|gate| gate.is_open)
     }
 
-    /// Whether nothing is lost if the others forget a member that nobody drained: a person named it, or its claim is gone and with it
-    /// whatever it held (M10).
+    /// Returns whether a member that was removed without a drain may be forgotten. It may if the user named it, or if
+    /// its PVC is gone (M10).
     pub(super) fn may_forget(&self, member: &str) -> bool {
         self.wish.forget.iter().any(|name| name == member) || self.subject.has_stale_claim.is_no()
     }
 
-    /// The views of everybody but the pod at this ordinal.
+    /// Returns the views of all members except the one at the ordinal `leaver`.
     pub fn survivors(&self, leaver: u32) -> impl Iterator<Item = &View> {
         self.views.iter().filter(move |view| view.ordinal != leaver)
     }
 
-    /// The survivors that are not alone: each lists another one.
-    pub(super) fn survivors_in_company(&self, leaver: u32) -> impl Iterator<Item = &View> {
+    /// Returns the views of the remaining members that list at least one other remaining member.
+    pub(super) fn survivors_with_peers(&self, leaver: u32) -> impl Iterator<Item = &View> {
         let lists_another = move |view: &&View| {
             let mut others = self
                 .pods
@@ -245,27 +247,30 @@ impl World {
         self.survivors(leaver).filter(lists_another)
     }
 
-    /// Whether the subject, at this ordinal, is in the middle of leaving. A profile may say so of every member while another one is down,
-    /// for then it cannot tell (VerneMQ waits with a leave until all are up): it is believed only where everybody finds the cluster well,
-    /// the subject too, which may be the last to hear that somebody is back; and where the others list it, as they do until it has left.
-    /// Nobody makes the last one leave.
+    /// Returns whether the member at this ordinal is in the middle of leaving.
+    ///
+    /// While any member is down, a profile may report every member as leaving, because VerneMQ delays a leave until all
+    /// are up. So the report counts only if all members find the cluster healthy. That includes this member, which may
+    /// be the last to learn of a recovery.
+    ///
+    /// All other members must also still list this member. So a cluster's only member never counts as leaving.
     pub(super) fn is_leaving(&self, ordinal: u32) -> bool {
-        let are_well = Fact::all(self.views.iter().map(|view| view.is_healthy));
+        let are_healthy = Fact::all(self.views.iter().map(|view| view.is_healthy));
         let is_member = self
             .pod(ordinal)
             .is_some_and(|pod| self.listed_by_survivors(ordinal, &pod.member) == Listed::ByAll);
-        self.subject.is_leaving.is_yes() && are_well.is_yes() && is_member
+        self.subject.is_leaving.is_yes() && are_healthy.is_yes() && is_member
     }
 
-    /// How many of the survivors list a member; not known if one of them does not answer.
+    /// Returns whether all, some or none of the remaining members list `member`, or `Unknown` if one did not respond.
     pub fn listed_by_survivors(&self, leaver: u32, member: &str) -> Listed {
-        let mut answers = self.survivors(leaver).map(|view| view.lists(member)).peekable();
-        if answers.peek().is_none() {
+        let mut results = self.survivors(leaver).map(|view| view.lists(member)).peekable();
+        if results.peek().is_none() {
             return Listed::Unknown;
         }
         let (mut yes, mut no) = (false, false);
-        for answer in answers {
-            match answer {
+        for result in results {
+            match result {
                 Fact::Yes => yes = true,
                 Fact::No => no = true,
                 Fact::Unknown => return Listed::Unknown,
@@ -278,10 +283,12 @@ impl World {
         }
     }
 
-    /// Whether every pod is Ready and everybody agrees about them. Members that were taken away undrained are listed still,
-    /// and down, until they are brought back or forgotten: they are no reason to wait (M10).
+    /// Returns whether every pod is Ready and all members agree on the membership.
+    ///
+    /// Members that were removed without a drain are ignored. They stay listed until they are restored or forgotten
+    /// (M10).
     pub fn is_in_order(&self) -> bool {
-        let agreed = if self.lists_others() {
+        let agreed = if self.lists_removed_members() {
             self.is_known_to_all()
         } else {
             self.is_agreed()
@@ -289,24 +296,24 @@ impl World {
         self.is_whole() && agreed.is_yes()
     }
 
-    /// The views of those who are there, and not only to come back.
-    pub(super) fn views_there(&self) -> impl Iterator<Item = &View> {
+    /// Returns the views of the members that have a pod.
+    pub(super) fn views_with_pods(&self) -> impl Iterator<Item = &View> {
         self.views.iter().filter(|view| self.pod(view.ordinal).is_some())
     }
 
-    /// Whether anybody who is there lists a member that has no pod.
-    pub(super) fn lists_others(&self) -> bool {
-        let listed = self.views_there().filter_map(|view| view.lists.as_ref()).flatten();
+    /// Returns whether any member with a pod lists a member without one.
+    pub(super) fn lists_removed_members(&self) -> bool {
+        let listed = self.views_with_pods().filter_map(|view| view.lists.as_ref()).flatten();
         let mut others = listed.filter(|name| self.pods.iter().all(|pod| pod.member != **name));
         others.next().is_some()
     }
 
-    /// Whether each member lists all of those that the pods are, whomever it lists besides.
+    /// Returns whether every member lists all pods, ignoring any additional names.
     fn is_known_to_all(&self) -> Fact {
         self.is_known_among(|| self.pods.iter())
     }
 
-    /// Whether each of these lists all of them.
+    /// Returns whether the given pods all list each other.
     pub fn is_known_among<'a, Pods: Iterator<Item = &'a PodState>>(&self, pods: impl Fn() -> Pods) -> Fact {
         let known = pods().flat_map(|pod| {
             let view = self.view(pod.ordinal);
@@ -315,7 +322,7 @@ impl World {
         Fact::all(known)
     }
 
-    /// Whether each member lists exactly the members that the pods are, and finds the cluster well.
+    /// Returns whether every member lists exactly the existing pods and reports the cluster as healthy.
     pub fn is_agreed(&self) -> Fact {
         let expected = |lists: &[String]| {
             lists.len() == self.pods.len() && self.pods.iter().all(|pod| lists.contains(&pod.member))
@@ -332,7 +339,7 @@ impl World {
 }
 
 impl SubjectState {
-    /// Whether it serves nobody: without a pod, stopped, or neither Ready nor with a client (M2).
+    /// Returns whether the member serves no clients: it has no pod, is stopped, or is both idle and not Ready (M2).
     pub fn is_quiet(&self) -> Fact {
         if self.uid.is_none() {
             return Fact::Yes;
@@ -342,7 +349,7 @@ impl SubjectState {
 }
 
 impl View {
-    /// Whether this member lists another.
+    /// Returns whether this view lists `member`.
     pub fn lists(&self, member: &str) -> Fact {
         self.lists
             .as_ref()
@@ -350,15 +357,15 @@ impl View {
     }
 }
 
-/// What the survivors say of one member.
+/// The agreement of the remaining members on whether one member is in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listed {
-    /// Every survivor answered and lists it.
+    /// Every remaining member responded and lists the member.
     ByAll,
-    /// The survivors do not agree (yet).
+    /// Some remaining members list the member, and others do not.
     BySome,
-    /// Every survivor answered and none lists it.
+    /// Every remaining member responded, and none lists the member.
     ByNone,
-    /// One did not answer, or there is none to ask.
+    /// A remaining member did not respond, or there is none.
     Unknown,
 }

@@ -1,20 +1,20 @@
-//! Which pods count, and how: the first match wins, as in `groupPods` of `replica_calculator.go`.
+//! Sorts pods into categories. The first matching rule wins, as in the HPA's `groupPods` in `replica_calculator.go`.
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Pod, PodCounts, PodMetric, PodMetricError, PodPhase, PodReady, PodSample, PodTarget, Share, WarmUp};
 use crate::Quantity;
 
-/// The pods of a target, without those that are ending or have ended.
+/// The target's pods by category, without terminating and terminated pods.
 #[derive(Debug, Default)]
 pub(super) struct Groups {
-    /// What is measured in full.
+    /// The pods with a complete sample.
     pub(super) measured: Vec<Share>,
-    /// What is measured of pods that have not run for as long as the measurement.
+    /// The pods that started within the range that their sample covers.
     pub(super) young: Vec<Share>,
-    /// The requests of pods that have not started or are not ready.
+    /// The resource requests of pods that have not started or are not Ready.
     pub(super) unready: Vec<Quantity>,
-    /// The requests of pods without a sample.
+    /// The resource requests of pods without a sample.
     pub(super) missing: Vec<Quantity>,
 }
 
@@ -27,10 +27,10 @@ enum Group {
 }
 
 impl Groups {
-    pub(super) fn of(metric: &PodMetric<'_>) -> Result<Self, PodMetricError> {
+    pub(super) fn new(metric: &PodMetric<'_>) -> Result<Self, PodMetricError> {
         let mut groups = Self::default();
         for pod in metric.pods {
-            // As with the HPA, one pod without a request fails the metric, even one that is ending.
+            // As in the HPA, one pod without a resource request fails the metric, even if that pod is terminating.
             let base = base(metric.target, pod)?;
             let share = |sample: PodSample| Share {
                 usage: sample.value.or_zero_if_negative(),
@@ -109,7 +109,7 @@ fn group(metric: &PodMetric<'_>, pod: &Pod) -> Group {
     }
 }
 
-/// Whether a pod has been Ready for so long. Where nobody tells, it is as soon as it runs.
+/// Returns whether a pod has been Ready for `lasting`. Without a `Ready` condition, its start time counts.
 fn has_been_ready(pod: &Pod, now: Timestamp, lasting: SignedDuration) -> bool {
     let since = match pod.ready {
         Some(PodReady { status, since }) => (status == Some(true)).then_some(since),
@@ -118,8 +118,9 @@ fn has_been_ready(pod: &Pod, now: Timestamp, lasting: SignedDuration) -> bool {
     since.is_some_and(|since| now.duration_since(since) >= lasting)
 }
 
-/// The HPA's rule for CPU, whose use is high while a process starts. All comparisons are strict, and a `Ready` that is
-/// `Unknown` is not `False`.
+/// Returns whether the HPA would ignore this pod's CPU sample, because CPU usage is high while a process starts.
+///
+/// All comparisons are strict, and a `Ready` status of `Unknown` does not count as `False`.
 fn is_warming_up(
     pod: &Pod,
     sample: PodSample,
@@ -131,10 +132,10 @@ fn is_warming_up(
     };
     let is_false = ready.status == Some(false);
     if now.duration_since(started) < initialization {
-        // Measured, at least in part, before the condition last changed.
+        // The sample began before the `Ready` condition last changed.
         is_false || sample.since < ready.since
     } else {
-        // It has never been ready: the condition has not changed since the pod started.
+        // The pod was never Ready, because the condition has not changed since shortly after its start.
         is_false && ready.since.duration_since(started) < readiness_delay
     }
 }
@@ -163,10 +164,10 @@ mod tests {
         }
     }
 
-    /// Of one pod with a sample that begins a minute ago, whether it is measured in full.
+    /// Returns whether the pod counts as fully measured, given a sample that covers the last minute.
     fn is_measured(pod: Pod, warm_up: WarmUp) -> bool {
         let (value, since) = (Quantity::from_units(1), at(-60));
-        let groups = Groups::of(&PodMetric {
+        let groups = Groups::new(&PodMetric {
             target: PodTarget::AverageValue(Quantity::from_units(1)),
             tolerance: (Quantity::ZERO, Quantity::ZERO),
             warm_up,
@@ -180,13 +181,13 @@ mod tests {
     }
 
     #[test]
-    fn r10_a_pod_that_started_when_its_sample_begins_is_measured() {
+    fn r10_pod_is_not_fully_measured_if_it_started_within_the_range_of_its_sample() {
         assert!(is_measured(pod(-60, (true, -60)), WarmUp::Sample));
         assert!(!is_measured(pod(-59, (true, -59)), WarmUp::Sample));
     }
 
     #[test]
-    fn r10_a_pod_counts_in_full_once_it_has_been_ready_for_a_while() {
+    fn r10_pod_is_fully_measured_once_it_has_been_ready_for_the_warm_up_time() {
         let warm_up = WarmUp::Ready {
             lasting: Seconds::new(60),
         };
@@ -197,29 +198,30 @@ mod tests {
     }
 
     #[test]
-    fn the_times_of_cpu_are_compared_strictly() {
+    fn cpu_warm_up_ends_exactly_at_the_initialization_period_and_readiness_delay() {
         let warm_up = WarmUp::Cpu {
             initialization: Seconds::new(300),
             readiness_delay: Seconds::new(30),
         };
         let measured = |started, ready| is_measured(pod(started, ready), warm_up);
-        // Within its initialization a pod counts if it was ready when its sample begins.
+        // During the initialization period, a pod counts if it was Ready when its sample began.
         assert!(measured(-299, (true, -60)));
         assert!(!measured(-299, (true, -59)));
         assert!(!measured(-299, (false, -200)));
-        // Afterwards if it ever was: the condition changed later than the delay after its start.
+        // After the initialization period, a pod counts if it was ever Ready. The sign is that its `Ready` condition
+        // changed after the readiness delay.
         assert!(measured(-300, (true, -59)));
         assert!(measured(-300, (false, -270)));
         assert!(!measured(-300, (false, -271)));
     }
 
     #[test]
-    fn a_request_of_zero_is_none() {
+    fn resource_request_of_zero_counts_as_missing() {
         let mut idle = pod(-600, (true, -600));
-        for (request, is_one) in [(Quantity::ZERO, false), (Quantity::from_millis(1), true)] {
+        for (request, is_valid) in [(Quantity::ZERO, false), (Quantity::from_millis(1), true)] {
             idle.request = Some(request);
             let found = base(PodTarget::Utilization { percent: 50 }, &idle);
-            assert_eq!(found.is_ok(), is_one, "{request}");
+            assert_eq!(found.is_ok(), is_valid, "{request}");
         }
     }
 }

@@ -3,7 +3,7 @@ use rstest::rstest;
 
 use super::*;
 
-// Values as Kubernetes' `resource.ParseQuantity` gives them, in nano-units.
+// The expected values are those of Kubernetes' `resource.ParseQuantity`, in nano-units.
 #[rstest]
 #[case("0", 0)]
 #[case("1", 1_000_000_000)]
@@ -48,12 +48,12 @@ use super::*;
 #[case("0e2147483647", 0)]
 #[case("99E", 99_000_000_000_000_000_000_000_000_000)]
 #[case("101E", 100_000_000_000_000_000_000_000_000_000)] // beyond the cap
-fn a_quantity_is_exact(#[case] text: &str, #[case] nanos: i128) {
+fn quantity_parses_to_exact_nano_units(#[case] text: &str, #[case] nanos: i128) {
     assert_eq!(text.parse::<Quantity>().map(Quantity::nanos), Ok(nanos));
 }
 
-/// What Kubernetes says of texts: `TestQuantityParse` of apimachinery, as text, digits and power of ten. Its rows `9Ei` and
-/// `9223372036854775807Ki` are left out: they are capped there, and exact or capped later here.
+/// The cases of `TestQuantityParse` in apimachinery. Each has the text, and the expected value as digits and a power of
+/// ten. `9Ei` and `9223372036854775807Ki` are left out, because Kubernetes caps them at a lower value than this crate.
 const KUBERNETES: [(&str, i128, i32); 92] = [
     ("0", 0, 0),
     ("0n", 0, 0),
@@ -150,7 +150,7 @@ const KUBERNETES: [(&str, i128, i32); 92] = [
 ];
 
 #[test]
-fn a_quantity_is_read_as_kubernetes_reads_it() {
+fn quantity_parses_like_in_kubernetes() {
     for (text, digits, power) in KUBERNETES {
         let scale = 10_i128.pow(u32::try_from(power + 9).unwrap());
         for (sign, factor) in [("", 1), ("+", 1), ("-", -1)] {
@@ -185,9 +185,9 @@ fn a_quantity_is_read_as_kubernetes_reads_it() {
 #[case("-3.01i")]
 #[case("-3.01e-")]
 #[case("1 ")]
-#[case("1e4294967297")] // an exponent that fits no int32
+#[case("1e4294967297")] // an exponent that does not fit an int32
 #[case("1e-2147483649")]
-fn anything_else_is_refused(#[case] text: &str) {
+fn invalid_quantity_is_rejected(#[case] text: &str) {
     assert!(text.parse::<Quantity>().is_err());
 }
 
@@ -219,12 +219,12 @@ fn anything_else_is_refused(#[case] text: &str) {
 #[case("999P", "999P")]
 #[case("1E", "1E")]
 #[case("-2500P", "-2.5E")]
-fn a_quantity_is_written_for_people(#[case] text: &str, #[case] shown: &str) {
+fn quantity_is_displayed_with_a_suffix_and_at_most_three_decimals(#[case] text: &str, #[case] shown: &str) {
     assert_eq!(text.parse::<Quantity>().unwrap().to_string(), shown);
 }
 
 #[test]
-fn r6_noise_of_floats_never_asks_for_one_more() {
+fn r6_float_rounding_errors_are_removed_on_conversion() {
     let tenth = Quantity::from_f64(0.1).unwrap();
     assert_eq!(Quantity::from_f64(0.1 + 0.2).unwrap().nanos(), 3 * tenth.nanos());
     let billion = Quantity::from_f64(1e9).unwrap();
@@ -232,7 +232,7 @@ fn r6_noise_of_floats_never_asks_for_one_more() {
 }
 
 #[test]
-fn r4_what_is_not_a_number_is_no_quantity() {
+fn r4_nan_and_infinities_do_not_convert_to_a_quantity() {
     assert_eq!(Quantity::from_f64(f64::NAN), None);
     assert_eq!(Quantity::from_f64(f64::INFINITY), None);
     assert_eq!(Quantity::from_f64(f64::NEG_INFINITY), None);
@@ -240,7 +240,7 @@ fn r4_what_is_not_a_number_is_no_quantity() {
 }
 
 #[test]
-fn r6_overflow_saturates() {
+fn r6_quantity_saturates_instead_of_overflowing() {
     assert_eq!(Quantity::from_f64(1e308), Some(Quantity::MAX));
     assert_eq!(Quantity::from_f64(-1e308), Some(Quantity::MIN));
     assert_eq!(Quantity::from_nanos(i128::MAX), Quantity::MAX);
@@ -255,25 +255,25 @@ proptest! {
     }
 
     #[test]
-    fn numbers_like_text_never_panic(text in "[+-]?[0-9.]{0,45}(e-?[0-9]{0,4}|[numkMGTPE]|[KMGTPE]i)?") {
+    fn parser_never_panics_on_number_like_text(text in "[+-]?[0-9.]{0,45}(e-?[0-9]{0,4}|[numkMGTPE]|[KMGTPE]i)?") {
         let _ = text.parse::<Quantity>();
     }
 
     #[test]
-    fn nothing_exceeds_the_cap(value in proptest::num::f64::ANY) {
+    fn quantity_converted_from_a_float_stays_between_min_and_max(value in proptest::num::f64::ANY) {
         if let Some(quantity) = Quantity::from_f64(value) {
             prop_assert!(quantity <= Quantity::MAX && quantity >= Quantity::MIN);
         }
     }
 
     #[test]
-    fn a_float_survives_to_twelve_digits(value in 1e-3_f64..1e15) {
+    fn conversion_from_a_float_keeps_twelve_significant_digits(value in 1e-3_f64..1e15) {
         let back = Quantity::from_f64(value).unwrap().as_f64();
         prop_assert!((back - value).abs() <= value * 1e-11 + 1e-9);
     }
 
     #[test]
-    fn nanos_round_trip_through_text(nanos in -9_000_000_000_000_000_000_i128..9_000_000_000_000_000_000) {
+    fn nano_units_round_trip_through_text(nanos in -9_000_000_000_000_000_000_i128..9_000_000_000_000_000_000) {
         let text = format!("{nanos}n");
         prop_assert_eq!(text.parse::<Quantity>().unwrap().nanos(), nanos);
     }

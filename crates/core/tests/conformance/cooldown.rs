@@ -1,4 +1,5 @@
-//! A cooldown, which the HPA has not, beside its window: where both hold, the later end counts (R19).
+//! Tests cooldowns, which the HPA lacks, together with the stabilization window. If both block a change, it waits for
+//! the one that ends later (R19).
 
 use autoscaler_core::{
     Change, ChangeCause, Cooldown, Decision, Evidence, LimitCause, Quantity, Reading, Seconds, decide,
@@ -6,7 +7,7 @@ use autoscaler_core::{
 
 use super::row::{Row, at};
 
-/// The seconds at which something happens: load, what it asks for, replicas, what holds them, and until when.
+/// The expected timeline. The columns are: second, load, recommendation, replicas, limit, and time of the next change.
 const EXAMPLE: &str = "\
 | 0 | 300 | 3 | 3 | | |
 | 60 | 500 | 5 | 5 | | |
@@ -26,46 +27,46 @@ const EXAMPLE: &str = "\
 struct Line {
     second: i64,
     load: i64,
-    asks_for: u32,
+    recommended: u32,
     replicas: u32,
     held_by: String,
     next_change: Option<i64>,
 }
 
 impl Line {
-    fn told(cells: &[&str]) -> Self {
+    fn parse(cells: &[&str]) -> Self {
         let number = |cell: &str| cell.parse::<u32>().unwrap_or_else(|_| panic!("{cell:?} in {cells:?}"));
         Self {
             second: number(cells[0]).into(),
             load: number(cells[1]).into(),
-            asks_for: number(cells[2]),
+            recommended: number(cells[2]),
             replicas: number(cells[3]),
             held_by: cells[4].to_owned(),
             next_change: (!cells[5].is_empty()).then(|| number(cells[5]).into()),
         }
     }
 
-    fn of(decision: &Decision, second: i64, load: i64) -> Self {
+    fn from_decision(decision: &Decision, second: i64, load: i64) -> Self {
         let held_by = match decision.limit().map(|limit| &limit.cause) {
             None => "",
             Some(LimitCause::Window { .. }) => "window",
             Some(LimitCause::Cooldown { .. }) => "cooldown",
-            Some(other) => panic!("the example is not about {other:?}"),
+            Some(other) => panic!("expected a window or a cooldown as the limit, but got {other:?}"),
         };
         Self {
             second,
             load,
-            asks_for: decision.merged().expect("the metric can be read").1.get(),
+            recommended: decision.merged().expect("the metric can be read").1.get(),
             replicas: decision.desired.get(),
             held_by: held_by.to_owned(),
             next_change: decision.next_change.map(|next| next.duration_since(at(0)).as_secs()),
         }
     }
 
-    /// Whether something is otherwise than in the line before, apart from the time.
-    fn is_news(&self, before: &Self) -> bool {
+    /// Returns whether any column but the time differs from the previous line.
+    fn differs_from(&self, before: &Self) -> bool {
         self.load != before.load
-            || self.asks_for != before.asks_for
+            || self.recommended != before.recommended
             || self.replicas != before.replicas
             || self.held_by != before.held_by
             || self.next_change != before.next_change
@@ -73,15 +74,16 @@ impl Line {
 }
 
 #[test]
-fn the_worked_example_is_what_is_decided() {
-    let told: Vec<Line> = EXAMPLE
+fn cooldowns_and_stabilization_window_produce_the_expected_timeline() {
+    let expected: Vec<Line> = EXAMPLE
         .lines()
-        .map(|row| Line::told(&row.split('|').skip(1).map(str::trim).collect::<Vec<_>>()))
+        .map(|row| Line::parse(&row.split('|').skip(1).map(str::trim).collect::<Vec<_>>()))
         .collect();
     let load_at = |second: i64| {
-        told.iter()
+        expected
+            .iter()
             .rfind(|line| line.second <= second)
-            .expect("it begins at 0")
+            .expect("the example starts at second 0")
             .load
     };
     let mut row = Row::at(3).bounds(1, 10).default_rules().average(100_000, 0);
@@ -97,7 +99,7 @@ fn the_worked_example_is_what_is_decided() {
             evidence: Evidence::Probed,
         };
         let decision = decide(&row.policy, &row.observation, &row.history, at(second));
-        let line = Line::of(&decision, second, load);
+        let line = Line::from_decision(&decision, second, load);
         row.history = decision.history.clone();
         if let Some((from, to)) = decision.change() {
             let (at, cause) = (decision.at, ChangeCause::Ours);
@@ -106,21 +108,25 @@ fn the_worked_example_is_what_is_decided() {
         }
         computed.push(line);
     }
-    // What the example tells is what happens at those seconds, and nothing happens at others but the end of a hold.
-    for line in &told {
-        assert!(computed.contains(line), "computed otherwise: {line:?}");
+    // Every expected line must occur. Other lines are allowed only if they repeat the previous one, or if no limit
+    // applies and the replica count equals the recommendation.
+    for line in &expected {
+        assert!(
+            computed.contains(line),
+            "no decision matches the expected line {line:?}"
+        );
     }
-    let quiet = |line: &Line| line.held_by.is_empty() && line.asks_for == line.replicas;
+    let quiet = |line: &Line| line.held_by.is_empty() && line.recommended == line.replicas;
     for pair in computed
         .windows(2)
-        .filter(|pair| pair[1].is_news(&pair[0]) && !quiet(&pair[1]))
+        .filter(|pair| pair[1].differs_from(&pair[0]) && !quiet(&pair[1]))
     {
-        assert!(told.contains(&pair[1]), "the example does not tell {:?}", pair[1]);
+        assert!(expected.contains(&pair[1]), "the example lacks the line {:?}", pair[1]);
     }
     let changes = |lines: &[Line]| -> Vec<u32> {
         let mut counts: Vec<u32> = lines.iter().map(|line| line.replicas).collect();
         counts.dedup();
         counts
     };
-    assert_eq!(changes(&told), changes(&computed));
+    assert_eq!(changes(&expected), changes(&computed));
 }

@@ -1,23 +1,26 @@
-//! Where we differ from the HPA on purpose: each row with both results, by reason. `docs/reference/hpa-differences.md` has
-//! each reason, and one of its rows; see `guide`.
+//! The intentional differences from the HPA, grouped by reason, with both results for each row.
+//!
+//! `docs/reference/hpa-differences.md` explains each reason with one example row. The `guide` module checks those
+//! examples.
 
-/// One row in which we decide otherwise.
+/// One row in which this crate decides differently from the HPA.
 pub(super) struct Difference {
-    /// The row.
+    /// The row's ID.
     pub(super) id: &'static str,
-    /// What is given, for people. Backticks as in Markdown.
+    /// The situation, in Markdown.
     pub(super) given: &'static str,
-    /// What the HPA does: a count, unless `given` asks for something else.
+    /// The HPA's result. It is a replica count, unless `given` names another quantity.
     pub(super) hpa: u32,
-    /// What we do.
+    /// This crate's result.
     pub(super) ours: u32,
 }
 
-/// Differences for one reason.
+/// The differences that have the same reason.
 pub(super) struct Topic {
-    /// The heading in the guide, under which the reason stands in full.
-    pub(super) heading: &'static str,
-    /// Its rows.
+    /// The name in the `<!-- differences: … -->` marker of the section in `hpa-differences.md` that explains the
+    /// reason.
+    pub(super) marker: &'static str,
+    /// The rows that differ for this reason.
     pub(super) differences: &'static [Difference],
 }
 
@@ -25,10 +28,10 @@ const fn row(id: &'static str, given: &'static str, hpa: u32, ours: u32) -> Diff
     Difference { id, given, hpa, ours }
 }
 
-/// All of them.
+/// All intentional differences.
 pub(super) const TOPICS: &[Topic] = &[
     Topic {
-        heading: "Exact numbers",
+        marker: "exact-numbers",
         differences: &[
             row("K5", "50 replicas at 7 % of requests, target 50 %", 8, 7),
             row("K6", "25 replicas at 28 % of a target of 100 %", 8, 7),
@@ -43,14 +46,14 @@ pub(super) const TOPICS: &[Topic] = &[
             row("K33", "3 replicas, 1 to 10 allowed, External metric at -5", 10, 1),
             row(
                 "K43",
-                "a total that asks for 3,000,000,000 replicas, 1 to 10 allowed (Object metric)",
+                "a total that recommends 3,000,000,000 replicas, 1 to 10 allowed (Object metric)",
                 1,
                 10,
             ),
         ],
     },
     Topic {
-        heading: "Replicas that are not ready",
+        marker: "unready-replicas",
         differences: &[
             row(
                 "C11",
@@ -118,7 +121,7 @@ pub(super) const TOPICS: &[Topic] = &[
         ],
     },
     Topic {
-        heading: "Pods that are not the target's, or have ended",
+        marker: "other-pods",
         differences: &[
             row(
                 "K35",
@@ -147,11 +150,11 @@ pub(super) const TOPICS: &[Topic] = &[
         ],
     },
     Topic {
-        heading: "Zero",
+        marker: "scale-to-zero",
         differences: &[
             row(
                 "K11",
-                "0 replicas, only `Percent` policies for scaling up, the metrics ask for 30",
+                "0 replicas, only `Percent` policies for scaling up, the metrics recommend 30",
                 0,
                 1,
             ),
@@ -161,11 +164,11 @@ pub(super) const TOPICS: &[Topic] = &[
         ],
     },
     Topic {
-        heading: "One path, with or without behavior",
+        marker: "default-behavior",
         differences: &[
-            row("K14.1", "1 replica, no `behavior`, the metrics ask for 100", 4, 5),
-            row("K14.2", "2 replicas, no `behavior`, the metrics ask for 100", 4, 6),
-            row("K14.3", "3 replicas, no `behavior`, the metrics ask for 100", 6, 7),
+            row("K14.1", "1 replica, no `behavior`, the metrics recommend 100", 4, 5),
+            row("K14.2", "2 replicas, no `behavior`, the metrics recommend 100", 4, 6),
+            row("K14.3", "3 replicas, no `behavior`, the metrics recommend 100", 6, 7),
             row(
                 "K17",
                 "without `behavior`, 4 replicas, 10 recommended a minute ago, 2 now",
@@ -181,48 +184,48 @@ pub(super) const TOPICS: &[Topic] = &[
         ],
     },
     Topic {
-        heading: "What is remembered",
+        marker: "stored-history",
         differences: &[
             row(
                 "R13",
-                "9 recommended once, 2 ever since, window of 300 s: seconds until it shrinks",
+                "9 recommended once, 2 ever since, window of 300 s: seconds until it scales down",
                 300,
                 330,
             ),
             row(
                 "K19",
-                "a new autoscaler, scaleUp window of 60 s, no rate limit, 3 replicas, the metrics ask for 9",
+                "a new autoscaler, scaleUp window of 60 s, no rate limit, 3 replicas, the metrics recommend 9",
                 3,
                 9,
             ),
             row(
                 "D6.cross",
-                "policies: up 10 pods per 1 s, down 4 per 60 s. The target grew to 14 (30 s ago), \
-                 then to 17 (5 s ago). The metrics ask for 2",
+                "policies: up 10 pods per 1 s, down 4 per 60 s. The target scaled up to 14 (30 s ago), \
+                 then to 17 (5 s ago). The metrics recommend 2",
                 10,
                 6,
             ),
             row(
                 "K45.after",
-                "5 replicas, no metric for 10 minutes, then one that asks for 2",
+                "5 replicas, no metric for 10 minutes, then one that recommends 2",
                 2,
                 5,
             ),
         ],
     },
     Topic {
-        heading: "What others do to the size",
+        marker: "manual-scaling",
         differences: &[
             row("R14", "steady at 5, `kubectl scale` to 20: the count 15 s later", 5, 20),
             row(
                 "R14.budget",
-                "scaleUp 4 pods in 60 s, `kubectl scale` from 4 to 8 ten seconds ago, the metrics ask for 20",
+                "scaleUp 4 pods in 60 s, `kubectl scale` from 4 to 8 ten seconds ago, the metrics recommend 20",
                 12,
                 8,
             ),
             row(
                 "R18",
-                "5 replicas in a rolling update, the metrics ask for 2, no window",
+                "5 replicas in a rolling update, the metrics recommend 2, no window",
                 2,
                 5,
             ),
@@ -230,18 +233,18 @@ pub(super) const TOPICS: &[Topic] = &[
     },
 ];
 
-/// All rows, whatever the reason.
+/// Returns the differences of all topics.
 pub(super) fn all() -> impl Iterator<Item = &'static Difference> {
     TOPICS.iter().flat_map(|topic| topic.differences)
 }
 
-/// The difference of one row.
+/// Returns the difference for a row ID, if there is one.
 pub(super) fn find(id: &str) -> Option<&'static Difference> {
     all().find(|difference| difference.id == id)
 }
 
 #[test]
-fn each_difference_is_one_and_stands_once() {
+fn each_difference_from_the_hpa_is_listed_once_and_has_two_different_results() {
     for difference in all() {
         assert_ne!(difference.hpa, difference.ours, "{}", difference.id);
         assert_eq!(

@@ -1,13 +1,13 @@
-//! One metric with a target `value` or `averageValue`: sections C and E of the table, and what follows from the code of
-//! `replica_calculator.go` (K).
+//! Cases with one metric whose target value has the type `value` or `averageValue`. They come from the HPA's tests (IDs
+//! C and E), or are derived from `replica_calculator.go` (IDs K).
 
 use autoscaler_core::Decision;
 use rstest::rstest;
 
 use super::row::{Limited, Row, judge};
 
-/// Object and External with a target `Value`, and what is reported where the row says so. Amounts are thousandths, as in
-/// the table.
+/// Object and External metrics with a target value of type `Value`. Some rows also check the value that the HPA
+/// reports. Amounts are in milli-units.
 #[rstest]
 #[case::c2_object_above_target("C2", 3, (15_000, 20_000), 3, ("0.1", "0.1"), 4, Some(20_000))]
 #[case::c5_object_below_target("C5", 5, (20_000, 12_000), 5, ("0.1", "0.1"), 3, Some(12_000))]
@@ -18,9 +18,9 @@ use super::row::{Limited, Row, judge};
 #[case::c15_external_within_tolerance("C15", 3, (8_888, 8_600), 3, ("0.1", "0.1"), 3, Some(8_600))]
 #[case::c21_external_largest_amount("C21", 3, (i64::MAX, i64::MAX), 3, ("0.1", "0.1"), 3, Some(i64::MAX))]
 #[case::k27_no_pod_is_ready("K27", 5, (1_000, 1_950), 0, ("0.1", "0.1"), 0, None)]
-#[case::r8_pods_lag_behind_a_shrink("R8", 3, (1_000, 556), 6, ("0.1", "0.1"), 4, None)]
+#[case::r8_pods_lag_behind_a_scale_down("R8", 3, (1_000, 556), 6, ("0.1", "0.1"), 4, None)]
 #[case::k28_one_pod_of_five_is_ready("K28", 5, (1_000, 1_950), 1, ("0.1", "0.1"), 2, None)]
-fn value(
+fn proposal_for_a_metric_of_type_value_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] (target, sample): (i64, i64),
@@ -32,18 +32,21 @@ fn value(
     let row = Row::at(current).ready(ready).value(target, sample).tolerance(down, up);
     let decision = row.decide();
     judge(id, decision.desired.get(), hpa);
-    assert!(reported.is_none_or(|reported| reported == told(&decision)), "{id}");
+    assert!(
+        reported.is_none_or(|reported| reported == reported_millis(&decision)),
+        "{id}"
+    );
 }
 
-/// What is told of the metric, in thousandths rounded up as the HPA tells them.
-fn told(decision: &Decision) -> i64 {
+/// Returns the metric's reported value in milli-units, rounded up as in the HPA.
+fn reported_millis(decision: &Decision) -> i64 {
     let step = decision.metrics().next().expect("there is one metric");
-    let compared = step.proposal.expect("it can be read").compared.nanos();
+    let compared = step.proposal.expect("the metric is readable").compared.nanos();
     i64::try_from((compared + 999_999) / 1_000_000).expect("the amounts of the table fit")
 }
 
-/// Object and External with a target `AverageValue`. The HPA compares with `scale.status.replicas`, we with
-/// `spec.replicas`; `current` is both, except where a row says otherwise.
+/// Object and External metrics with a target value of type `AverageValue`. The HPA divides by `scale.status.replicas`,
+/// and this crate divides by `spec.replicas`. Both equal `current`, unless the row's name says otherwise.
 #[rstest]
 #[case::c6_object_below_target("C6", 5, (2_000, 6_000), ("0.1", "0.1"), 3, Some(1_200))]
 #[case::c8_object_within_tolerance("C8", 4, (5_000, 20_166), ("0.1", "0.1"), 4, Some(5_042))]
@@ -56,8 +59,8 @@ fn told(decision: &Decision) -> i64 {
 #[case::k29_surge_of_one_and_the_load_of_six("K29", 5, (1_000, 6_000), ("0.1", "0.1"), 6, None)]
 #[case::k29_surge_within_tolerance_of_status("K29.surge", 5, (1_000, 5_400), ("0.1", "0.1"), 6, None)]
 #[case::k30_surge_of_three_and_the_load_of_five("K30", 5, (1_000, 5_000), ("0.1", "0.1"), 5, None)]
-#[case::k31_status_of_none("K31", 3, (1_000, 2_500), ("0.1", "0.1"), 3, None)]
-fn average_value(
+#[case::k31_zero_status_replicas("K31", 3, (1_000, 2_500), ("0.1", "0.1"), 3, None)]
+fn proposal_for_a_metric_of_type_average_value_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] (target, total): (i64, i64),
@@ -65,23 +68,26 @@ fn average_value(
     #[case] hpa: u32,
     #[case] reported: Option<i64>,
 ) {
-    // R7: it does not matter how many replicas are ready, none at all for instance.
+    // The number of Ready replicas does not matter, even if it is zero (R7).
     for ready in [current, 0] {
         let row = Row::at(current).ready(ready).average(target, total).tolerance(down, up);
         let decision = row.decide();
         judge(id, decision.desired.get(), hpa);
-        assert!(reported.is_none_or(|reported| reported == told(&decision)), "{id}");
+        assert!(
+            reported.is_none_or(|reported| reported == reported_millis(&decision)),
+            "{id}"
+        );
     }
 }
 
-/// The whole decision, behind the default rules, with no recommendation stored (`recs []`).
+/// Each row is a complete decision, with the default `behavior` and no stored recommendations.
 #[rstest]
 #[case::e20_object_average_above_target("E20", 3, (2, 6), Row::average, (10_000, 40_000), 4)]
 #[case::e34_object_average_below_target("E34", 5, (2, 6), Row::average, (20_000, 60_000), 3)]
 #[case::e44_external_average_below_target("E44", 5, (2, 6), Row::average, (3_000, 8_600), 3)]
 #[case::e55_object_within_tolerance("E55", 3, (1, 5), Row::value, (20_000, 20_050), 3)]
 #[case::e58_external_average_within_tolerance("E58", 4, (2, 6), Row::average, (2_200, 8_600), 4)]
-fn whole_decision(
+fn decision_with_default_behavior_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] (min, max): (u32, u32),
@@ -91,18 +97,18 @@ fn whole_decision(
 ) {
     let decision = metric(Row::at(current).bounds(min, max).default_rules(), target, value).decide();
     judge(id, decision.desired.get(), hpa);
-    assert_eq!(Limited::of(&decision), Limited::DesiredWithinRange, "{id}");
+    assert_eq!(Limited::from_decision(&decision), Limited::DesiredWithinRange, "{id}");
 }
 
-/// K33: the HPA takes a sum below zero for an overflow and goes to the maximum.
+/// K33: the HPA treats a negative sum as an overflow, and scales to the maximum.
 #[test]
-fn case_k33_a_negative_load_is_no_load() {
+fn case_k33_negative_load_counts_as_zero() {
     judge("K33", Row::at(3).bounds(1, 10).average(1_000, -5_000).desired(), 10);
 }
 
-/// K43: the HPA's Object metric wraps to a negative count, which becomes the minimum.
+/// K43: for an Object metric, the HPA's replica count overflows and turns negative. The HPA then scales to the minimum.
 #[test]
-fn case_k43_what_is_too_large_saturates() {
+fn case_k43_huge_recommendation_saturates_instead_of_wrapping() {
     let row = Row::at(3).bounds(1, 10).average(1, 3_000_000_000_000_000);
     judge("K43", row.desired(), 1);
 }

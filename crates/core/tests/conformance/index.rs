@@ -1,5 +1,6 @@
-//! Where each of the 288 rows of the table is: a case here, a test elsewhere, a difference that is no number, or nothing
-//! that we have. Names such as `K8` and `E27`, from A1 to K45, are rows of the tests of Kubernetes' own HPA.
+//! Accounts for each of the 288 cases that we took from the HPA's unit tests in kubernetes/kubernetes
+//! (`pkg/controller/podautoscaler`, `pkg/apis/autoscaling`), and numbered A1 to K45. Each is a case in this suite, a
+//! test elsewhere, a documented difference, or not applicable.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,140 +8,136 @@ use std::path::Path;
 
 use super::{differences, guide};
 
-/// Rows of the table of the HPA's tests, sections A to K.
+/// The number of HPA test cases, in sections A to K.
 const ROWS: usize = 288;
 
-/// Rows of ours: differences that no test of the HPA shows, or that its code implies.
+/// Additional cases for differences that no HPA test shows.
 const OWN: [&str; 9] = ["D6.cross", "K17", "K27", "R8", "R10", "R13", "R14", "R14.budget", "R18"];
 
-/// Rows about what does not exist here, and why not.
+/// Cases that do not apply to the core, each with the reason.
 const NOT_APPLICABLE: [(&str, &[&str]); 4] = [
     (
-        "the aggregated metrics APIs, which nothing here reads",
+        "the aggregated metrics APIs, which the core does not read",
         &[
             "G16", "H1", "H2", "H3", "H5", "H7", "H8", "H9", "H10", "H11", "H12", "H13",
         ],
     ),
     (
-        "what a pod requests, as the sum of its containers: to the core a request is a number, and no resource metric is \
-         read yet",
+        "summing the requests of a pod's containers: the core gets the request as one number",
         &["G1", "G3", "G4", "G5", "G6", "G7", "G8", "G9", "G10"],
     ),
     (
         "a pod without a request inside `GetResourceUtilizationRatio`: the HPA's controller never gets there, because \
-         `calculatePodRequests` fails before, and so do we",
+         `calculatePodRequests` fails before, as the operator does",
         &["G12"],
     ),
     (
-        "validation of Resource metrics, which the schema does not have",
+        "validation of Resource metrics, which is not the core's job",
         &["J20", "J21", "J23"],
     ),
 ];
 
-/// Rows that are shown elsewhere: the file, the test in it, the rows.
+/// Cases that other suites cover, as (file, test name, cases).
 const TESTED_THERE: [(&str, &str, &[&str]); 19] = [
     (
         "crates/api/src/convert/tests.rs",
-        "i2_i6_rules_given_whole_are_kept_verbatim",
+        "i2_i6_scaling_rules_with_all_fields_set_are_converted_unchanged",
         &["I2", "I6"],
     ),
     (
         "crates/api/src/convert/tests.rs",
-        "i7_i8_i10_i11_what_is_left_out_of_growth_rules_has_its_default",
+        "i7_i8_i10_i11_omitted_scale_up_fields_get_their_defaults",
         &["I7", "I8", "I10", "I11"],
     ),
     (
         "crates/api/src/convert/tests.rs",
-        "i12_no_behavior_and_an_empty_one_are_the_defaults",
+        "i12_missing_or_empty_behavior_gets_the_defaults",
         &["I12"],
     ),
     (
         "crates/api/src/convert/tests.rs",
-        "i14_i15_one_direction_given_leaves_the_other_whole_and_its_own_window_of_300",
+        "i14_i15_fields_omitted_from_behavior_keep_their_defaults",
         &["I14", "I15"],
     ),
     (
         "crates/api/src/convert/tests.rs",
-        "i16_min_replicas_is_one_unless_given",
+        "i16_min_replicas_defaults_to_one",
         &["I16"],
     ),
     (
         "tests/apiserver/admission/behavior.rs",
-        "a_behavior_without_rules_is_accepted_as_for_an_hpa",
+        "behavior_without_rules_is_accepted_like_in_an_hpa",
         &["J2"],
     ),
     (
         "tests/apiserver/admission/behavior.rs",
-        "rules_that_an_hpa_takes_are_accepted",
+        "scaling_rules_valid_in_an_hpa_are_accepted",
         &["J3", "J4", "J11"],
     ),
     (
         "tests/apiserver/admission/behavior.rs",
-        "rules_that_an_hpa_refuses_are_refused",
+        "scaling_rules_invalid_in_an_hpa_are_rejected",
         &["J5", "J6", "J7", "J8", "J9", "J10", "J13"],
     ),
     (
         "tests/apiserver/admission/fields.rs",
-        "a_target_that_cannot_exist_is_refused_with_a_sentence",
+        "malformed_scale_target_ref_is_rejected",
         &["J14", "J16"],
     ),
     (
         "tests/apiserver/admission/fields.rs",
-        "j15_an_api_version_without_a_group_is_refused_but_for_a_replication_controller",
+        "j15_api_version_needs_a_group_except_for_replication_controllers",
         &["J15"],
     ),
     (
         "tests/apiserver/admission/fields.rs",
-        "j24_a_metric_of_every_pod_is_compared_with_an_average",
+        "j24_per_pod_metric_requires_an_average_value_target",
         &["J24"],
     ),
     (
         "tests/apiserver/admission/quantities.rs",
-        "j25_j26_two_targets_or_none_are_refused_with_a_sentence",
+        "j25_j26_metric_must_set_either_value_or_average_value",
         &["J25", "J26"],
     ),
     (
         "tests/apiserver/admission/fields.rs",
-        "j29_j31_a_minimum_of_zero_is_refused",
+        "j29_j31_minimum_of_zero_is_rejected",
         &["J29", "J31"],
     ),
     (
         "crates/operator/src/workload/conflicts/tests.rs",
-        "r22_e78_a_writer_of_another_target_is_no_rival",
+        "r22_e78_hpa_of_another_target_is_not_a_conflict",
         &["E78"],
     ),
     (
         "crates/operator/src/evaluate/observe/tests.rs",
-        "e83_a_scale_that_cannot_be_read_is_told_as_such",
+        "e83_unreadable_scale_is_reported_as_failed_get_scale",
         &["E83"],
     ),
     (
         "tests/apiserver/writers/policies.rs",
-        "e84_a_write_that_a_policy_denies_is_told_with_its_reason_and_tried_again",
+        "e84_status_shows_the_message_of_an_admission_policy_that_denies_the_scale_write",
         &["E84"],
     ),
     (
         "tests/apiserver/writers/races.rs",
-        "r20_e96_whoever_writes_something_else_does_not_stop_it",
+        "r20_e96_concurrent_changes_to_other_fields_do_not_prevent_a_scale_write",
         &["E96"],
     ),
     (
         "crates/operator/src/own_metrics/tests.rs",
-        "e97_e98_the_duration_of_an_evaluation_is_recorded_whatever_came_of_it",
+        "e97_e98_evaluation_duration_is_recorded_for_success_and_failure",
         &["E97", "E98"],
     ),
     (
         "crates/operator/src/own_metrics/tests.rs",
-        "e100_all_series_of_an_object_vanish_with_it",
+        "e100_deleting_an_autoscaler_removes_all_its_series",
         &["E100"],
     ),
 ];
 
-/// Rows whose difference is not one of numbers, with the heading of the guide that tells it and names them.
-const DIFFERENT: [(&str, &[&str]); 2] = [
-    ("## Zero", &["J30"]),
-    ("## Pods that are not the target's, or have ended", &["E79", "E80"]),
-];
+/// Cases that differ in something other than the replica count, with the marker of the section that documents them.
+const DIFFERENT: [(&str, &[&str]); 2] = [("scale-to-zero", &["J30"]), ("other-pods", &["E79", "E80"])];
 
 /// The modules that have cases.
 const SOURCES: [&str; 10] = [
@@ -157,7 +154,7 @@ const SOURCES: [&str; 10] = [
 ];
 const ZERO: &str = include_str!("zero.rs");
 
-/// The ids of all cases, each checked against the name that the test has in the output.
+/// Returns the IDs of all cases, and checks that each test's name begins with its ID.
 fn cases() -> BTreeSet<&'static str> {
     let mut ids = BTreeSet::new();
     let mut name = "";
@@ -180,7 +177,7 @@ fn cases() -> BTreeSet<&'static str> {
     ids
 }
 
-/// The row of the table that a case belongs to: `K8.2` is a part of K8, `D3.2` is a row.
+/// Returns the HPA test case that an ID belongs to: `K8.2` is a part of K8, but `D3.2` is a case of its own.
 fn row(id: &'static str) -> &'static str {
     match id.split_once('.') {
         Some((row, _)) if !id.starts_with('D') => row,
@@ -189,7 +186,7 @@ fn row(id: &'static str) -> &'static str {
 }
 
 #[test]
-fn every_row_is_in_exactly_one_place() {
+fn every_hpa_test_case_is_accounted_for_exactly_once() {
     let cases = cases();
     let own = |id: &&str| OWN.contains(id);
     assert_eq!(cases.iter().copied().filter(own).count(), OWN.len());
@@ -205,14 +202,14 @@ fn every_row_is_in_exactly_one_place() {
         .collect();
     let elsewhere: BTreeSet<&str> = listed.iter().copied().collect();
 
-    assert_eq!(listed.len(), elsewhere.len(), "a row stands in one list");
+    assert_eq!(listed.len(), elsewhere.len(), "a case is in several lists");
     assert_eq!((covered.len(), elsewhere.len()), (224, 64));
     assert_eq!(covered.len() + elsewhere.len(), ROWS);
     assert!(covered.is_disjoint(&elsewhere));
 }
 
 #[test]
-fn every_row_that_is_tested_elsewhere_is_tested_there() {
+fn every_test_that_the_index_names_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     for (file, test, _) in TESTED_THERE {
         let text = fs::read_to_string(root.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
@@ -220,7 +217,7 @@ fn every_row_that_is_tested_elsewhere_is_tested_there() {
     }
 }
 
-/// Whether a text has a function of this name that the harness runs.
+/// Returns whether `text` contains a test function of this name.
 fn is_test(text: &str, name: &str) -> bool {
     let lines: Vec<&str> = text.lines().map(str::trim_start).collect();
     let begins = |line: &&str| {
@@ -236,19 +233,18 @@ fn is_test(text: &str, name: &str) -> bool {
 }
 
 #[test]
-fn a_function_that_no_harness_runs_is_no_test() {
+fn is_test_ignores_functions_without_a_test_attribute() {
     let text = "#[test]\nfn one() {}\n\nfn two() {}\n#[tokio::test(start_paused = true)]\nasync fn three() {}\n";
     let tests = ["one", "two", "three", "four", "on"].map(|name| is_test(text, name));
     assert_eq!(tests, [true, false, true, false, false]);
 }
 
 #[test]
-fn every_difference_that_is_no_number_is_told_in_the_guide() {
-    for (heading, ids) in DIFFERENT {
-        let chapter: Vec<&str> = guide::chapter(heading).collect();
+fn every_non_numeric_difference_is_documented() {
+    for (marker, ids) in DIFFERENT {
         for id in ids {
-            let told = chapter.iter().any(|line| words(line).any(|word| word == *id));
-            assert!(told, "the guide says nothing of {id} under {heading:?}");
+            let is_documented = words(guide::section(marker)).any(|word| word == *id);
+            assert!(is_documented, "the section {marker} does not mention {id}");
         }
     }
 }
@@ -258,7 +254,7 @@ fn words(line: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn every_difference_is_borne_out_by_a_case() {
+fn every_listed_difference_has_a_test_case() {
     let cases = cases();
     for difference in differences::all() {
         assert!(cases.contains(difference.id), "{} has no case", difference.id);

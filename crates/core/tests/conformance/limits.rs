@@ -1,4 +1,5 @@
-//! Minimum, maximum and one step of the rate policies: D1 to D3 without events, the rows of E and K about limits.
+//! Cases for the bounds, and for the size of one change under the rate policies. These are the rows D1 to D3 that have
+//! no earlier changes, and the rows of E and K that test limits.
 
 use autoscaler_core::{FailureClass, RatePolicy, ScalingRules, Seconds, SelectPolicy};
 use rstest::rstest;
@@ -7,10 +8,10 @@ use super::pods::Pods;
 use super::row::Limited::{self, DesiredWithinRange, ScaleDownLimit, ScaleUpLimit, TooFewReplicas, TooManyReplicas};
 use super::row::{Metric, Row, judge};
 
-/// Rules of growth and of shrinking.
+/// The scale-up and scale-down rules.
 type Behavior = (ScalingRules, ScalingRules);
 
-/// The API defaults without their windows: rows of D begin behind the windows.
+/// Returns the default rules without stabilization windows, because the HPA's tests in section D skip stabilization.
 fn defaults() -> Behavior {
     let no_window = |rules| ScalingRules {
         window: Seconds::ZERO,
@@ -46,7 +47,7 @@ const fn percent(value: u32) -> RatePolicy {
     RatePolicy::percent(value, 60)
 }
 
-/// The rows begin with the count that the metrics ask for.
+/// Each row gives the current count and the metrics' recommendation, and checks the count after the limits.
 #[rstest]
 #[case::d1_2_below_min("D1.2", (3, 1), (2, 8), defaults(), 2, TooFewReplicas)]
 #[case::d1_4_above_max("D1.4", (20, 1_000), (1, 10), defaults(), 10, TooManyReplicas)]
@@ -74,7 +75,7 @@ const fn percent(value: u32) -> RatePolicy {
 #[case::k22_disabled_up("K22", (5, 9), (1, 10), select(SelectPolicy::Disabled, defaults()), 5, ScaleUpLimit)]
 #[case::k23_least_of_two_up("K23", (10, 50), (1, 100), select(SelectPolicy::Min, up(&[pods(4), percent(100)])), 14, ScaleUpLimit)]
 #[case::k24_least_of_two_down("K24", (100, 1), (1, 100), select(SelectPolicy::Min, down(&[pods(5), percent(10)])), 95, ScaleDownLimit)]
-fn one_step(
+fn bounds_and_rate_policies_limit_a_single_change_as_in_the_hpa(
     #[case] id: &str,
     #[case] (current, desired): (u32, u32),
     #[case] (min, max): (u32, u32),
@@ -88,17 +89,17 @@ fn one_step(
         .wants(desired)
         .decide();
     judge(id, decision.desired.get(), hpa);
-    assert_eq!(Limited::of(&decision), reason, "{id}");
+    assert_eq!(Limited::from_decision(&decision), reason, "{id}");
 }
 
-/// Whole decisions, of metrics of the CPU.
+/// Each row is a complete decision for a CPU metric.
 #[rstest]
-#[case::e25_rules_for_growth_alone("E25", 5, (2, 6), (window_of_growth(), ScalingRules::default_scale_down()), (50, "r100/1000 r300/1000 r500/1000 r250/1000x2"), 3, DesiredWithinRange)]
+#[case::e25_only_scale_up_rules("E25", 5, (2, 6), (scale_up_with_window(), ScalingRules::default_scale_down()), (50, "r100/1000 r300/1000 r500/1000 r250/1000x2"), 3, DesiredWithinRange)]
 #[case::e59_little_load("E59", 3, (2, 5), hpa_defaults(), (90, "r10/900 r95/1000 r10/1100"), 2, TooFewReplicas)]
 #[case::e65_much_load("E65", 3, (2, 5), hpa_defaults(), (90, "r8000/900 r9500/1000 r1000/1100"), 5, TooManyReplicas)]
 #[case::e73_percent_cap("E73", 3, (1, 100), up(&[percent(700)]), (10, "r100/100 r200/100 r300/100"), 24, ScaleUpLimit)]
 #[case::e74_percent_cap_above_max("E74", 3, (1, 20), up(&[percent(700)]), (10, "r100/100 r200/100 r300/100"), 20, TooManyReplicas)]
-fn whole_decision(
+fn cpu_decision_is_limited_as_in_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] (min, max): (u32, u32),
@@ -108,16 +109,16 @@ fn whole_decision(
     #[case] reason: Limited,
 ) {
     let row = Row::at(current).bounds(min, max).rules(up, down);
-    let decision = row.of_pods(Metric::Cpu(target), Pods::of(pods, 0)).decide();
+    let decision = row.per_pod(Metric::Cpu(target), Pods::parse(pods, 0)).decide();
     judge(id, decision.desired.get(), hpa);
-    assert_eq!(Limited::of(&decision), reason, "{id}");
+    assert_eq!(Limited::from_decision(&decision), reason, "{id}");
 }
 
 fn hpa_defaults() -> Behavior {
     (ScalingRules::default_scale_up(), ScalingRules::default_scale_down())
 }
 
-fn window_of_growth() -> ScalingRules {
+fn scale_up_with_window() -> ScalingRules {
     ScalingRules {
         window: Seconds::new(30),
         policies: vec![RatePolicy::percent(100, 15)],
@@ -125,15 +126,15 @@ fn window_of_growth() -> ScalingRules {
     }
 }
 
-/// A count outside the bounds is corrected at once: no metric, no window, no policy has a say (R12).
+/// A count outside the bounds moves to the nearest bound at once. No metric, window or rate policy delays that (R12).
 #[rstest]
 #[case::e63_too_few_replicas("E63", 2, (3, 5), defaults(), 3)]
 #[case::e64_too_many_replicas("E64", 10, (3, 5), defaults(), 5)]
 #[case::e90_below_min("E90", 1, (2, 6), hpa_defaults(), 2)]
 #[case::e91_above_max("E91", 6, (2, 5), hpa_defaults(), 5)]
 #[case::k26_1_one_pod_a_minute("K26.1", 50, (1, 10), down(&[pods(1)]), 10)]
-#[case::k26_2_shrinking_disabled("K26.2", 50, (1, 10), select(SelectPolicy::Disabled, defaults()), 10)]
-fn correction(
+#[case::k26_2_scale_down_disabled("K26.2", 50, (1, 10), select(SelectPolicy::Disabled, defaults()), 10)]
+fn count_outside_the_bounds_is_corrected_at_once(
     #[case] id: &str,
     #[case] current: u32,
     #[case] (min, max): (u32, u32),
@@ -145,16 +146,23 @@ fn correction(
     judge(id, row.desired(), hpa);
 }
 
-/// K14: without `behavior` the HPA takes another path, which allows max(2 x current, 4). Ours is always the one of
-/// `behavior`, whose defaults the HPA takes for `behavior: {}`.
+/// K14: without `behavior`, the HPA uses legacy code that allows max(2 x current, 4). This crate always uses the
+/// defaults that the HPA applies for `behavior: {}`.
 #[rstest]
 #[case::k14_1_from_1("K14.1", 1, (4, 5))]
 #[case::k14_2_from_2("K14.2", 2, (4, 6))]
 #[case::k14_3_from_3("K14.3", 3, (6, 7))]
 #[case::k14_4_from_4("K14.4", 4, (8, 8))]
 #[case::k14_5_from_5("K14.5", 5, (10, 10))]
-fn first_step(#[case] id: &str, #[case] current: u32, #[case] (without, with): (u32, u32)) {
+fn scale_up_without_a_behavior_field_is_limited_by_the_default_rate_policies(
+    #[case] id: &str,
+    #[case] current: u32,
+    #[case] (without, with): (u32, u32),
+) {
     let ours = Row::at(current).default_rules().wants(100).desired();
-    assert_eq!(ours, with, "{id}: with behavior the HPA steps to {with}");
+    assert_eq!(
+        ours, with,
+        "{id}: expected {with} replicas, as the HPA decides with `behavior: {{}}`"
+    );
     judge(id, ours, without);
 }

@@ -1,4 +1,4 @@
-//! Rows of our own: where memory makes the difference, and what others do to the count.
+//! Additional rows that the HPA's tests lack: the effects of the history and of external replica changes.
 
 use autoscaler_core::history::Stored;
 use autoscaler_core::{
@@ -9,13 +9,13 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::row::{Row, at, free, judge};
 
-/// A row that goes on: every 15 s it is evaluated, and what is decided is carried out.
-struct Story {
+/// A row that is evaluated every 15 s, with each decision applied.
+struct Scenario {
     row: Row,
     now: i64,
 }
 
-impl Story {
+impl Scenario {
     fn new(row: Row) -> Self {
         Self { row, now: 0 }
     }
@@ -24,7 +24,7 @@ impl Story {
         at(self.now)
     }
 
-    /// The total of the only metric from now on; none if it cannot be read.
+    /// Sets the total of the only metric. `None` makes the metric unreadable.
     fn total(&mut self, units: Option<i64>) -> &mut Self {
         self.row.observation.readings[0].reading = units.map_or_else(
             || Reading::Failed(Failure::of(FailureClass::Unreachable)),
@@ -36,7 +36,7 @@ impl Story {
         self
     }
 
-    /// One evaluation; the count after it.
+    /// Runs one evaluation, and returns the resulting replica count.
     fn evaluate(&mut self) -> u32 {
         let Row {
             policy,
@@ -54,19 +54,20 @@ impl Story {
         observation.replicas.get()
     }
 
-    /// Evaluates until the count falls below `count`; the second at which it does.
+    /// Evaluates until the replica count falls below `count`, and returns the second at which it does.
     fn falls_below(&mut self, count: u32) -> u32 {
         for _ in 0..100 {
             let then = self.now;
             if self.evaluate() < count {
-                return u32::try_from(then).expect("stories begin at zero");
+                return u32::try_from(then).expect("a scenario starts at second 0");
             }
         }
-        panic!("still {count} after {} s", self.now);
+        panic!("the replica count did not fall below {count} within {} s", self.now);
     }
 }
 
-/// One metric of 1 per replica behind the default rules, and `replicas` that are wanted.
+/// Returns a row in steady state at `replicas`, with the default rules and one metric. The metric's target value is 1
+/// per replica.
 fn settled(replicas: u32) -> Row {
     Row::at(replicas)
         .bounds(1, 20)
@@ -74,32 +75,36 @@ fn settled(replicas: u32) -> Row {
         .average(1_000, i64::from(replicas) * 1_000)
 }
 
-/// R13: nine replicas are asked for once and two ever since; with a window of 300 s the HPA forgets the nine after 300 s.
+/// R13: the metric recommends 9 once, and then 2. With a window of 300 s, the HPA scales down after exactly 300 s.
 #[test]
-fn case_r13_a_run_ends_up_to_a_tenth_of_the_window_later() {
-    let mut story = Story::new(settled(9));
-    story.evaluate();
-    let shrinks = story.total(Some(2)).falls_below(9);
-    judge("R13", shrinks, 300);
+fn case_r13_window_ends_up_to_a_tenth_later_than_in_the_hpa() {
+    let mut scenario = Scenario::new(settled(9));
+    scenario.evaluate();
+    let scaled_down_at = scenario.total(Some(2)).falls_below(9);
+    judge("R13", scaled_down_at, 300);
 }
 
-/// R14: five are wanted all the time; `kubectl scale` makes it twenty before an event. The count 15 s later.
+/// R14: the metric recommends 5 throughout, and the user scales to 20. The row compares the count 15 s later.
 #[test]
-fn case_r14_a_change_by_hand_is_left_alone_for_a_window() {
-    let mut story = Story::new(settled(5));
+fn case_r14_manual_scale_up_is_kept_for_one_window() {
+    let mut scenario = Scenario::new(settled(5));
     for _ in 0..40 {
-        story.evaluate();
+        scenario.evaluate();
     }
-    story.row.observation.replicas = Replicas::new(20);
-    judge("R14", story.evaluate(), 5);
-    let noticed = story.now - 15;
-    let held = i64::from(story.falls_below(20)) - noticed;
-    assert!((300..=330).contains(&held), "held for {held} s");
+    scenario.row.observation.replicas = Replicas::new(20);
+    judge("R14", scenario.evaluate(), 5);
+    let noticed = scenario.now - 15;
+    let held = i64::from(scenario.falls_below(20)) - noticed;
+    assert!(
+        (300..=330).contains(&held),
+        "expected a hold of 300 to 330 s, but it lasted {held} s"
+    );
 }
 
-/// R14.budget: `kubectl scale` from 4 to 8 ten seconds ago, at most 4 pods in 60 s, and metrics that ask for 20.
+/// R14.budget: the user scaled from 4 to 8 ten seconds ago, the policy allows 4 pods per 60 s, and the metric
+/// recommends 20.
 #[test]
-fn case_r14_budget_a_growth_by_hand_counts() {
+fn case_r14_budget_manual_scale_up_uses_up_the_rate_policy() {
     let up = ScalingRules {
         policies: vec![autoscaler_core::RatePolicy::pods(4, 60)],
         ..free(ScalingRules::default_scale_up())
@@ -111,9 +116,9 @@ fn case_r14_budget_a_growth_by_hand_counts() {
     judge("R14.budget", row.desired(), 12);
 }
 
-/// R18: a rolling update is under way, and fewer are wanted.
+/// R18: the metric recommends fewer replicas during a rolling update.
 #[test]
-fn case_r18_a_rollout_forbids_shrinking() {
+fn case_r18_rollout_blocks_scale_down() {
     let mut row = Row::at(5).average(1_000, 2_000);
     row.observation.rollout = Some(Rollout::Updating {
         updated: Replicas::new(2),
@@ -123,39 +128,42 @@ fn case_r18_a_rollout_forbids_shrinking() {
     judge("R18", row.desired(), 2);
 }
 
-/// K45, and then: no metric can be read for ten minutes; the first evaluation after that asks for two. The HPA has
-/// recorded nothing meanwhile, so its window is empty; ours has recorded that nothing was known (R14).
+/// Continues row K45: after a ten-minute metric outage, the metric recommends 2. The HPA recorded nothing during the
+/// outage, so it scales down at once. This crate recorded the current count, so it waits for one window (R14).
 #[test]
-fn case_k45_after_an_outage_a_window_passes() {
-    let mut story = Story::new(settled(5));
-    story.evaluate();
-    story.total(None);
+fn case_k45_after_an_outage_scale_down_waits_for_one_window() {
+    let mut scenario = Scenario::new(settled(5));
+    scenario.evaluate();
+    scenario.total(None);
     for _ in 0..40 {
-        assert_eq!(story.evaluate(), 5);
+        assert_eq!(scenario.evaluate(), 5);
     }
-    let unread = story.now - 15;
-    story.total(Some(2));
-    judge("K45.after", story.evaluate(), 2);
-    let held = i64::from(story.falls_below(5)) - unread;
-    assert!((300..=330).contains(&held), "held for {held} s");
+    let unread = scenario.now - 15;
+    scenario.total(Some(2));
+    judge("K45.after", scenario.evaluate(), 2);
+    let held = i64::from(scenario.falls_below(5)) - unread;
+    assert!(
+        (300..=330).contains(&held),
+        "expected a hold of 300 to 330 s, but it lasted {held} s"
+    );
 }
 
-/// K19, and then: with us a restart on purpose goes on with the window of growth where it was.
+/// Continues row K19. A restart of the HPA restarts its scale-up window, but a clean leader handover here does not.
 #[test]
-fn after_a_handover_growth_comes_when_it_would_have() {
+fn clean_leader_handover_does_not_delay_a_scale_up() {
     let mut up = free(ScalingRules::default_scale_up());
     up.window = autoscaler_core::Seconds::new(60);
-    let mut story = Story::new(settled(3).rules(up, free(ScalingRules::default_scale_down())));
-    story.evaluate();
-    story.total(Some(9));
-    while story.now < 60 {
-        assert_eq!(story.evaluate(), 3);
-        let (text, last_replicas) = (story.row.history.encode(), story.row.history.last_replicas);
+    let mut scenario = Scenario::new(settled(3).rules(up, free(ScalingRules::default_scale_down())));
+    scenario.evaluate();
+    scenario.total(Some(9));
+    while scenario.now < 60 {
+        assert_eq!(scenario.evaluate(), 3);
+        let (text, last_replicas) = (scenario.row.history.encode(), scenario.row.history.last_replicas);
         let stored = Stored::Memory {
             text: &text,
             last_replicas,
         };
-        story.row.history = History::resume(stored, Continuity::Unbroken, story.now(), SignedDuration::ZERO);
+        scenario.row.history = History::resume(stored, Continuity::Unbroken, scenario.now(), SignedDuration::ZERO);
     }
-    assert_eq!(story.evaluate(), 9);
+    assert_eq!(scenario.evaluate(), 9);
 }

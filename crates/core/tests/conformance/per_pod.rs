@@ -1,4 +1,4 @@
-//! Metrics of every pod: sections A, B, F and G of the table, and what follows from the code (K).
+//! Cases for per-pod metrics: sections A, B, F and G of the HPA's tests, and cases derived from its code (K).
 
 use autoscaler_core::decision::Basis;
 use autoscaler_core::per_pod::{Pod, PodCounts, PodMetricError, PodPhase, PodReady, PodTarget, WarmUp};
@@ -11,8 +11,8 @@ use super::row::{at, judge};
 
 const TENTH: (&str, &str) = ("0.1", "0.1");
 
-/// Utilization of a resource, with what the HPA tells of it: percent, and the average usage. Rows that name a container are
-/// the same to us: its usage and its request.
+/// Rows for resource utilization. Each also checks the percentage and the average usage that the HPA reports. A row for
+/// a single container passes that container's usage and resource request.
 #[rstest]
 #[case::a1_scale_up("A1", 3, 30, "r600 r1000 r1400", 2_000, 5, (50, 1_000))]
 #[case::a2_one_container("A2", 3, 30, "r300 r500 r700", 1_000, 5, (50, 500))]
@@ -43,27 +43,27 @@ const TENTH: (&str, &str) = ("0.1", "0.1");
 #[case::k2_a_whole_percent("K2", 10, 50, "r560x10", 1_000, 12, (56, 560))]
 #[case::k4_below_a_percent("K4", 10, 50, "r449x10", 1_000, 9, (44, 449))]
 #[case::k40_succeeded("K40", 2, 100, "r2000x2 sx2", 1_000, 2, (200, 2_000))]
-fn utilization(
+fn proposal_for_resource_utilization_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] percent: u32,
     #[case] pods: &str,
     #[case] request: i64,
     #[case] hpa: u32,
-    #[case] (told, average_usage): (i64, i64),
+    #[case] (reported_percent, average_usage): (i64, i64),
 ) {
-    let pods = Pods::of(pods, request);
+    let pods = Pods::parse(pods, request);
     let found = pods
         .propose(current, PodTarget::Utilization { percent }, CPU, TENTH)
         .expect("some pod is measured");
     judge(id, found.proposal.replicas.get(), hpa);
-    assert_eq!(found.proposal.compared, Quantity::from_units(told), "{id}");
+    assert_eq!(found.proposal.compared, Quantity::from_units(reported_percent), "{id}");
     assert_eq!(averaged(&pods, current), average_usage, "{id}");
 }
 
 const A44: &str = "r300/800 r300/400 r300/620 r300/580 r300/604 r300/596 r300/602 r300/598 r300/600x2";
 
-/// Pods of different requests, and tolerances that differ by direction.
+/// The pods have different resource requests, and the tolerances differ by direction.
 #[rstest]
 #[case::a26_no_tolerance("A26", 3, 100, "r1818/1800 r2020/2000 r2222/2200", ("0", "0"), 4, 2_020)]
 #[case::a27_a_large_one_upwards("A27", 3, 100, "r3780/1800 r3820/2000 r3800/2200", ("0.1", "2"), 3, 3_800)]
@@ -71,7 +71,7 @@ const A44: &str = "r300/800 r300/400 r300/620 r300/580 r300/604 r300/596 r300/60
 #[case::a29_a_large_one_downwards("A29", 3, 100, "r1320/1800 r1280/2000 r1300/2200", ("0.36", "0.1"), 3, 1_300)]
 #[case::a30_just_too_small_downwards("A30", 3, 100, "r1320/1800 r1280/2000 r1300/2200", ("0.34", "0.1"), 2, 1_300)]
 #[case::a44_within("A44", 10, 55, A44, TENTH, 10, 300)]
-fn utilization_with_a_tolerance(
+fn utilization_with_tolerances_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] percent: u32,
@@ -80,7 +80,7 @@ fn utilization_with_a_tolerance(
     #[case] hpa: u32,
     #[case] average_usage: i64,
 ) {
-    let pods = Pods::of(pods, 0);
+    let pods = Pods::parse(pods, 0);
     let found = pods
         .propose(current, PodTarget::Utilization { percent }, CPU, tolerance)
         .expect("all pods are measured");
@@ -88,15 +88,15 @@ fn utilization_with_a_tolerance(
     assert_eq!(averaged(&pods, current), average_usage, "{id}");
 }
 
-/// The average usage of the pods that count, in thousandths rounded down as the HPA tells it: what the same pods are
-/// compared by where the target is an average.
+/// Returns the average usage of the measured pods in milli-units, rounded down as the HPA reports it.
 fn averaged(pods: &Pods, current: u32) -> i64 {
     let found = pods.propose(current, average(1), CPU, TENTH);
     let compared = found.expect("some pod is measured").proposal.compared;
     i64::try_from(compared.nanos() / 1_000_000).expect("a small amount")
 }
 
-/// Metrics of the custom metrics API, with the average that is told: readiness is not consulted.
+/// Rows for the custom metrics API. Each also checks the average that the HPA reports. Pod readiness does not matter
+/// for these metrics.
 #[rstest]
 #[case::b1_scale_up("B1", 3, 15_000, "r20000 r10000 r30000", TENTH, 4, 20_000)]
 #[case::b2_hot("B2", 3, 15_000, "r50000 r10000 h30000", TENTH, 6, 30_000)]
@@ -110,25 +110,25 @@ fn averaged(pods: &Pods, current: u32) -> i64 {
 #[case::k38_pending_below_target("K38", 4, 100_000, "r50000x2 px2", TENTH, 1, 50_000)]
 #[case::k39_missing_below_target("K39", 4, 100_000, "r20000x2 mx2", TENTH, 3, 20_000)]
 #[case::r10_young_below_target("R10", 4, 100_000, "r20000x2 h1000x2", TENTH, 1, 20_000)]
-fn average_value(
+fn per_pod_average_value_matches_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] target: i64,
     #[case] pods: &str,
     #[case] tolerance: (&str, &str),
     #[case] hpa: u32,
-    #[case] told: i128,
+    #[case] reported: i128,
 ) {
-    let found = Pods::of(pods, 0)
+    let found = Pods::parse(pods, 0)
         .propose(current, average(target), WarmUp::Sample, tolerance)
         .expect("some pod is measured");
     judge(id, found.proposal.replicas.get(), hpa);
-    assert_eq!(found.proposal.compared.nanos() / 1_000_000, told, "{id}");
+    assert_eq!(found.proposal.compared.nanos() / 1_000_000, reported, "{id}");
 }
 
 #[test]
 fn case_a31_samples_of_unknown_pods_do_not_count() {
-    let mut pods = Pods::of("r8000 r19000 r6000 r14000", 2_000);
+    let mut pods = Pods::parse("r8000 r19000 r6000 r14000", 2_000);
     pods.sample("stranger-0", 6_400);
     pods.sample("stranger-1", 4_000);
     let found = pods.propose(4, PodTarget::Utilization { percent: 100 }, CPU, TENTH);
@@ -139,14 +139,14 @@ fn case_a31_samples_of_unknown_pods_do_not_count() {
 }
 
 #[test]
-fn case_k35_nor_do_they_for_an_average() {
-    let mut pods = Pods::of("r100000x2", 0);
+fn case_k35_samples_of_unknown_pods_do_not_affect_an_average() {
+    let mut pods = Pods::parse("r100000x2", 0);
     pods.sample("stranger", 700_000);
     let found = pods.propose(2, average(100_000), WarmUp::Sample, TENTH);
     judge("K35", found.expect("all pods are measured").proposal.replicas.get(), 6);
 }
 
-/// One pod, and whether it belongs to the group that the HPA puts it into.
+/// Each row checks whether one pod is in the category that the HPA's `groupPods` assigns.
 #[rstest]
 #[case::f2_succeeded_memory("F2", (PodPhase::Succeeded, WarmUp::Sample), None, None, Some(0), measured, 1)]
 #[case::f3_succeeded_cpu("F3", (PodPhase::Succeeded, CPU), Some(0), None, Some(0), unready, 1)]
@@ -156,7 +156,7 @@ fn case_k35_nor_do_they_for_an_average() {
 #[case::f9_exactly_at_the_delay("F9", (PodPhase::Running, CPU), Some(600), Some((false, 590)), Some(0), measured, 1)]
 #[case::f12_pending("F12", (PodPhase::Pending, CPU), None, None, None, unready, 1)]
 #[case::f14_failed("F14", (PodPhase::Failed, CPU), Some(600), Some((true, 590)), Some(0), anything, 0)]
-fn group(
+fn pod_is_grouped_as_in_the_hpa(
     #[case] id: &str,
     #[case] (phase, warm_up): (PodPhase, WarmUp),
     #[case] started: Option<i64>,
@@ -165,7 +165,7 @@ fn group(
     #[case] in_group: fn(PodCounts) -> usize,
     #[case] hpa: u32,
 ) {
-    let mut pods = Pods::of("r100", 0);
+    let mut pods = Pods::parse("r100", 0);
     let ago = |seconds: i64| -> Timestamp { at(-seconds) };
     pods.pods[0] = Pod {
         phase,
@@ -186,7 +186,7 @@ fn group(
     let counts = match pods.propose(1, average(100), warm_up, TENTH) {
         Ok(found) => found.counts,
         Err(PodMetricError::NoSamples { counts }) => counts,
-        Err(error @ PodMetricError::NoRequest { .. }) => panic!("an average asks for no request: {error}"),
+        Err(error @ PodMetricError::NoRequest { .. }) => panic!("an average target needs no resource request: {error}"),
     };
     judge(id, u32::try_from(in_group(counts)).expect("one pod"), hpa);
 }
@@ -210,8 +210,8 @@ fn anything(counts: PodCounts) -> usize {
 }
 
 #[test]
-fn a_pending_pod_is_unready_with_a_sample_too() {
-    let found = Pods::of("r100 p p100", 0).propose(3, average(100), CPU, TENTH);
+fn pending_pod_counts_as_unready_even_with_a_sample() {
+    let found = Pods::parse("r100 p p100", 0).propose(3, average(100), CPU, TENTH);
     let expected = PodCounts {
         measured: 1,
         unready: 2,
@@ -220,37 +220,38 @@ fn a_pending_pod_is_unready_with_a_sample_too() {
     assert_eq!(found.expect("one is measured").counts, expected);
 }
 
-/// `GetResourceUtilizationRatio` and `GetMetricUsageRatio`: what is compared, for people.
+/// The values that the HPA's `GetResourceUtilizationRatio` and `GetMetricUsageRatio` report.
 #[rstest]
 #[case::g11_base("G11", "r50 r76", 100, PodTarget::Utilization { percent: 50 }, 63_000)]
 #[case::g13_a_request_without_usage("G13", "r50 r76 m", 100, PodTarget::Utilization { percent: 50 }, 63_000)]
 #[case::g15_average("G15", "r5000 r10000", 0, average(10_000), 7_500)]
-fn what_is_compared(
+fn reported_value_matches_the_hpa(
     #[case] id: &str,
     #[case] pods: &str,
     #[case] request: i64,
     #[case] target: PodTarget,
     #[case] hpa: u32,
 ) {
-    let found = Pods::of(pods, request)
+    let found = Pods::parse(pods, request)
         .propose(2, target, CPU, TENTH)
         .expect("two are measured");
     let millis = found.proposal.compared.nanos() / 1_000_000;
     judge(id, u32::try_from(millis).expect("a small amount"), hpa);
 }
 
-/// As in the HPA, where `calculatePodRequests` fails before anything is compared.
+/// The HPA fails such a metric too, because `calculatePodRequests` fails before any comparison.
 #[test]
-fn a_pod_without_a_request_fails_a_target_in_percent() {
-    let found = Pods::of("r50/100 r76/100 r100", 0).propose(3, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
+fn utilization_metric_fails_if_a_pod_has_no_resource_request() {
+    let found = Pods::parse("r50/100 r76/100 r100", 0).propose(3, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
     let pod = "pod-2".to_owned();
     assert_eq!(found, Err(PodMetricError::NoRequest { pod }));
 }
 
 #[test]
-fn r10_a_young_pod_never_turns_the_direction() {
-    // Two old pods above the target, two young ones that read low: the average of all four is below it.
-    let found = Pods::of("r150000x2 h10000x2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+fn r10_low_samples_of_new_pods_never_turn_a_high_load_into_a_scale_down() {
+    // Two old pods are above the target value, and two new pods have low samples. The average of all four is below the
+    // target value.
+    let found = Pods::parse("r150000x2 h10000x2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     let proposal = found.expect("two are measured").proposal;
     assert_eq!(
         (proposal.replicas, proposal.compared),
@@ -259,55 +260,56 @@ fn r10_a_young_pod_never_turns_the_direction() {
 }
 
 #[test]
-fn r10_when_all_pods_are_young_nothing_shrinks() {
-    let found = Pods::of("h10000x4", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+fn r10_samples_of_new_pods_alone_can_scale_up_but_not_down() {
+    let found = Pods::parse("h10000x4", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     assert_eq!(found.expect("four are measured").proposal.replicas, Replicas::new(4));
-    let found = Pods::of("h150000x4", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+    let found = Pods::parse("h150000x4", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     assert_eq!(
         found.expect("four are measured").proposal.replicas,
         Replicas::new(6),
-        "growth needs no patience"
+        "young pods do not delay a scale-up"
     );
 }
 
 #[test]
-fn r9_one_pod_of_four_to_be_seen_never_shrinks_under_load() {
-    let found = Pods::of("r200", 200).propose(4, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
+fn r9_overloaded_pod_never_scales_down_even_if_other_pods_are_absent() {
+    let found = Pods::parse("r200", 200).propose(4, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
     assert_eq!(found.expect("one is measured").proposal.replicas, Replicas::new(4));
 }
 
 #[test]
-fn r10_a_pod_that_has_not_started_counts_as_idle_before_growth() {
-    // Four at 130 of 100, one pending: 520 for five pods is within the tolerance.
-    let found = Pods::of("r130000x4 p", 0).propose(5, average(100_000), WarmUp::Sample, TENTH);
+fn r10_pending_pod_counts_as_idle_for_a_scale_up() {
+    // Four pods are at 130 with a target value of 100, and one is pending. 520 over five pods is within the tolerance.
+    let found = Pods::parse("r130000x4 p", 0).propose(5, average(100_000), WarmUp::Sample, TENTH);
     assert_eq!(found.expect("four are measured").proposal.replicas, Replicas::new(5));
 }
 
 #[test]
-fn r10_a_pod_without_a_sample_may_use_all_that_it_requests() {
-    // Two at 20 % and one unknown, which may be at 100 %: 46 % of a target of 50 % is within the tolerance.
-    let found = Pods::of("r200x2 m", 1_000).propose(3, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
+fn r10_pod_without_a_sample_is_assumed_to_use_its_whole_request() {
+    // Two pods are at 20 %, and one is assumed to be at 100 %. The average of 46 % is within the tolerance around the
+    // target value of 50 %.
+    let found = Pods::parse("r200x2 m", 1_000).propose(3, PodTarget::Utilization { percent: 50 }, CPU, TENTH);
     assert_eq!(found.expect("two are measured").proposal.replicas, Replicas::new(3));
 }
 
 #[test]
-fn r8_growth_that_missing_pods_may_already_be_says_so() {
-    // 300 over four pods, two of them without a sample: three replicas would do, and four are there.
-    let found = Pods::of("r150000x2 mx2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+fn r8_scale_up_waits_if_pods_without_samples_would_cover_the_load() {
+    // Two of four pods have no sample. The total of 300 needs three replicas, and four exist.
+    let found = Pods::parse("r150000x2 mx2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     let proposal = found.expect("two are measured").proposal;
     assert_eq!(
         (proposal.replicas, proposal.basis),
         (Replicas::new(4), Basis::AwaitsReplicas)
     );
-    // Two of four pods are to be seen, at twice their target: four would do.
-    let found = Pods::of("r200000x2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+    // Only two of four pods exist, at twice the target value. That needs four replicas.
+    let found = Pods::parse("r200000x2", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     let proposal = found.expect("two are measured").proposal;
     assert_eq!(
         (proposal.replicas, proposal.basis),
         (Replicas::new(4), Basis::AwaitsReplicas)
     );
-    // 401 over four: one more than there are.
-    let found = Pods::of("r200500x2 mx2", 0).propose(4, average(100_000), WarmUp::Sample, ("0", "0"));
+    // A total of 401 needs five replicas, one more than exist.
+    let found = Pods::parse("r200500x2 mx2", 0).propose(4, average(100_000), WarmUp::Sample, ("0", "0"));
     let proposal = found.expect("two are measured").proposal;
     assert_eq!(
         (proposal.replicas, proposal.basis),
@@ -316,30 +318,30 @@ fn r8_growth_that_missing_pods_may_already_be_says_so() {
 }
 
 #[test]
-fn r10_after_a_shrink_the_samples_must_be_newer_before_the_next() {
-    // Ten pods at 40 became four that carry 100 each, and whose rates over a minute read 43 half a minute later.
-    let pods = Pods::of("r43000x4", 0);
+fn r10_scale_down_waits_for_samples_newer_than_the_previous_scale_down() {
+    // Ten pods at 40 were scaled to four at 100. Half a minute later, their one-minute rates still read only 43.
+    let pods = Pods::parse("r43000x4", 0);
     let lags = pods.propose_after_removal(4, average(100_000), 30).lags_until;
     assert_eq!(lags, Some(at(30)));
     let found = pods.propose_after_removal(4, average(100_000), 60);
     assert_eq!((found.proposal.replicas, found.lags_until), (Replicas::new(2), None));
-    // Growth waits for nothing.
-    let found = Pods::of("r143000x4", 0)
+    // A scale-up does not wait for newer samples.
+    let found = Pods::parse("r143000x4", 0)
         .propose_after_removal(4, average(100_000), 30)
         .proposal;
     assert_eq!((found.replicas, found.basis), (Replicas::new(6), Basis::AboveTarget));
 }
 
 #[test]
-fn r18_pods_of_a_surge_are_no_capacity() {
-    // 112 each of what is not shared anew, such as memory: twelve replicas, not twenty-three.
-    let found = Pods::of("r112000x20", 0).propose(10, average(100_000), WarmUp::Sample, TENTH);
+fn r18_surge_pods_of_a_rollout_do_not_inflate_a_scale_up() {
+    // Each pod uses 112 of a resource that is not redistributed, such as memory. That needs 12 replicas, not 23.
+    let found = Pods::parse("r112000x20", 0).propose(10, average(100_000), WarmUp::Sample, TENTH);
     assert_eq!(found.expect("all are measured").proposal.replicas, Replicas::new(12));
 }
 
 #[test]
-fn r18_pods_of_a_surge_share_the_load() {
-    // Six pods at 60 % of the target carry 3.6 targets: shrinking to three of four would overload them.
-    let found = Pods::of("r60000x6", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
+fn r18_load_on_surge_pods_of_a_rollout_can_prevent_a_scale_down() {
+    // Six pods at 60 % of the target value need 3.6 replicas, so scaling from four to three would overload them.
+    let found = Pods::parse("r60000x6", 0).propose(4, average(100_000), WarmUp::Sample, TENTH);
     assert_eq!(found.expect("six are measured").proposal.replicas, Replicas::new(4));
 }

@@ -1,4 +1,4 @@
-//! Whole decisions on metrics of every pod: section E of the table.
+//! Full decisions for per-pod metrics: section E of the HPA's tests.
 
 use autoscaler_core::Reading;
 use rstest::rstest;
@@ -7,7 +7,7 @@ use super::pods::Pods;
 use super::row::Limited::{self, DesiredWithinRange, TooManyReplicas};
 use super::row::{Metric, Row, judge};
 
-/// Each without limits, and behind the default rules with no recommendation stored (`recs []`, or growth).
+/// Each row runs twice: without limits, and with the default `behavior` and no stored recommendations.
 #[rstest]
 #[case::e1_scale_up("E1", 3, (2, 6), Metric::Cpu(30), "r300 r500 r700", 1_000, (5, DesiredWithinRange))]
 #[case::e2_one_container("E2", 3, (2, 6), Metric::Cpu(30), "r150 r250 r350", 500, (5, DesiredWithinRange))]
@@ -36,7 +36,7 @@ use super::row::{Metric, Row, judge};
 #[case::e72_one_pod_of_four("E72", 4, (1, 5), Metric::Cpu(50), "r200", 200, (2, DesiredWithinRange))]
 #[case::e75_surge("E75", 4, (1, 8), Metric::Cpu(50), "r500x5", 1_000, (4, DesiredWithinRange))]
 #[case::e85_scale_up_at_once("E85", 3, (1, 5), Metric::Pods(15_000), "r20000 r10000 r30000", 1_000, (4, DesiredWithinRange))]
-fn decision(
+fn per_pod_decision_matches_the_hpa(
     #[case] id: &str,
     #[case] spec: u32,
     #[case] (min, max): (u32, u32),
@@ -45,64 +45,66 @@ fn decision(
     #[case] request: i64,
     #[case] (hpa, reason): (u32, Limited),
 ) {
-    let row = Row::at(spec).bounds(min, max).of_pods(metric, Pods::of(pods, request));
+    let row = Row::at(spec)
+        .bounds(min, max)
+        .per_pod(metric, Pods::parse(pods, request));
     for row in [row.clone(), row.default_rules()] {
         let decision = row.decide();
         judge(id, decision.desired.get(), hpa);
-        assert_eq!(Limited::of(&decision), reason, "{id}");
+        assert_eq!(Limited::from_decision(&decision), reason, "{id}");
     }
 }
 
 #[test]
 fn case_e66_samples_of_unknown_pods_do_not_count() {
-    let mut pods = Pods::of("r4000 r9500 r3000 r7000", 1_000);
+    let mut pods = Pods::parse("r4000 r9500 r3000 r7000", 1_000);
     pods.sample("stranger-0", 3_200);
     pods.sample("stranger-1", 2_000);
-    let decision = Row::at(4).bounds(2, 6).of_pods(Metric::Cpu(100), pods).decide();
+    let decision = Row::at(4).bounds(2, 6).per_pod(Metric::Cpu(100), pods).decide();
     judge("E66", decision.desired.get(), 6);
-    assert_eq!(Limited::of(&decision), TooManyReplicas);
+    assert_eq!(Limited::from_decision(&decision), TooManyReplicas);
 }
 
 #[test]
-fn case_e69_a_sample_without_any_pod_says_nothing() {
+fn case_e69_sample_without_any_pod_gives_no_recommendation() {
     let mut pods = Pods::default();
     pods.sample("pod-0", 200);
-    let decision = Row::at(1).bounds(1, 5).of_pods(Metric::Cpu(100), pods).decide();
+    let decision = Row::at(1).bounds(1, 5).per_pod(Metric::Cpu(100), pods).decide();
     judge("E69", decision.desired.get(), 1);
     assert_eq!(decision.merged(), None);
 }
 
 #[test]
-fn case_e88_each_pod_with_a_request_of_its_own() {
-    let pods = Pods::of(
+fn case_e88_utilization_sums_the_different_requests_of_all_pods() {
+    let pods = Pods::parse(
         "r150/400 r150/200 r150/310 r150/290 r150/302 r150/298 r150/301 r150/299 r150/300x2",
         0,
     );
-    let row = Row::at(10).bounds(1, 1_000).of_pods(Metric::Cpu(56), pods);
+    let row = Row::at(10).bounds(1, 1_000).per_pod(Metric::Cpu(56), pods);
     judge("E88", row.desired(), 9);
 }
 
-/// The error of a resource metric without any sample.
+/// The HPA reports an error for a resource metric without any sample.
 #[test]
-fn case_a46_without_any_sample_there_is_nothing_to_say() {
-    let decision = Row::at(4).of_pods(Metric::Cpu(100), Pods::of("mx4", 1_000)).decide();
+fn case_a46_metric_without_any_sample_is_missing() {
+    let decision = Row::at(4).per_pod(Metric::Cpu(100), Pods::parse("mx4", 1_000)).decide();
     let reading = decision.metrics().next().map(|step| &step.reading);
     assert_eq!(reading, Some(&Reading::Missing { source_proven: false }));
     judge("A46", decision.desired.get(), 4);
 }
 
-/// The error where no pod requests anything.
+/// The HPA reports an error if no pod has a resource request.
 #[test]
-fn case_g14_without_any_request_there_is_no_percentage() {
-    let decision = Row::at(2).of_pods(Metric::Cpu(50), Pods::of("r50 r76", 0)).decide();
+fn case_g14_utilization_fails_if_no_pod_has_a_request() {
+    let decision = Row::at(2).per_pod(Metric::Cpu(50), Pods::parse("r50 r76", 0)).decide();
     let reading = decision.metrics().next().map(|step| &step.reading);
     assert!(matches!(reading, Some(Reading::Failed(_))), "{reading:?}");
     judge("G14", decision.desired.get(), 2);
 }
 
 #[test]
-fn r10_pods_that_are_not_known_yet_hold_the_size() {
-    let mut row = Row::at(3).of_pods(Metric::Pods(1_000), Pods::of("r9000x3", 0));
+fn r10_replica_count_is_held_while_the_pods_are_unknown() {
+    let mut row = Row::at(3).per_pod(Metric::Pods(1_000), Pods::parse("r9000x3", 0));
     row.observation.pods = None;
     assert_eq!(row.desired(), 3);
 }

@@ -1,6 +1,8 @@
-//! The pods of a row, from the notation of the table: `r600 u500x2 h100 p f d m` are a ready pod that uses 600, two that
-//! are not ready, one in its CPU initialization, a pending, a failed, a deleted one, and one without a sample; `s` is one
-//! that has succeeded. Amounts are thousandths.
+//! Builds the pods of a row from a short notation, such as `r600 u500x2`. Amounts are in milli-units.
+//!
+//! The letter is the pod's state: `r` Ready, `u` not Ready, `h` in its CPU initialization period, `p` pending, `f`
+//! failed, `s` succeeded, `d` being deleted, and `m` without a sample. The number is its usage, and `x2` means two such
+//! pods.
 
 use autoscaler_core::per_pod::{
     Pod, PodMetric, PodMetricError, PodPhase, PodProposal, PodReady, PodSample, PodSamples,
@@ -11,17 +13,17 @@ use jiff::Timestamp;
 
 use super::row::{at, quantity};
 
-/// The periods of the HPA's tests: the defaults are five minutes and thirty seconds.
+/// The CPU warm-up periods that the HPA's tests use. The real defaults are five minutes and thirty seconds.
 pub(super) const CPU: WarmUp = WarmUp::Cpu {
     initialization: Seconds::new(120),
     readiness_delay: Seconds::new(10),
 };
-/// Samples cover a minute.
+/// The number of seconds that each sample covers.
 const WINDOW: i64 = 60;
-/// Long enough ago that a pod is in no way new.
+/// The age in seconds of a pod that has finished warming up.
 const COOL: i64 = 180;
 
-/// Pods and what is measured of them.
+/// A target's pods and their samples.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Pods {
     pub(super) pods: Vec<Pod>,
@@ -29,8 +31,8 @@ pub(super) struct Pods {
 }
 
 impl Pods {
-    /// Pods in the notation of the table; each requests what stands behind its `/`, or all of them this.
-    pub(super) fn of(notation: &str, request: i64) -> Self {
+    /// Parses the pod notation. A pod's resource request is the number after its `/`, or else `request`.
+    pub(super) fn parse(notation: &str, request: i64) -> Self {
         let mut pods = Self::default();
         for word in notation.split_whitespace() {
             let (word, times) = word.split_once('x').unwrap_or((word, "1"));
@@ -53,7 +55,7 @@ impl Pods {
             "f" => PodPhase::Failed,
             "s" => PodPhase::Succeeded,
             "r" | "u" | "h" | "d" | "m" => PodPhase::Running,
-            other => panic!("no pod is {other:?}"),
+            other => panic!("unknown pod state {other:?}"),
         };
         let pod = Pod {
             name: format!("pod-{}", self.pods.len()),
@@ -72,7 +74,7 @@ impl Pods {
         self.pods.push(pod);
     }
 
-    /// A sample, also of a pod that is not listed.
+    /// Adds a sample. The named pod need not exist.
     pub(super) fn sample(&mut self, name: &str, usage: i64) {
         let sample = PodSample {
             value: Quantity::from_millis(usage),
@@ -81,7 +83,7 @@ impl Pods {
         self.samples.insert(name.to_owned(), sample);
     }
 
-    /// What the metric asks for so many seconds after replicas were removed.
+    /// Returns the metric's recommendation `age` seconds after a scale-down.
     pub(super) fn propose_after_removal(&self, current: u32, target: PodTarget, age: i64) -> PodProposal {
         let metric = PodMetric {
             target,
@@ -96,7 +98,7 @@ impl Pods {
         metric.propose().expect("some pod is measured")
     }
 
-    /// What the metric asks for.
+    /// Returns the metric's recommendation for these pods.
     pub(super) fn propose(
         &self,
         current: u32,
@@ -119,7 +121,7 @@ impl Pods {
     }
 }
 
-/// So many thousandths for each pod.
+/// Returns a target value of `target` milli-units per pod on average.
 pub(super) fn average(target: i64) -> PodTarget {
     PodTarget::AverageValue(Quantity::from_millis(target))
 }

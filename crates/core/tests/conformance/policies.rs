@@ -1,4 +1,4 @@
-//! Rate policies with a history of changes: D3 with events, D6, K15 and K16.
+//! Cases for rate policies after earlier replica changes: D3 with scale events, D6, K15 and K16.
 
 use autoscaler_core::{RatePolicy, ScalingRules, Seconds};
 use rstest::rstest;
@@ -6,10 +6,12 @@ use rstest::rstest;
 use super::row::Limited::{self, DesiredWithinRange, ScaleDownLimit, ScaleUpLimit, TooFewReplicas, TooManyReplicas};
 use super::row::{Row, at, free, judge};
 
-/// Added to the age of every event of D3, as upstream: what lies on the edge of a period is outside.
+/// The milliseconds that are added to the age of each scale event in the D3 rows, as in the HPA's tests. They put an
+/// event on the boundary of a period outside that period.
 const EPSILON: i64 = 1;
 
-/// Events spread evenly over the last 120 s, the oldest first, each in the middle of its share: (count, age in ms).
+/// Spreads scale events evenly over the last 120 s. Returns each event's replica difference and age in milliseconds,
+/// oldest first.
 fn spread(counts: &[i64]) -> Vec<(i64, i64)> {
     let total = i64::try_from(counts.len()).expect("a handful of events");
     let aged = (0_i64..).zip(counts).map(|(index, count)| {
@@ -20,14 +22,14 @@ fn spread(counts: &[i64]) -> Vec<(i64, i64)> {
 }
 
 #[test]
-fn events_stand_where_the_table_says() {
+fn evenly_spread_scale_events_have_the_same_ages_as_in_the_hpa_tests() {
     let seconds = |counts: &[i64]| -> Vec<i64> { spread(counts).iter().map(|(_, age)| age / 1_000).collect() };
     assert_eq!(seconds(&[1, 5, 9]), [100, 60, 20]);
     assert_eq!(seconds(&[8, 12, 9, 11]), [105, 75, 45, 15]);
     assert_eq!(seconds(&[4]), [60]);
 }
 
-/// Growth under these policies after these changes.
+/// Each row scales up under the given policies, after the given earlier changes.
 #[rstest]
 #[case::d3_22_many_pods("D3.22", (100, 500), 200, &[RatePolicy::pods(300, 60)], ups(&[1, 5, 9]), 200, TooManyReplicas)]
 #[case::d3_24_budget_used_up("D3.24", (100, 500), 1_000, &[RatePolicy::pods(5, 120)], ups(&[1, 5, 9]), 100, ScaleUpLimit)]
@@ -37,9 +39,9 @@ fn events_stand_where_the_table_says() {
 #[case::d3_37_one_policy("D3.37", (100, 200), 1_000, &[RatePolicy::pods(1_000, 60)], ups(&[8, 12, 9, 11]), 200, DesiredWithinRange)]
 #[case::d3_38_two_policies("D3.38", (100, 200), 1_000, &[RatePolicy::pods(1_000, 120), RatePolicy::percent(100, 60)], ups(&[8, 12, 9, 11]), 200, DesiredWithinRange)]
 #[case::d3_39_two_policies_and_old_events("D3.39", (100, 200), 1_000, &[RatePolicy::pods(1_000, 30), RatePolicy::percent(100, 60)], ups(&[8, 12, 9, 11]), 200, DesiredWithinRange)]
-#[case::k15_budget_of_a_recent_growth("K15", (8, 99), 1_000, &[RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], vec![(4, 10_000)], 8, ScaleUpLimit)]
-#[case::k16_growth_exactly_a_period_ago("K16", (8, 99), 1_000, &[RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], vec![(4, 15_000)], 16, ScaleUpLimit)]
-fn growth(
+#[case::k15_budget_of_a_recent_scale_up("K15", (8, 99), 1_000, &[RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], vec![(4, 10_000)], 8, ScaleUpLimit)]
+#[case::k16_scale_up_exactly_a_period_ago("K16", (8, 99), 1_000, &[RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], vec![(4, 15_000)], 16, ScaleUpLimit)]
+fn scale_up_after_earlier_changes_matches_the_hpa(
     #[case] id: &str,
     #[case] (current, desired): (u32, u32),
     #[case] max: u32,
@@ -53,10 +55,10 @@ fn growth(
     let row = row.rules(rules(ScalingRules::default_scale_up(), policies), down);
     let decision = row.changes(changes).wants(desired).decide();
     judge(id, decision.desired.get(), hpa);
-    assert_eq!(Limited::of(&decision), reason, "{id}");
+    assert_eq!(Limited::from_decision(&decision), reason, "{id}");
 }
 
-/// Shrinking under these policies after these changes.
+/// Each row scales down under the given policies, after the given earlier changes.
 #[rstest]
 #[case::d3_30_many_pods("D3.30", (100, 0), 5, &[RatePolicy::pods(130, 120)], downs(&[1, 5, 9]), 5, TooFewReplicas)]
 #[case::d3_31_all_percent("D3.31", (100, 2), 5, &[RatePolicy::percent(100, 120)], downs(&[1, 5, 9]), 5, TooFewReplicas)]
@@ -65,7 +67,7 @@ fn growth(
 #[case::d3_36_more_than_all_percent("D3.36", (10, 5), 1, &[RatePolicy::percent(1_000, 120)], downs(&[10, 10, 10]), 5, DesiredWithinRange)]
 #[case::d3_40_one_policy("D3.40", (100, 5), 1, &[RatePolicy::pods(1_000, 60)], downs(&[8, 12, 9, 11]), 5, DesiredWithinRange)]
 #[case::d3_42_two_policies_and_old_events("D3.42", (100, 5), 1, &[RatePolicy::pods(1_000, 30), RatePolicy::percent(100, 60)], downs(&[8, 12, 9, 11]), 5, DesiredWithinRange)]
-fn shrinking(
+fn scale_down_after_earlier_changes_matches_the_hpa(
     #[case] id: &str,
     #[case] (current, desired): (u32, u32),
     #[case] min: u32,
@@ -79,7 +81,7 @@ fn shrinking(
     let row = row.rules(up, rules(ScalingRules::default_scale_down(), policies));
     let decision = row.changes(changes).wants(desired).decide();
     judge(id, decision.desired.get(), hpa);
-    assert_eq!(Limited::of(&decision), reason, "{id}");
+    assert_eq!(Limited::from_decision(&decision), reason, "{id}");
 }
 
 fn rules(mut rules: ScalingRules, policies: &[RatePolicy]) -> ScalingRules {
@@ -88,20 +90,22 @@ fn rules(mut rules: ScalingRules, policies: &[RatePolicy]) -> ScalingRules {
     rules
 }
 
-/// Growths spread over the last 120 s.
+/// Returns scale-ups spread over the last 120 s.
 fn ups(counts: &[i64]) -> Vec<(i64, i64)> {
     spread(counts)
 }
 
-/// Shrinks spread over the last 120 s.
+/// Returns scale-downs spread over the last 120 s.
 fn downs(counts: &[i64]) -> Vec<(i64, i64)> {
     let events = spread(counts).into_iter();
     events.map(|(count, age)| (-count, age)).collect()
 }
 
-/// D6 is about what `storeScaleEvents` keeps. Ours keeps every change of the last ten minutes at least, so the length of
-/// the list is not comparable; the sum over a period is, and is the row's point. (change, age in seconds), the sum over
-/// 60 s; each row in both directions. Rows "without behavior" are like any other here.
+/// D6 tests which events the HPA's `storeScaleEvents` keeps. This crate keeps changes for longer, so the rows compare
+/// only the sum over 60 s.
+///
+/// Each change is a replica difference and an age in seconds, and each row runs in both directions. This crate treats
+/// rows without `behavior` like all others.
 #[rstest]
 #[case::d6_1_no_history_no_behavior("D6.1", &[], 0)]
 #[case::d6_2_no_history("D6.2", &[], 0)]
@@ -109,7 +113,7 @@ fn downs(counts: &[i64]) -> Vec<(i64, i64)> {
 #[case::d6_4_one_old("D6.4", &[(7, 61)], 0)]
 #[case::d6_6_one_old_one_recent("D6.6", &[(7, 61), (6, 59)], 6)]
 #[case::d6_7_two_old_two_recent("D6.7", &[(9, 61), (7, 61), (6, 59), (8, 29)], 14)]
-fn stored_changes(#[case] id: &str, #[case] changes: &[(i64, i64)], #[case] sum: u32) {
+fn sum_of_changes_within_a_period_matches_the_hpa(#[case] id: &str, #[case] changes: &[(i64, i64)], #[case] sum: u32) {
     for sign in [1, -1] {
         let changes = changes.iter().map(|(count, age)| (sign * count, age * 1_000));
         let row = Row::at(10).changes(changes);
@@ -128,10 +132,11 @@ fn stored_changes(#[case] id: &str, #[case] changes: &[(i64, i64)], #[case] sum:
     }
 }
 
-/// The HPA writes a change over the last one that is older than the longest period of its own direction, although a policy
-/// of the other direction still counts it (`storeScaleEvent`): the shrink is reckoned from 14 and not from 10.
+/// The HPA's `storeScaleEvent` overwrites a change once it is older than the longest period of its own direction. It
+/// does so even if a policy of the other direction still counts that change. So the HPA computes this scale-down from
+/// 14 replicas instead of 10.
 #[test]
-fn case_d6_cross_what_the_other_direction_still_counts() {
+fn case_d6_cross_change_is_kept_while_the_other_direction_counts_it() {
     let up = rules(ScalingRules::default_scale_up(), &[RatePolicy::pods(10, 1)]);
     let down = rules(ScalingRules::default_scale_down(), &[RatePolicy::pods(4, 60)]);
     let row = Row::at(17).rules(up, down).changes([(4, 30_000), (3, 5_000)]).wants(2);

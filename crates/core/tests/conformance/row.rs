@@ -1,4 +1,4 @@
-//! The setting of one row, and the comparison with what the HPA does there.
+//! A builder for the inputs of one row, and the comparison of its result with the HPA's.
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{
@@ -11,32 +11,32 @@ use jiff::{SignedDuration, Timestamp};
 use super::differences;
 use super::pods::{CPU, Pods};
 
-/// The instant at which rows are decided, some seconds on.
+/// Returns the time `seconds` after the instant at which rows are decided.
 pub(super) fn at(seconds: i64) -> Timestamp {
     const NOW: i64 = 1_795_348_000;
-    Timestamp::from_second(NOW + seconds).expect("a time of this century")
+    Timestamp::from_second(NOW + seconds).expect("the timestamp is in range")
 }
 
-/// Holds the count that a row gives against the HPA's, or against ours where `differences` has the row.
+/// Asserts that this crate's result equals the HPA's, or the result that `differences` lists for the row.
 #[track_caller]
 pub(super) fn judge(id: &str, ours: u32, hpa: u32) {
     match differences::find(id) {
-        None => assert_eq!(ours, hpa, "{id}: we decide {ours}, the HPA {hpa}"),
+        None => assert_eq!(ours, hpa, "{id}: this crate decides {ours}, but the HPA decides {hpa}"),
         Some(difference) => {
             assert_eq!(
                 hpa, difference.hpa,
-                "{id}: the row and the difference disagree about the HPA"
+                "{id}: the row and its entry in `differences` state different results for the HPA"
             );
             assert_eq!(
                 ours, difference.ours,
-                "{id}: we decide {ours}, the difference says {}",
+                "{id}: this crate decides {ours}, but `differences` lists {}",
                 difference.ours
             );
         }
     }
 }
 
-/// The HPA's condition `ScalingLimited`.
+/// The reasons of the HPA's `ScalingLimited` condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Limited {
     DesiredWithinRange,
@@ -44,13 +44,14 @@ pub(super) enum Limited {
     TooManyReplicas,
     ScaleUpLimit,
     ScaleDownLimit,
-    /// Ours: the HPA says `ScalingActive=False` instead, with the error of the first metric that failed.
+    /// Not an HPA reason. The HPA reports `ScalingActive=False` instead, with the first failed metric's error.
     ScaleDownBlockedByMetric,
 }
 
 impl Limited {
-    /// What the trail of a decision amounts to. The window is no limit in this sense: the HPA tells it in `AbleToScale`.
-    pub(super) fn of(decision: &Decision) -> Self {
+    /// Returns the reason that matches a decision's last limit. Windows are ignored, because the HPA reports them in
+    /// `AbleToScale`.
+    pub(super) fn from_decision(decision: &Decision) -> Self {
         let causes = decision.limits().map(|limit| &limit.cause);
         causes
             .filter_map(|cause| match cause {
@@ -62,30 +63,30 @@ impl Limited {
                 }),
                 LimitCause::MetricNotFresh { .. } => Some(Self::ScaleDownBlockedByMetric),
                 LimitCause::Window { .. } => None,
-                other => panic!("no row is about {other:?}"),
+                other => panic!("the limit {other:?} has no matching reason in the HPA"),
             })
             .next_back()
             .unwrap_or(Self::DesiredWithinRange)
     }
 }
 
-/// What a metric of every pod measures.
+/// The kind and target value of a per-pod metric.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Metric {
-    /// `cpu N%`, and `ctr N%` of one container, which is the same to us.
+    /// A CPU utilization in percent, of whole pods or of one container.
     Cpu(i64),
-    /// `pods N`.
+    /// An average value per pod, in milli-units.
     Pods(i64),
 }
 
-/// Rules without window and without limit, and the default tolerance.
+/// Returns the rules without a window and without a rate limit.
 pub(super) fn free(mut rules: ScalingRules) -> ScalingRules {
     rules.window = Seconds::ZERO;
     rules.policies = vec![RatePolicy::pods(u32::MAX, 15)];
     rules
 }
 
-/// A policy, an observation and a memory that has acted on the present count for long and remembers nothing else.
+/// The inputs of one decision. The history starts empty, with the autoscaler active at the current count.
 #[derive(Debug, Clone)]
 pub(super) struct Row {
     pub(super) policy: Policy,
@@ -94,7 +95,7 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// So many replicas, all ready, between 1 and what fits; no metric yet.
+    /// Creates a row with `replicas` Ready replicas, a minimum of 1, no effective maximum and no metric.
     pub(super) fn at(replicas: u32) -> Self {
         let replicas = Replicas::new(replicas);
         let mut history = History::default();
@@ -130,30 +131,30 @@ impl Row {
         self
     }
 
-    /// With a minimum of 0; each metric so far can wake the target.
+    /// Sets the minimum to 0, and lets each metric added so far wake the target.
     pub(super) fn sleeping(mut self) -> Self {
         self.policy.bounds =
-            Bounds::from_zero(self.policy.bounds.max(), Seconds::new(300)).expect("the maximum is one");
+            Bounds::from_zero(self.policy.bounds.max(), Seconds::new(300)).expect("the maximum is at least 1");
         for metric in &mut self.policy.metrics {
             metric.target = metric.target.map(|target| target.with_activation(Quantity::ZERO));
         }
         self
     }
 
-    /// The tolerance downwards and upwards.
+    /// Sets the scale-down and scale-up tolerances.
     pub(super) fn tolerance(mut self, down: &str, up: &str) -> Self {
         self.policy.scale_down.tolerance = quantity(down);
         self.policy.scale_up.tolerance = quantity(up);
         self
     }
 
-    /// The rules of both directions: `behavior` as given.
+    /// Sets the `behavior` rules of both directions.
     pub(super) fn rules(mut self, up: ScalingRules, down: ScalingRules) -> Self {
         (self.policy.scale_up, self.policy.scale_down) = (up, down);
         self
     }
 
-    /// The API defaults of both directions: `behavior: {}`.
+    /// Sets the API defaults of both directions, as for `behavior: {}`.
     pub(super) fn default_rules(self) -> Self {
         self.rules(ScalingRules::default_scale_up(), ScalingRules::default_scale_down())
     }
@@ -163,7 +164,7 @@ impl Row {
         self
     }
 
-    /// A metric with a target and a value, in thousandths as the table has them.
+    /// Adds a metric with a target value and a current value, both in milli-units.
     pub(super) fn metric(self, kind: TargetKind, target: i64, value: i64) -> Self {
         let reading = Reading::Fresh {
             value: Quantity::from_millis(value),
@@ -172,17 +173,17 @@ impl Row {
         self.reading(kind, Quantity::from_millis(target), reading)
     }
 
-    /// A `value` metric.
+    /// Adds a `value` metric.
     pub(super) fn value(self, target: i64, value: i64) -> Self {
         self.metric(TargetKind::Value, target, value)
     }
 
-    /// An `averageValue` metric with the total.
+    /// Adds an `averageValue` metric with the given total.
     pub(super) fn average(self, target: i64, total: i64) -> Self {
         self.metric(TargetKind::AverageValue, target, total)
     }
 
-    /// A metric that cannot be read.
+    /// Adds a metric that cannot be read.
     pub(super) fn failing(self, class: FailureClass) -> Self {
         self.reading(
             TargetKind::Value,
@@ -191,7 +192,7 @@ impl Row {
         )
     }
 
-    /// A metric that asks for exactly this count, for rows that begin with a desired count.
+    /// Adds a metric that recommends exactly `replicas`.
     pub(super) fn wants(self, replicas: u32) -> Self {
         self.tolerance("0", "0").average(1_000, i64::from(replicas) * 1_000)
     }
@@ -202,8 +203,8 @@ impl Row {
         self
     }
 
-    /// A metric of every pod, and the pods it is about, which are all that the target has.
-    pub(super) fn of_pods(mut self, metric: Metric, pods: Pods) -> Self {
+    /// Adds a per-pod metric, and sets the target's pods.
+    pub(super) fn per_pod(mut self, metric: Metric, pods: Pods) -> Self {
         let name = match metric {
             Metric::Cpu(percent) => self.add(TargetKind::Utilization, Quantity::from_units(percent), CPU),
             Metric::Pods(millis) => {
@@ -224,7 +225,7 @@ impl Row {
         self
     }
 
-    /// One more metric of the policy, and its name.
+    /// Adds a metric to the policy, and returns its name.
     fn add(&mut self, kind: TargetKind, target: Quantity, warm_up: WarmUp) -> String {
         let name = format!("metric-{}", self.policy.metrics.len());
         self.policy.metrics.push(MetricPolicy {
@@ -238,7 +239,7 @@ impl Row {
         name
     }
 
-    /// Changes of ours that led to the present count, the oldest first, as (difference, age in milliseconds).
+    /// Records the operator's earlier changes, oldest first. Each is a replica difference and an age in milliseconds.
     pub(super) fn changes(mut self, changes: impl IntoIterator<Item = (i64, i64)>) -> Self {
         for (difference, age) in changes {
             let count = i64::from(self.observation.replicas.get());
@@ -253,7 +254,7 @@ impl Row {
         self
     }
 
-    /// Recommendations of the past as (count, age in seconds), the oldest first.
+    /// Records earlier recommendations, oldest first. Each is a replica count and an age in seconds.
     pub(super) fn recommended(mut self, recommendations: &[(u32, i64)]) -> Self {
         for (count, age) in recommendations {
             let (count, then) = (Replicas::new(*count), at(-age));
@@ -263,7 +264,7 @@ impl Row {
         self
     }
 
-    /// An autoscaler that was just created: nothing is remembered.
+    /// Clears the history, as for a newly created autoscaler.
     pub(super) fn new_object(mut self) -> Self {
         self.history = History::default();
         self

@@ -1,4 +1,4 @@
-//! Tolerance, in both directions.
+//! Cases for the tolerance in both directions.
 
 use rstest::rstest;
 
@@ -17,7 +17,7 @@ const AT_102_PERCENT: &str = "r1010/900 r1030/1000 r1020/1100";
 #[case::k3_2_upper_end_of_the_band("K3.2", 10, 50, "r550/1000x10", ("0.1", "0.1"), 10)]
 #[case::k42_1_down_100_percent("K42.1", 7, 100, "r0/1000x7", ("1", "0.1"), 7)]
 #[case::k42_2_down_300_percent("K42.2", 7, 100, "r10/1000x7", ("3", "0.1"), 7)]
-fn tolerance(
+fn tolerance_is_applied_as_in_the_hpa(
     #[case] id: &str,
     #[case] current: u32,
     #[case] percent: i64,
@@ -25,15 +25,15 @@ fn tolerance(
     #[case] (down, up): (&str, &str),
     #[case] hpa: u32,
 ) {
-    let row = Row::at(current).of_pods(Metric::Cpu(percent), Pods::of(pods, 0));
+    let row = Row::at(current).per_pod(Metric::Cpu(percent), Pods::parse(pods, 0));
     judge(id, row.tolerance(down, up).desired(), hpa);
 }
 
-/// Ten pods at 50.9 % each are at a target of 50 %, and at 51 % they are not.
+/// With a target value of 50 %, ten pods at 50.9 % keep their count, and at 51 % they scale up.
 #[test]
-fn a_utilization_is_whole_percent_rounded_down() {
+fn utilization_is_rounded_down_to_whole_percent() {
     let at = |pods| {
-        let row = Row::at(10).of_pods(Metric::Cpu(50), Pods::of(pods, 0));
+        let row = Row::at(10).per_pod(Metric::Cpu(50), Pods::parse(pods, 0));
         row.tolerance("0", "0").desired()
     };
     assert_eq!((at("r509/1000x10"), at("r510/1000x10")), (10, 11));

@@ -1,4 +1,5 @@
-//! Zero replicas. `on` and `off` below are the HPA's feature gate: with it the zero is the autoscaler's own, without it a pause.
+//! Cases at zero replicas. In the case names, `on` and `off` refer to the HPA's scale-to-zero feature gate. With the
+//! gate on, 0 replicas means scaled to zero. With it off, 0 is a pause.
 
 use autoscaler_core::{FailureClass, RatePolicy, ScalingRules};
 use rstest::rstest;
@@ -16,7 +17,7 @@ use super::row::{Metric, Row, at, free, judge};
 #[case::e62_below_the_minimum("E62", (3, 5), cpu, (90, 0), 0)]
 #[case::k12_first_step_is_capped("K12", (0, 100), Row::average, (1_000, 30_000), 4)]
 #[case::k13_any_load_starts_one_pod("K13", (0, 100), Row::value, (10_000, 1), 1)]
-fn a_target_at_zero(
+fn target_at_zero_wakes_unless_it_is_paused(
     #[case] id: &str,
     #[case] (min, max): (u32, u32),
     #[case] metric: fn(Row, i64, i64) -> Row,
@@ -35,12 +36,12 @@ fn a_target_at_zero(
 }
 
 fn cpu(row: Row, percent: i64, _no_pod: i64) -> Row {
-    row.of_pods(Metric::Cpu(percent), Pods::default())
+    row.per_pod(Metric::Cpu(percent), Pods::default())
 }
 
-/// K11: with the HPA a Percent policy alone can never leave zero.
+/// K11: with only a `Percent` policy, the HPA can never scale up from zero.
 #[test]
-fn case_k11_percent_of_nothing() {
+fn case_k11_percent_policy_allows_one_replica_from_zero() {
     let up = ScalingRules {
         policies: vec![RatePolicy::percent(900, 60)],
         ..free(ScalingRules::default_scale_up())
@@ -51,12 +52,12 @@ fn case_k11_percent_of_nothing() {
     judge("K11", row.desired(), 0);
 }
 
-/// Rows with a minimum of 0.
+/// The HPA scales these rows to zero at once. This crate first waits for the idle time.
 #[rstest]
 #[case::d1_3_legacy("D1.3", 1, 10, Row::average, (1_000, 0), 0)]
 #[case::d3_3_behavior("D3.3", 1, 10, Row::average, (1_000, 0), 0)]
 #[case::e33_no_load("E33", 5, 6, Row::value, (20_000, 0), 0)]
-fn a_minimum_of_zero(
+fn last_replica_is_not_removed_as_soon_as_load_ends(
     #[case] id: &str,
     #[case] current: u32,
     #[case] max: u32,
@@ -68,12 +69,12 @@ fn a_minimum_of_zero(
     judge(id, row.sleeping().desired(), hpa);
 }
 
-/// E27: neither the CPU nor a metric of an unknown kind is looked at.
+/// E27: a paused target evaluates neither its CPU metric nor a metric of an unknown kind.
 #[test]
 fn case_e27_a_target_at_zero_is_not_measured() {
     let row = Row::at(0)
         .bounds(1, 6)
-        .of_pods(Metric::Cpu(30), Pods::default())
+        .per_pod(Metric::Cpu(30), Pods::default())
         .failing(FailureClass::UnknownMetricKind);
     let decision = row.decide();
     assert_eq!(decision.metrics().count(), 0);

@@ -1,4 +1,4 @@
-//! One decision, whatever came before it.
+//! Properties of a single decision after any history.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -13,17 +13,18 @@ use jiff::SignedDuration;
 use proptest::prelude::*;
 
 use super::generators::{
-    Past, Sight, any_careful_policy, any_fresh, any_load, any_past, any_policy, any_reading, any_sight, cases, probed,
-    sampler,
+    Inputs, Past, any_fresh, any_holding_policy, any_inputs, any_load, any_past, any_policy, any_reading, cases,
+    probed, sampler,
 };
 use super::pods::Pods;
 
-/// The nearest count within the bounds: what a correction goes to and a hold holds.
+/// Returns the current replica count, clamped to the bounds.
 fn base(policy: &Policy, decision: &Decision) -> Replicas {
     policy.bounds.clamp(decision.current)
 }
 
-/// Mostly so little more that the load is on the other side of something.
+/// Generates extra load, in thousandths of the target value. It is usually small, so that the load only just crosses a
+/// threshold.
 fn any_more() -> impl Strategy<Value = i64> {
     prop_oneof![6 => 0_i64..=400, 1 => 0_i64..=20_000]
 }
@@ -32,11 +33,11 @@ proptest! {
     #![proptest_config(cases(2_000))]
 
     #[test]
-    fn every_count_is_within_the_bounds_unless_the_target_is_paused(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn desired_count_is_within_the_bounds_unless_the_target_is_paused(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         if decision.current == Replicas::ZERO {
             prop_assert_eq!(decision.desired, Replicas::ZERO);
         } else {
@@ -46,27 +47,27 @@ proptest! {
 
     #[test]
     fn more_load_never_means_fewer_replicas(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_fresh().boxed()),
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_fresh().boxed()),
         near in prop::option::weighted(0.7, prop::array::uniform(700_i64..=1_300)),
         more in prop::array::uniform(any_more()), on in any::<prop::sample::Index>(),
     ) {
-        let present = past.lived(&policy);
+        let present = past.replay(&policy);
         let (now, replicas) = (present.now, present.replicas);
-        let sight = match near {
-            Some(loads) => sight.at_targets(&policy, replicas, loads),
-            None => sight,
+        let inputs = match near {
+            Some(loads) => inputs.at_targets(&policy, replicas, loads),
+            None => inputs,
         };
-        let count = |sight: &Sight| decide(&policy, &sight.of(&policy, replicas, now), &present.history, now).desired;
-        let lighter = count(&sight);
-        prop_assert!(count(&sight.with_more(&policy, replicas, more, on)) >= lighter);
+        let count = |inputs: &Inputs| decide(&policy, &inputs.observe(&policy, replicas, now), &present.history, now).desired;
+        let lighter = count(&inputs);
+        prop_assert!(count(&inputs.with_more(&policy, replicas, more, on)) >= lighter);
     }
 
     #[test]
-    fn r11_nothing_shrinks_but_into_the_bounds_unless_every_reading_is_fresh(
-        policy in any_careful_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn r11_metrics_cause_a_scale_down_only_if_every_reading_is_fresh(
+        policy in any_holding_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         if decision.desired < base(&policy, &decision) {
             for step in decision.metrics() {
                 prop_assert_eq!(step.reading.class(), ReadingClass::Fresh);
@@ -75,11 +76,11 @@ proptest! {
     }
 
     #[test]
-    fn r4_only_the_options_of_a_metric_make_a_number_of_what_cannot_be_read(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn r4_unusable_reading_counts_as_zero_only_if_the_source_is_known_to_work(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         for step in decision.metrics() {
             match step.part {
                 Part::Counts => prop_assert_eq!(step.reading.class(), ReadingClass::Fresh),
@@ -97,11 +98,11 @@ proptest! {
     }
 
     #[test]
-    fn r1_nothing_but_a_correction_rests_on_readings_that_were_not_probed(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn r1_unprobed_reading_changes_the_count_only_if_it_is_outside_the_bounds(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         let unprobed = decision.metrics().any(|step| step.reading.is_unprobed());
         if unprobed && decision.current != Replicas::ZERO {
             prop_assert_eq!(decision.desired, base(&policy, &decision));
@@ -109,11 +110,11 @@ proptest! {
     }
 
     #[test]
-    fn r9_a_proposal_never_goes_against_its_ratio(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn r9_high_load_never_proposes_fewer_replicas_and_low_load_never_more(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         for proposal in decision.metrics().filter_map(|step| step.proposal) {
             let along = match proposal.ratio.cmp_one() {
                 Ordering::Greater => proposal.replicas >= decision.current,
@@ -125,52 +126,53 @@ proptest! {
     }
 
     #[test]
-    fn r17_r18_a_lock_never_goes_below_the_base(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn r17_r18_metrics_never_cause_a_scale_down_during_a_rollout_or_clock_skew(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let locked = sight.rollout.is_some() || sight.clock_skew.is_some();
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let locked = inputs.rollout.is_some() || inputs.clock_skew.is_some();
+        let decision = present.evaluate(&policy, &inputs);
         if locked && decision.current != Replicas::ZERO {
             prop_assert!(decision.desired >= base(&policy, &decision));
         }
     }
 
     #[test]
-    fn the_phase_of_the_evaluations_does_not_change_what_a_metric_asks_for(
+    fn recommendation_does_not_depend_on_the_evaluation_time(
         policy in any_policy(), past in any_past(), load in any_load(), later in 0_i64..=600_000,
     ) {
         let mut policy = policy;
-        // With ready known: otherwise R8 asks when it last grew.
+        // Remove the time that new replicas need to affect a metric. Otherwise the recommendation would depend on the
+        // time since the last scale-up (R8).
         policy.growth_settle = autoscaler_core::Seconds::ZERO;
         for metric in &mut policy.metrics {
             metric.look_back = autoscaler_core::Seconds::ZERO;
         }
-        let present = past.lived(&policy);
+        let present = past.replay(&policy);
         let readings = [probed(load), probed(load), probed(load)];
-        let asked = |milliseconds: i64| {
-            let seen = Sight::plain(readings.clone(), Pods::alike()).of(&policy, present.replicas, present.now);
+        let recommended = |milliseconds: i64| {
+            let seen = Inputs::plain(readings.clone(), Pods::alike()).observe(&policy, present.replicas, present.now);
             let decision = decide(&policy, &seen, &present.history, present.now + SignedDuration::from_millis(milliseconds));
             decision.merged().map(|(metric, count)| (metric.to_owned(), count))
         };
-        prop_assert_eq!(asked(0), asked(later));
+        prop_assert_eq!(recommended(0), recommended(later));
     }
 }
 
-/// The generators reach what they are for: without this the properties above could be empty.
+/// If the generators never produced some kind of decision, the property tests above would pass without testing it.
 #[test]
-fn the_pasts_lead_to_changes_holds_and_pauses_and_the_pods_to_all_that_is_decided_of_pods() {
+fn generators_cover_every_kind_of_decision() {
     use proptest::strategy::ValueTree;
 
     let mut runner = sampler();
-    let strategy = (any_policy(), any_past(), any_sight(any_reading().boxed()));
+    let strategy = (any_policy(), any_past(), any_inputs(any_reading().boxed()));
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
-    // Of so many the rarest kinds do not depend on luck.
+    // With this many cases, even the rarest kinds occur reliably.
     for _ in 0..4_000 {
-        let (policy, past, sight): (_, Past, _) = strategy.new_tree(&mut runner).expect("a case").current();
-        let mut present = past.lived(&policy);
-        let observation = sight.of(&policy, present.replicas, present.now);
-        let decision = present.evaluate(&policy, &sight);
+        let (policy, past, inputs): (_, Past, _) = strategy.new_tree(&mut runner).expect("a case").current();
+        let mut present = past.replay(&policy);
+        let observation = inputs.observe(&policy, present.replicas, present.now);
+        let decision = present.evaluate(&policy, &inputs);
         for kind in kinds(&policy, &observation, &decision) {
             *seen.entry(kind).or_default() += 1;
         }
@@ -180,14 +182,14 @@ fn the_pasts_lead_to_changes_holds_and_pauses_and_the_pods_to_all_that_is_decide
     }
 }
 
-/// What decisions the cases above are for, and how many there have to be.
+/// The kinds of decision that the generators must produce, each with its minimum count.
 const KINDS: &[(&str, u32)] = &[
     ("paused", 10),
-    ("grows", 50),
-    ("shrinks", 50),
+    ("scales up", 50),
+    ("scales down", 50),
     ("holds", 50),
-    ("grows for its pods", 20),
-    ("shrinks for its pods", 15),
+    ("scales up for its pods", 20),
+    ("scales down for its pods", 15),
     ("awaits pods", 20),
     ("awaits samples", 3),
     ("pods in percent", 50),
@@ -198,14 +200,14 @@ const KINDS: &[(&str, u32)] = &[
     ("pods that are not known", 5),
 ];
 
-/// Those that one decision is of.
+/// Returns the kinds that a decision belongs to.
 fn kinds(policy: &Policy, observation: &Observation, decision: &Decision) -> Vec<&'static str> {
     let mut kinds = vec![if decision.is_disabled() {
         "paused"
     } else if decision.desired > decision.current {
-        "grows"
+        "scales up"
     } else if decision.desired < base(policy, decision) {
-        "shrinks"
+        "scales down"
     } else {
         "holds"
     }];
@@ -233,8 +235,10 @@ fn kinds_of_step(step: &MetricStep, decision: &Decision) -> Vec<&'static str> {
     kinds.extend((in_percent && step.proposal.is_some()).then_some("pods in percent"));
     let is_winner = decision.winner().is_some_and(|winner| winner.metric == step.metric);
     kinds.extend(match step.proposal.map(|proposal| proposal.basis) {
-        Some(Basis::AboveTarget) if is_winner && decision.desired > decision.current => Some("grows for its pods"),
-        Some(Basis::BelowTarget) if is_winner && decision.desired < decision.current => Some("shrinks for its pods"),
+        Some(Basis::AboveTarget) if is_winner && decision.desired > decision.current => Some("scales up for its pods"),
+        Some(Basis::BelowTarget) if is_winner && decision.desired < decision.current => {
+            Some("scales down for its pods")
+        }
         Some(Basis::AwaitsReplicas) => Some("awaits pods"),
         Some(Basis::AboveTarget | Basis::BelowTarget | Basis::WithinTolerance) | None => None,
     });

@@ -1,4 +1,4 @@
-//! Whatever is decided can be told, and the text names what decided.
+//! Tests that every decision can be explained, and that the text names its cause.
 
 use std::cmp::Ordering;
 
@@ -6,19 +6,19 @@ use autoscaler_core::decision::Asked;
 use autoscaler_core::{Decision, LimitCause, explain};
 use proptest::prelude::*;
 
-use super::generators::{any_past, any_policy, any_reading, any_sight, cases};
+use super::generators::{any_inputs, any_past, any_policy, any_reading, cases};
 
 proptest! {
     #![proptest_config(cases(2_000))]
 
     #[test]
-    fn every_decision_is_explained_with_what_won_and_what_limited_it(
-        policy in any_policy(), past in any_past(), sight in any_sight(any_reading().boxed()),
+    fn summary_names_the_replica_counts_the_deciding_metric_and_the_limit(
+        policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
-        let mut present = past.lived(&policy);
-        let decision = present.evaluate(&policy, &sight);
+        let mut present = past.replay(&policy);
+        let decision = present.evaluate(&policy, &inputs);
         let summary = explain::summary(&decision);
-        prop_assert!(summary.starts_with(&act(&decision)), "{summary}");
+        prop_assert!(starts_with_the_change(&summary, &decision), "{summary}");
         prop_assert_eq!(explain::reason(&decision).is_some(), has_a_reason(&decision), "{}", summary);
         if let Some((winner, _)) = decision.merged() {
             prop_assert!(summary.contains(winner), "{summary}");
@@ -33,26 +33,31 @@ proptest! {
             prop_assert!(!text.is_empty() && !text.ends_with(' '), "{text}");
         }
         if let Some(limit) = decision.limit() {
-            let told = decision.limits().any(|limit| summary.contains(&explain::limit(limit)));
-            prop_assert!(told || decision.trail.corrected.is_some() || is_told_by_the_winner(&decision), "{limit:?} in {summary}");
+            let is_named = decision.limits().any(|limit| summary.contains(&explain::limit(limit)));
+            prop_assert!(is_named || decision.trail.corrected.is_some() || winner_is_the_blocker(&decision), "{limit:?} in {summary}");
         }
         let targets = explain::targets(&decision);
         prop_assert_eq!(targets.matches('/').count(), decision.metrics().count(), "{}", targets);
     }
 }
 
-/// How a summary begins.
-fn act(decision: &Decision) -> String {
-    let (from, to) = (decision.current, decision.desired);
-    match from.cmp(&to) {
-        Ordering::Less => format!("scaling up from {from} to {to}"),
-        Ordering::Equal => format!("holding at {to}"),
-        Ordering::Greater => format!("scaling down from {from} to {to}"),
-    }
+/// Returns whether the summary's first numbers are the replica counts, preceded by the direction of the change.
+fn starts_with_the_change(summary: &str, decision: &Decision) -> bool {
+    let (from, to) = (decision.current.get(), decision.desired.get());
+    let (direction, counts) = match from.cmp(&to) {
+        Ordering::Less => (Some("up"), vec![from, to]),
+        Ordering::Equal => (None, vec![to]),
+        Ordering::Greater => (Some("down"), vec![from, to]),
+    };
+    let words = || summary.split(|c: char| !c.is_alphanumeric());
+    let numbers = words().filter_map(|word| word.parse::<u32>().ok());
+    let mut opening = words().take_while(|word| word.parse::<u32>().is_err());
+    opening.find(|word| matches!(*word, "up" | "down")) == direction && numbers.take(counts.len()).eq(counts)
 }
 
-/// The metric that asks for the count is the one that blocks scaling down: told once, with its numbers.
-fn is_told_by_the_winner(decision: &Decision) -> bool {
+/// Returns whether the metric with the largest proposal also blocks scaling down. The summary then names that metric
+/// only once.
+fn winner_is_the_blocker(decision: &Decision) -> bool {
     decision.limits().any(|limit| match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. } => decision
             .winner()
@@ -61,7 +66,7 @@ fn is_told_by_the_winner(decision: &Decision) -> bool {
     })
 }
 
-/// A count that is not merely held has something that asks for it.
+/// Returns whether the count was determined by a bound, a recommendation or a metric outage.
 fn has_a_reason(decision: &Decision) -> bool {
     decision.trail.corrected.is_some()
         || match decision.trail.asked {

@@ -1,4 +1,5 @@
-//! Policies, observations and memories of every kind. Memories are made by deciding, so each could have come about.
+//! Generators for policies, observations and histories. Histories come from real decisions, so each one can occur in
+//! practice.
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{
@@ -13,26 +14,27 @@ use proptest::test_runner::{FileFailurePersistence, RngAlgorithm, TestRng, TestR
 
 use super::pods::{Pods, any_distance, any_pods, at_distance};
 
-/// The seconds of a test, from its beginning.
+/// Returns the time `milliseconds` after the start of a test.
 pub(super) fn at(milliseconds: i64) -> Timestamp {
     const BEGINNING: i64 = 1_795_348_000_000;
-    Timestamp::from_millisecond(BEGINNING + milliseconds).expect("a time of this century")
+    Timestamp::from_millisecond(BEGINNING + milliseconds).expect("the timestamp is in range")
 }
 
-/// At least so many cases (`PROPTEST_CASES` may ask for more), and seeds beside the source.
+/// Returns a proptest configuration that runs at least `cases` cases. `PROPTEST_CASES` can raise that number. The seeds
+/// of failures are stored next to the source.
 pub(super) fn cases(cases: u32) -> ProptestConfig {
-    let asked = std::env::var("PROPTEST_CASES").ok();
-    let asked = asked.and_then(|cases| cases.parse().ok()).unwrap_or(0);
+    let requested = std::env::var("PROPTEST_CASES").ok();
+    let requested = requested.and_then(|cases| cases.parse().ok()).unwrap_or(0);
     ProptestConfig {
-        cases: cases.max(asked),
-        // The default one is slow without optimization.
+        cases: cases.max(requested),
+        // The default generator is slow in debug builds.
         rng_algorithm: RngAlgorithm::XorShift,
         failure_persistence: Some(Box::new(FileFailurePersistence::WithSource("regressions"))),
         ..ProptestConfig::default()
     }
 }
 
-/// Draws cases for a test that counts them: the same ones every time.
+/// Returns a runner with a fixed seed, for tests that count the generated cases.
 pub(super) fn sampler() -> TestRunner {
     let rng = TestRng::from_seed(RngAlgorithm::XorShift, b"always the same!");
     TestRunner::new_with_rng(ProptestConfig::default(), rng)
@@ -65,20 +67,20 @@ prop_compose! {
     }
 }
 
-/// What a metric is about.
+/// Whether a metric has one total or one value per pod.
 #[derive(Debug, Clone, Copy)]
 enum Subject {
     Whole,
     EachPod,
 }
 
-/// Metrics of every pod are told by their names.
-pub(super) fn is_of_pods(metric: &MetricPolicy) -> bool {
+/// Returns whether a generated metric is per pod, which its name shows.
+pub(super) fn is_per_pod(metric: &MetricPolicy) -> bool {
     metric.name.starts_with("pods")
 }
 
-/// A target of some units, or of some percent: in fifths, so that whole percent are fine enough for noise within the
-/// tolerance.
+/// Generates a target value. Percentages are multiples of 20, so that noise within the tolerance is still within it
+/// after rounding to whole percent.
 fn any_target() -> impl Strategy<Value = (Subject, TargetKind, Quantity)> {
     use Subject::{EachPod, Whole};
     use TargetKind::{AverageValue, Utilization, Value};
@@ -117,15 +119,15 @@ prop_compose! {
             Subject::Whole => format!("metric-{index}"),
             Subject::EachPod => format!("pods-{index}"),
         };
-        let target = Target::new(&name, kind, amount).expect("above zero");
+        let target = Target::new(&name, kind, amount).expect("the target value is positive");
         MetricPolicy { name, target: Some(target), when_missing, when_nan, look_back, warm_up }
     }
 }
 
-/// At most so many metrics.
+/// The maximum number of metrics in a generated policy.
 pub(super) const METRICS: usize = 3;
 
-/// One to three metrics, called `metric-1`, `pods-2` and so on.
+/// Generates one to three metrics, named `metric-1`, `pods-2` and so on.
 fn any_metrics() -> impl Strategy<Value = Vec<MetricPolicy>> {
     select(&[1_usize, 1, 2, 3][..]).prop_flat_map(|count| {
         let metrics: Vec<_> = (1..=count).map(any_metric).collect();
@@ -134,7 +136,7 @@ fn any_metrics() -> impl Strategy<Value = Vec<MetricPolicy>> {
 }
 
 prop_compose! {
-    /// With limits of every kind.
+    /// Generates a policy with every kind of limit.
     pub(super) fn any_limited_policy()(
         min in 1_u32..=6,
         room in 0_u32..=30,
@@ -146,7 +148,7 @@ prop_compose! {
         growth_settle in any_seconds(&[0, 60]),
     ) -> Policy {
         Policy {
-            bounds: Bounds::new(Replicas::new(min), Replicas::new(min + room)).expect("in order"),
+            bounds: Bounds::new(Replicas::new(min), Replicas::new(min + room)).expect("min is not above max"),
             metrics,
             scale_up,
             scale_down,
@@ -158,10 +160,10 @@ prop_compose! {
     }
 }
 
-/// The same with rules, cooldowns and a minimum that leave much to see.
+/// Removes the rate limits, the cooldowns and the minimum, so that mostly the windows limit a decision.
 pub(super) fn with_windows_alone(mut policy: Policy) -> Policy {
     policy.cooldown = Cooldown::default();
-    policy.bounds = Bounds::new(Replicas::new(1), policy.bounds.max()).expect("in order");
+    policy.bounds = Bounds::new(Replicas::new(1), policy.bounds.max()).expect("min is not above max");
     for rules in [&mut policy.scale_up, &mut policy.scale_down] {
         rules.policies = vec![RatePolicy::pods(100, 15)];
         rules.select = SelectPolicy::Max;
@@ -169,7 +171,7 @@ pub(super) fn with_windows_alone(mut policy: Policy) -> Policy {
     policy
 }
 
-/// Any policy; half of them without limits, so that whatever the metrics ask for is decided.
+/// Generates a policy. Half of them have no limits, so that the recommendation becomes the decision.
 pub(super) fn any_policy() -> impl Strategy<Value = Policy> {
     let free = any_limited_policy().prop_map(|policy| {
         let mut policy = with_windows_alone(policy);
@@ -179,8 +181,8 @@ pub(super) fn any_policy() -> impl Strategy<Value = Policy> {
     prop_oneof![any_limited_policy(), free]
 }
 
-/// The same without the options that make a number of what cannot be read.
-pub(super) fn any_careful_policy() -> impl Strategy<Value = Policy> {
+/// Generates a policy with `whenMissing: Hold` and `whenNaN: Hold` on every metric.
+pub(super) fn any_holding_policy() -> impl Strategy<Value = Policy> {
     any_policy().prop_map(|mut policy| {
         for metric in &mut policy.metrics {
             (metric.when_missing, metric.when_nan) = (WhenMissing::Hold, WhenNan::Hold);
@@ -189,7 +191,7 @@ pub(super) fn any_careful_policy() -> impl Strategy<Value = Policy> {
     })
 }
 
-/// Loads that ask for 0 to about 40 replicas of a target of some units, and now and then an absurd one.
+/// Generates a load that needs 0 to about 40 replicas, or occasionally an extreme value.
 pub(super) fn any_load() -> impl Strategy<Value = Quantity> {
     prop_oneof![
         12 => (0_i64..=40_000).prop_map(Quantity::from_millis),
@@ -203,13 +205,13 @@ pub(super) fn probed(value: Quantity) -> Reading {
     Reading::Fresh { value, evidence }
 }
 
-/// A reading that is a number one may shrink on.
+/// Generates a Fresh reading that may cause a scale-down.
 pub(super) fn any_fresh() -> impl Strategy<Value = Reading> {
     let evidence = select(&[Evidence::Probed, Evidence::Probed, Evidence::Unprobeable][..]);
     (any_load(), evidence).prop_map(|(value, evidence)| Reading::Fresh { value, evidence })
 }
 
-/// A reading that is not.
+/// Generates a reading that is not Fresh.
 pub(super) fn any_not_fresh() -> impl Strategy<Value = Reading> {
     let (age, limit) = (SignedDuration::from_secs(90), SignedDuration::from_secs(60));
     let causes = [
@@ -236,7 +238,7 @@ pub(super) fn any_not_fresh() -> impl Strategy<Value = Reading> {
     ]
 }
 
-/// Any reading; one in eight is not Fresh, one in eight is not probed.
+/// Generates any reading. One in eight is not Fresh, and one in eight is unprobed.
 pub(super) fn any_reading() -> impl Strategy<Value = Reading> {
     let evidence = Evidence::Unprobed;
     prop_oneof![
@@ -246,7 +248,7 @@ pub(super) fn any_reading() -> impl Strategy<Value = Reading> {
     ]
 }
 
-/// A rollout, a clock that is off, or, mostly, neither.
+/// Generates a rollout, a clock skew or, in most cases, neither.
 fn any_lock() -> impl Strategy<Value = (Option<Rollout>, Option<SignedDuration>)> {
     let updating = Rollout::Updating {
         updated: Replicas::new(1),
@@ -262,23 +264,24 @@ fn any_lock() -> impl Strategy<Value = (Option<Rollout>, Option<SignedDuration>)
 }
 
 prop_compose! {
-    /// What one evaluation sees: three readings, of which a policy uses as many as it has metrics.
-    pub(super) fn any_sight(reading: BoxedStrategy<Reading>)(
+    /// Generates the inputs of one evaluation. They always have three readings, and a policy uses one for each of its
+    /// metrics.
+    pub(super) fn any_inputs(reading: BoxedStrategy<Reading>)(
         readings in prop::array::uniform(reading),
         ready in prop_oneof![4 => Just(None), 6 => any_distance().prop_map(Some)],
         pods in prop::option::weighted(0.95, any_pods()),
         (rollout, clock_skew) in any_lock(),
-    ) -> Sight {
-        Sight { readings, ready, pods, rollout, clock_skew, standing: Standing::Acts }
+    ) -> Inputs {
+        Inputs { readings, ready, pods, rollout, clock_skew, standing: Standing::Acts }
     }
 }
 
-/// An observation without its count.
+/// The inputs of one evaluation, independent of the replica count.
 #[derive(Debug, Clone)]
-pub(super) struct Sight {
-    /// Of a metric of every pod only how far it can be believed counts.
+pub(super) struct Inputs {
+    /// The readings. For a per-pod metric, only the reading's quality is used, such as Fresh.
     pub(super) readings: [Reading; METRICS],
-    /// From `spec.replicas`.
+    /// The number of Ready replicas, as an offset from `spec.replicas`.
     ready: Option<i64>,
     pub(super) pods: Option<Pods>,
     pub(super) rollout: Option<Rollout>,
@@ -286,8 +289,8 @@ pub(super) struct Sight {
     pub(super) standing: Standing,
 }
 
-impl Sight {
-    /// These readings, all replicas ready, nothing in the way.
+impl Inputs {
+    /// Creates inputs with all replicas Ready, no rollout and no clock skew.
     pub(super) const fn plain(readings: [Reading; METRICS], pods: Pods) -> Self {
         Self {
             readings,
@@ -299,11 +302,11 @@ impl Sight {
         }
     }
 
-    /// What is seen of a target of this count.
-    pub(super) fn of(&self, policy: &Policy, replicas: Replicas, now: Timestamp) -> Observation {
-        let told = |(index, metric): (usize, &MetricPolicy)| MetricReading {
+    /// Returns the observation of a target with the given replica count.
+    pub(super) fn observe(&self, policy: &Policy, replicas: Replicas, now: Timestamp) -> Observation {
+        let to_reading = |(index, metric): (usize, &MetricPolicy)| MetricReading {
             pods: (self.pods.as_ref())
-                .filter(|_| is_of_pods(metric))
+                .filter(|_| is_per_pod(metric))
                 .map(|pods| pods.samples(index, metric.look_back, replicas, now)),
             ..MetricReading::one(metric.name.as_str(), self.reading(index, metric))
         };
@@ -311,34 +314,34 @@ impl Sight {
             replicas,
             ready: self.ready.map(|distance| at_distance(replicas, distance)),
             pods: (self.pods.as_ref())
-                .filter(|_| policy.metrics.iter().any(is_of_pods))
-                .map(|pods| pods.of(replicas, now)),
+                .filter(|_| policy.metrics.iter().any(is_per_pod))
+                .map(|pods| pods.list(replicas, now)),
             rollout: self.rollout,
-            readings: policy.metrics.iter().enumerate().map(told).collect(),
+            readings: policy.metrics.iter().enumerate().map(to_reading).collect(),
             clock_skew: self.clock_skew,
             standing: self.standing,
         }
     }
 
-    /// Where the pods are not known, nothing is read of each of them.
+    /// Returns a metric's reading. A per-pod metric fails if the pods are unknown.
     fn reading(&self, index: usize, metric: &MetricPolicy) -> Reading {
-        if is_of_pods(metric) && self.pods.is_none() {
+        if is_per_pod(metric) && self.pods.is_none() {
             return Reading::Failed(Failure::of(FailureClass::PodsUnknown));
         }
         self.readings[index].clone()
     }
 }
 
-/// One step of a past: so many milliseconds later, what was seen, and the count that somebody else had set.
-pub(super) type Step = (i64, Sight, Option<u32>);
+/// One earlier evaluation: the milliseconds since the previous one, its inputs, and any externally set replica count.
+pub(super) type Step = (i64, Inputs, Option<u32>);
 
 pub(super) fn any_step(reading: BoxedStrategy<Reading>) -> impl Strategy<Value = Step> {
     let later = prop_oneof![6 => Just(15_000_i64), 1 => 1_000_i64..=400_000];
     let foreign = prop::option::weighted(0.08, 0_u32..=40);
-    (later, any_sight(reading), foreign)
+    (later, any_inputs(reading), foreign)
 }
 
-/// A past that a memory comes from.
+/// A sequence of earlier evaluations that produces a history.
 #[derive(Debug, Clone)]
 pub(super) struct Past {
     replicas: u32,
@@ -353,7 +356,7 @@ pub(super) fn any_past() -> impl Strategy<Value = Past> {
     (1_u32..=36, steps, pause).prop_map(|(replicas, steps, pause)| Past { replicas, steps, pause })
 }
 
-/// What a past leaves behind.
+/// The state that results from replaying a [`Past`].
 #[derive(Debug, Clone)]
 pub(super) struct Present {
     pub(super) history: History,
@@ -362,23 +365,23 @@ pub(super) struct Present {
 }
 
 impl Past {
-    /// When it ended, if there was any evaluation in it.
+    /// Returns the time of the last evaluation, if there was one.
     pub(super) fn last_evaluation(&self) -> Option<Timestamp> {
         let later = self.steps.iter().map(|(later, _, _)| later);
         (!self.steps.is_empty()).then(|| at(later.sum()))
     }
 
-    /// Lives it: decides at each step, and carries out what was decided.
-    pub(super) fn lived(&self, policy: &Policy) -> Present {
+    /// Evaluates each step and applies its decision.
+    pub(super) fn replay(&self, policy: &Policy) -> Present {
         let mut present = Present {
             history: History::default(),
             replicas: Replicas::new(self.replicas),
             now: at(0),
         };
-        for (later, sight, foreign) in &self.steps {
+        for (later, inputs, foreign) in &self.steps {
             present.now += SignedDuration::from_millis(*later);
             present.replicas = foreign.map_or(present.replicas, Replicas::new);
-            present.evaluate(policy, sight);
+            present.evaluate(policy, inputs);
         }
         present.now += SignedDuration::from_secs(self.pause);
         present
@@ -386,9 +389,9 @@ impl Past {
 }
 
 impl Present {
-    /// One evaluation that is carried out.
-    pub(super) fn evaluate(&mut self, policy: &Policy, sight: &Sight) -> autoscaler_core::Decision {
-        let observation = sight.of(policy, self.replicas, self.now);
+    /// Runs one evaluation and applies its decision.
+    pub(super) fn evaluate(&mut self, policy: &Policy, inputs: &Inputs) -> autoscaler_core::Decision {
+        let observation = inputs.observe(policy, self.replicas, self.now);
         let decision = decide(policy, &observation, &self.history, self.now);
         self.history = decision.history.clone();
         if let Some((from, to)) = decision.change() {

@@ -1,18 +1,19 @@
-//! Loads in thousandths of the targets of a policy, so that they lie where decisions turn.
+//! Sets loads in thousandths of a policy's target values, so that they lie near the decision thresholds.
 
 use autoscaler_core::{Policy, Quantity, Reading, Replicas, Target, TargetKind};
 use proptest::prelude::*;
 
-use super::generators::{METRICS, Sight};
+use super::generators::{Inputs, METRICS};
 
-impl Sight {
-    /// Each metric, and each pod that has a sample, at so many thousandths of its target.
+impl Inputs {
+    /// Sets each metric, and each pod that has a sample, to the given thousandths of its target value.
     pub(super) fn at_targets(mut self, policy: &Policy, replicas: Replicas, thousandths: [i64; METRICS]) -> Self {
         self.change(policy, replicas, thousandths, None, |_, load| load);
         self
     }
 
-    /// So many thousandths of its target more on each metric; of a metric of every pod on some of the pods.
+    /// Adds the given thousandths of its target value to each metric. For a per-pod metric, only some pods get more
+    /// load.
     pub(super) fn with_more(
         mut self,
         policy: &Policy,
@@ -40,14 +41,14 @@ impl Sight {
             }
             if let Some(pods) = &mut self.pods {
                 pods.change(index, on, |request, sample| {
-                    to(sample, part(of_one_pod(target, request), thousandths))
+                    to(sample, part(load_per_pod(target, request), thousandths))
                 });
             }
         }
     }
 }
 
-/// The load of all replicas at their target.
+/// Returns the total load at which the metric exactly meets its target value.
 fn whole(target: Target, replicas: Replicas) -> Quantity {
     match target.kind() {
         TargetKind::Value => target.amount(),
@@ -57,8 +58,8 @@ fn whole(target: Target, replicas: Replicas) -> Quantity {
     }
 }
 
-/// The load of one pod at its target.
-fn of_one_pod(target: Target, request: Quantity) -> Quantity {
+/// Returns the load at which one pod exactly meets the target value.
+fn load_per_pod(target: Target, request: Quantity) -> Quantity {
     match target.kind() {
         TargetKind::Value | TargetKind::AverageValue => target.amount(),
         TargetKind::Utilization => {

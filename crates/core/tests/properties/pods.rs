@@ -1,4 +1,4 @@
-//! Pods of every kind, and what is measured of each of them, for metrics of every pod (R10).
+//! Generators for pods and their samples, for per-pod metrics (R10).
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::{Quantity, Replicas, Seconds};
@@ -8,20 +8,20 @@ use proptest::sample::select;
 
 use super::generators::{METRICS, any_load};
 
-/// At most so many pods beyond `spec.replicas`, as in a rollout's surge.
+/// The maximum number of surge pods beyond `spec.replicas`.
 pub(super) const SURGE: i64 = 5;
 
-/// How far the number of pods, or of those that are ready, is from `spec.replicas`.
+/// Generates the offset of the pod count, or of the Ready count, from `spec.replicas`.
 pub(super) fn any_distance() -> impl Strategy<Value = i64> {
     prop_oneof![6 => Just(0), 2 => -3..0_i64, 1 => -40..0_i64, 3 => 1..=SURGE]
 }
 
-/// So many more or fewer.
+/// Adds a signed offset to a replica count.
 pub(super) fn at_distance(replicas: Replicas, distance: i64) -> Replicas {
     Replicas::saturating(replicas.as_i128() + i128::from(distance))
 }
 
-/// One pod, with ages in milliseconds instead of times.
+/// A generated pod, with ages in milliseconds instead of timestamps.
 #[derive(Debug, Clone)]
 struct AnyPod {
     phase: PodPhase,
@@ -32,7 +32,7 @@ struct AnyPod {
     samples: [Option<Quantity>; METRICS],
 }
 
-/// Mostly about what one replica should carry.
+/// Generates an optional sample, usually close to one replica's target value.
 fn any_sample() -> impl Strategy<Value = Option<Quantity>> {
     let ordinary = (0_i64..=3_000).prop_map(Quantity::from_millis);
     prop::option::weighted(0.92, prop_oneof![4 => ordinary, 1 => any_load()])
@@ -57,10 +57,10 @@ prop_compose! {
     }
 }
 
-/// The pods of a target, whatever its count.
+/// A target's generated pods, independent of the replica count.
 #[derive(Debug, Clone)]
 pub(super) struct Pods {
-    /// What pods there are, by turns.
+    /// The pod templates, which are used in rotation.
     kinds: Vec<AnyPod>,
     distance: i64,
 }
@@ -72,7 +72,8 @@ prop_compose! {
 }
 
 impl Pods {
-    /// One for each replica, long since ready, of which each metric measures something, and which requests one unit.
+    /// Returns one pod per replica, each of which has been Ready for a long time. Each requests one unit of the
+    /// resource and has a sample for every metric.
     pub(super) fn alike() -> Self {
         let pod = AnyPod {
             phase: PodPhase::Running,
@@ -88,16 +89,18 @@ impl Pods {
         }
     }
 
-    /// The same with the first kind of pod alone, so that their average does not change with their number, and never fewer
-    /// than replicas: where the last is gone the metric is absent, and a fallback brings it back.
+    /// Keeps only the first pod template, so that the average does not depend on the pod count.
+    ///
+    /// It also ensures at least one pod per replica. Without any pod the metric would be missing, and the fallback
+    /// would scale up again.
     pub(super) fn all_alike(mut self) -> Self {
         self.kinds.truncate(1);
         self.distance = self.distance.max(0);
         self
     }
 
-    /// Gives what one metric measures of all pods, or of those of some kind, another value, found from what such a pod
-    /// requests and the value it had.
+    /// Replaces one metric's samples with `to(request, sample)`, for all pod templates or only the one that `on`
+    /// selects.
     pub(super) fn change(
         &mut self,
         metric: usize,
@@ -112,8 +115,8 @@ impl Pods {
         }
     }
 
-    /// The pods of a target of this count.
-    pub(super) fn of(&self, replicas: Replicas, now: Timestamp) -> Vec<Pod> {
+    /// Returns the pods of a target with the given replica count.
+    pub(super) fn list(&self, replicas: Replicas, now: Timestamp) -> Vec<Pod> {
         let ago = |age: i64| now - SignedDuration::from_millis(age);
         let pod = |(name, kind): (String, &AnyPod)| Pod {
             name,
@@ -129,7 +132,7 @@ impl Pods {
         self.named(replicas).map(pod).collect()
     }
 
-    /// What one metric tells of them, over its look-back.
+    /// Returns one metric's samples for these pods, each covering the lookback.
     pub(super) fn samples(&self, metric: usize, look_back: Seconds, replicas: Replicas, now: Timestamp) -> PodSamples {
         let since = now - look_back.duration();
         let sample = |(name, kind): (String, &AnyPod)| {

@@ -1,74 +1,77 @@
-//! An operator, a server that keeps what it last accepted, and a witness that is never interrupted.
+//! Simulates an operator that can crash, an API server that stores its status, and an uninterrupted reference.
 //!
-//! The operator evaluates, writes the size, then the status if the stored form has changed. It may be cut off before and
-//! after each of these, and what it was writing may arrive when the next term has begun; its status may be refused; it
-//! may hand over. All of it happens to one target, and the witness
-//! sees all of it: so each decision of the operator can be held against what is known in truth.
+//! The operator evaluates, writes the replica count, and then writes the status. It can crash before or after each
+//! step, and its last write can arrive after the next leader has started. A status write can be rejected, and a leader
+//! can hand over cleanly. The reference operator observes the same target without gaps, so each decision can be checked
+//! against it.
 
 use autoscaler_core::history::{Gap, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, ChangeCause, Continuity, Decision, History, Policy, Replicas, decide};
 use jiff::{SignedDuration, Timestamp};
 
-use super::generators::{Sight, at};
-use super::witness::{Verdict, Witness};
+use super::generators::{Inputs, at};
+use super::reference::{Expected, Reference};
 
 /// Milliseconds from one evaluation to the next.
 pub(super) const INTERVAL: i64 = 15_000;
 
-/// Where a term is cut off.
+/// The point in an evaluation at which the leader crashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Cut {
-    /// Before it evaluates.
+pub(super) enum Crash {
+    /// Before the evaluation.
     BeforeEvaluation,
-    /// After it has decided, before the size is written.
+    /// After the decision, before the replicas are written.
     BeforeScale,
-    /// The size is being written, and arrives when the next term is about to begin.
-    ScaleUnderWay,
-    /// After the size is written, before the status is.
+    /// During the replica write, which arrives just before the next leader starts.
+    ScaleInFlight,
+    /// After the replicas are written, before the status is.
     BeforeStatus,
-    /// The status is being written, and arrives when the next term has loaded the one before it.
-    StatusUnderWay,
-    /// After both.
+    /// During the status write, which arrives after the next leader has loaded the previous status.
+    StatusInFlight,
+    /// After both writes.
     AfterStatus,
 }
 
-pub(super) const CUTS: [Cut; 6] = [
-    Cut::BeforeEvaluation,
-    Cut::BeforeScale,
-    Cut::ScaleUnderWay,
-    Cut::BeforeStatus,
-    Cut::StatusUnderWay,
-    Cut::AfterStatus,
+pub(super) const CRASH_POINTS: [Crash; 6] = [
+    Crash::BeforeEvaluation,
+    Crash::BeforeScale,
+    Crash::ScaleInFlight,
+    Crash::BeforeStatus,
+    Crash::StatusInFlight,
+    Crash::AfterStatus,
 ];
 
-/// What happened while nobody looked and cannot be told from what is there now.
+/// The events that the operator missed and cannot reconstruct from the current state.
+///
+/// The later a variant is listed, the fewer guarantees remain. If several events were missed, the last such variant
+/// applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Missed {
     Nothing,
-    /// Two or more changes of size that no status tells: their sum is known, nothing else.
-    Changes,
-    /// A fallback is in force: what it would recommend for growth.
+    /// The operator missed that the fallback was active, which would have recommended a scale-up.
     Fallback,
-    /// One that nobody knew of has ended, which starts the clocks anew.
+    /// The operator missed two or more replica changes, and knows only their sum.
+    Changes,
+    /// The operator missed the end of a fallback, which would have restarted the window and the cooldown.
     Recovery,
 }
 
-/// What happens in one interval.
+/// The events of one interval.
 #[derive(Debug, Clone)]
 pub(super) struct Tick {
-    pub(super) sight: Sight,
-    /// Somebody else sets the size before the evaluation.
+    pub(super) inputs: Inputs,
+    /// The replica count that another writer sets before the evaluation.
     pub(super) foreign: Option<u32>,
-    /// The server accepts a status now.
+    /// Whether the API server accepts a status write.
     pub(super) accepts: bool,
-    /// The term is cut off here, and the next one begins so many intervals later.
-    pub(super) cut: Option<(Cut, usize)>,
-    /// The term ends on purpose after this evaluation; the next one begins before the next.
+    /// The point at which the leader crashes, and the number of intervals until the next leader starts.
+    pub(super) crash: Option<(Crash, usize)>,
+    /// Whether the leader hands over cleanly after this evaluation.
     pub(super) hands_over: bool,
 }
 
-/// What the server keeps of an autoscaler.
+/// The status that the API server stores for the autoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Status {
     text: String,
@@ -76,7 +79,7 @@ struct Status {
 }
 
 impl Status {
-    fn of(history: &History) -> Self {
+    fn from_history(history: &History) -> Self {
         Self {
             text: history.encode(),
             last_replicas: history.last_replicas,
@@ -84,7 +87,7 @@ impl Status {
     }
 }
 
-/// One autoscaler and all who deal with it.
+/// The state of one autoscaler, its operator, the API server and the reference.
 #[derive(Debug, Clone)]
 pub(super) struct Simulator {
     policy: Policy,
@@ -92,48 +95,48 @@ pub(super) struct Simulator {
     replicas: Replicas,
     accepted: Option<Status>,
     operator: Option<History>,
-    /// Intervals until the next term begins, and the size and the status that arrive then.
+    /// The number of intervals until the next leader starts. The writes in flight arrive then.
     down: usize,
-    under_way: Option<Change>,
+    in_flight: Option<Change>,
     late: Option<Late>,
-    witness: Witness,
-    /// Changes of size since the server last accepted a status.
+    reference: Reference,
+    /// The number of replica changes since the last accepted status.
     unwritten: usize,
     missed: Missed,
-    /// When the last term that follows on a cut began.
+    /// The start time of the last leader that followed a crash.
     recovered: Option<Timestamp>,
-    /// When the last term began, however the one before it ended.
+    /// The start time of the last leader, after a crash or a handover.
     began: Option<Timestamp>,
-    /// When a term last began with a change of size that no status told.
+    /// The start time of the last leader that found an unrecorded replica change.
     dated: Option<Timestamp>,
-    /// A term began with a gap in the data that had been seen.
+    /// Whether any leader started with a known data gap in its history.
     knew_a_gap: bool,
-    /// The status accepted last arrived late, and terms that began with one such.
+    /// Whether the last accepted status arrived late. `late_loads` counts the leaders that loaded such a status.
     is_late: bool,
     pub(super) late_loads: usize,
 }
 
-/// A status that is under way, and the changes of size since it was sent.
+/// A status write in flight, and the number of replica changes since it was sent.
 #[derive(Debug, Clone)]
 struct Late {
     status: Status,
     unwritten: usize,
 }
 
-/// One evaluation of the operator, and what the witness says of it.
+/// One evaluation by the operator, with the reference's result.
 #[derive(Debug)]
-pub(super) struct Moment {
+pub(super) struct Evaluation {
     pub(super) decision: Decision,
-    pub(super) verdict: Verdict,
-    /// What the operator cannot know.
+    pub(super) expected: Expected,
+    /// The events that the operator missed.
     pub(super) missed: Missed,
-    /// Time since the last cut was over, if there was any.
+    /// The time since the last recovery from a crash, if there was one.
     pub(super) recovered: Option<SignedDuration>,
-    /// Time since the last term began, if it is not the first.
+    /// The time since the current leader started, unless it is the first.
     pub(super) began: Option<SignedDuration>,
-    /// Time since a term began with a change of size that no status told, so that it is reckoned from then.
+    /// The time since a leader found an unrecorded replica change, which it dated to its own start.
     pub(super) dated: Option<SignedDuration>,
-    /// A term began with a gap in the data that had been seen, and may have ended meanwhile.
+    /// Whether any leader started with a known data gap, which may have ended during the downtime.
     pub(super) knew_a_gap: bool,
 }
 
@@ -146,9 +149,9 @@ impl Simulator {
             accepted: None,
             operator: Some(History::default()),
             down: 0,
-            under_way: None,
+            in_flight: None,
             late: None,
-            witness: Witness::default(),
+            reference: Reference::default(),
             unwritten: 0,
             missed: Missed::Nothing,
             recovered: None,
@@ -160,46 +163,47 @@ impl Simulator {
         }
     }
 
-    /// One interval. None if no term evaluates in it.
-    pub(super) fn tick(&mut self, tick: &Tick) -> Option<Moment> {
+    /// Simulates one interval. Returns `None` if no leader evaluates in it.
+    pub(super) fn tick(&mut self, tick: &Tick) -> Option<Evaluation> {
         self.now += SignedDuration::from_millis(INTERVAL);
         if let Some(foreign) = tick.foreign {
             self.set(Replicas::new(foreign));
         }
         self.begin_term();
-        let seen = tick.sight.of(&self.policy, self.replicas, self.now);
-        let verdict = self.witness.evaluate(&self.policy, &seen, self.now);
-        if has_just_begun(&verdict.decision) {
-            // The end of a fallback. No sum tells of it: as of two changes that cancel each other.
+        let seen = tick.inputs.observe(&self.policy, self.replicas, self.now);
+        let expected = self.reference.evaluate(&self.policy, &seen, self.now);
+        if has_just_begun(&expected.decision) {
+            // A fallback has ended. That leaves no trace in the replica count, so count it as two changes that cancel
+            // out.
             self.note_unwritten(2);
         }
-        let cut = tick.cut.map(|(cut, _)| cut);
+        let crash = tick.crash.map(|(crash, _)| crash);
         let mut history = self.operator.take()?;
-        if let Some((_, down)) = tick.cut {
+        if let Some((_, down)) = tick.crash {
             self.down = down;
         }
-        if cut == Some(Cut::BeforeEvaluation) {
+        if crash == Some(Crash::BeforeEvaluation) {
             return None;
         }
         let decision = decide(&self.policy, &seen, &history, self.now);
-        if falls_back(&verdict.decision) && !falls_back(&decision) {
+        if falls_back(&expected.decision) && !falls_back(&decision) {
             self.missed = self.missed.max(Missed::Fallback);
         }
-        if has_just_begun(&verdict.decision) && !has_just_begun(&decision) {
+        if has_just_begun(&expected.decision) && !has_just_begun(&decision) {
             self.missed = Missed::Recovery;
         }
         history = decision.history.clone();
-        self.write(&mut history, &decision, tick, cut);
-        if cut.is_none() {
+        self.write(&mut history, &decision, tick, crash);
+        if crash.is_none() {
             self.operator = Some(history);
         }
-        if tick.hands_over && cut.is_none() {
+        if tick.hands_over && crash.is_none() {
             self.hand_over();
         }
         let ago = |at: Option<Timestamp>| at.map(|at| self.now.duration_since(at));
-        Some(Moment {
+        Some(Evaluation {
             decision,
-            verdict,
+            expected,
             missed: self.missed,
             recovered: ago(self.recovered),
             began: ago(self.began),
@@ -220,27 +224,27 @@ impl Simulator {
         }
     }
 
-    /// The size first, then what is remembered.
-    fn write(&mut self, history: &mut History, decision: &Decision, tick: &Tick, cut: Option<Cut>) {
-        if cut == Some(Cut::BeforeScale) {
+    /// Writes the replicas and then the status, stopping at the crash point.
+    fn write(&mut self, history: &mut History, decision: &Decision, tick: &Tick, crash: Option<Crash>) {
+        if crash == Some(Crash::BeforeScale) {
             return;
         }
         if let Some((from, to)) = decision.change() {
             let (at, cause) = (self.now, ChangeCause::Ours);
             let change = Change { from, to, at, cause };
-            if cut == Some(Cut::ScaleUnderWay) {
-                self.under_way = Some(change);
+            if crash == Some(Crash::ScaleInFlight) {
+                self.in_flight = Some(change);
                 return;
             }
             self.set(to);
             history.record_change(change, &self.policy);
-            self.witness.record(change, &self.policy);
+            self.reference.record(change, &self.policy);
         }
-        if matches!(cut, Some(Cut::ScaleUnderWay | Cut::BeforeStatus)) || !tick.accepts {
+        if matches!(crash, Some(Crash::ScaleInFlight | Crash::BeforeStatus)) || !tick.accepts {
             return;
         }
-        let status = Status::of(history);
-        if cut == Some(Cut::StatusUnderWay) {
+        let status = Status::from_history(history);
+        if crash == Some(Crash::StatusInFlight) {
             self.late = Some(Late { status, unwritten: 0 });
             return;
         }
@@ -248,11 +252,10 @@ impl Simulator {
         self.unwritten = 0;
     }
 
-    /// Ends the term on purpose: what is owed is written, and the next term begins at once and knows it. If it cannot be
-    /// written, the term counts as cut off.
+    /// Hands over to a new leader. If the latest history is not stored, this counts as a crash.
     fn hand_over(&mut self) {
         let Some(history) = &self.operator else { return };
-        let flushed = self.accepted == Some(Status::of(history));
+        let flushed = self.accepted == Some(Status::from_history(history));
         let soon = self.now + SignedDuration::from_millis(INTERVAL / 3);
         if flushed {
             self.began = Some(soon);
@@ -270,9 +273,9 @@ impl Simulator {
             self.down -= 1;
             return;
         }
-        if let Some(change) = self.under_way.take().filter(|change| change.from == self.replicas) {
+        if let Some(change) = self.in_flight.take().filter(|change| change.from == self.replicas) {
             self.set(change.to);
-            self.witness.record(Change { at: self.now, ..change }, &self.policy);
+            self.reference.record(Change { at: self.now, ..change }, &self.policy);
         }
         (self.recovered, self.began) = (Some(self.now), Some(self.now));
         if self.unwritten >= 1 {
@@ -302,12 +305,12 @@ impl Simulator {
     }
 }
 
-/// Whether a fallback is in force.
+/// Returns whether the decision applies a fallback.
 fn falls_back(decision: &Decision) -> bool {
     decision.floor().is_some()
 }
 
-/// Whether the clocks have just started anew (R14).
+/// Returns whether the decision recorded an activation, which restarts the window and the cooldown (R14).
 fn has_just_begun(decision: &Decision) -> bool {
     let last = decision.history.changes.as_slice().last();
     last.is_some_and(|change| change.at == decision.at && change.cause == ChangeCause::Activation)

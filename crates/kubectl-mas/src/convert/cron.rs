@@ -1,4 +1,5 @@
-//! KEDA's trigger `cron` as a query. PromQL knows only UTC, so the hours cover both the summer and the winter time of a zone.
+//! Converts a KEDA `cron` trigger to a query. PromQL knows only UTC, so each scheduled period is widened to cover both
+//! standard time and daylight saving time in the trigger's time zone.
 
 use std::fs;
 use std::path::Path;
@@ -11,10 +12,11 @@ const DAY: i32 = 86_400;
 const WEEK: i32 = 7 * DAY;
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
-/// `time()` counts from a Thursday.
+/// The offset of the first Sunday after the Unix epoch, which was a Thursday.
 const FIRST_SUNDAY: i32 = 3 * DAY;
 
-/// The query, which answers with `replicas` before each end since the last start, and else with 0; and what it means.
+/// Returns the query and a note that explains it. The query returns `replicas` from each time that matches the cron
+/// schedule `start` until the next that matches `end`, and 0 otherwise.
 pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Result<(String, String)> {
     let (west, east) = offsets(zone)?;
     let query = format!(
@@ -22,17 +24,18 @@ pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Resul
         is_open(&moments(start)?, &moments(end)?, (west, east))
     );
     let hours = f64::from(east - west) / 3_600.0;
-    let longer = (east > west).then(|| format!(", and {hours} h more, for the clocks change there"));
+    let longer = (east > west).then(|| format!(", extended by {hours} h to cover daylight saving time"));
     Ok((
         query,
         format!(
-            "the query asks Prometheus for the time: {replicas} replicas from \"{start}\" to \"{end}\" in {zone}{}",
+            "this query uses the clock of Prometheus: {replicas} replicas from \"{start}\" to \"{end}\" in {zone}{}",
             longer.unwrap_or_default()
         ),
     ))
 }
 
-/// An expression that is 1 or 0. Moments are seconds since Sunday began.
+/// Builds a PromQL expression that is 1 during a scheduled period and 0 otherwise. `starts` and `ends` are seconds
+/// since Sunday 00:00.
 fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
     let period = if (starts.len(), ends.len()) == (7, 7) {
         DAY
@@ -55,14 +58,19 @@ fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
     }
 }
 
-/// When in a week a schedule fires.
+/// Parses a cron schedule into the times at which it fires, in seconds since Sunday 00:00.
 fn moments(schedule: &str) -> Result<Vec<i32>> {
-    let refused = || format!("only one time of day, on days of the week, can be converted, and not {schedule:?}");
+    let unsupported = || {
+        format!(
+            "cannot convert the schedule {schedule:?}: it must have a single time of day, and may restrict only the \
+             days of the week"
+        )
+    };
     let [minute, hour, "*" | "?", "*", days] = schedule.split_whitespace().collect::<Vec<_>>()[..] else {
-        bail!(refused());
+        bail!(unsupported());
     };
     let number = |text: &str, below| text.parse().ok().filter(|number| (0..below).contains(number));
-    let (hour, minute) = number(hour, 24).zip(number(minute, 60)).with_context(refused)?;
+    let (hour, minute) = number(hour, 24).zip(number(minute, 60)).with_context(unsupported)?;
     let day = |text: &str| {
         (0..)
             .zip(DAYS)
@@ -76,7 +84,7 @@ fn moments(schedule: &str) -> Result<Vec<i32>> {
         let (first, last) = day(first)
             .zip(day(last))
             .filter(|(first, last)| first <= last)
-            .with_context(refused)?;
+            .with_context(unsupported)?;
         moments.extend((first..=last).map(|day| day * DAY + hour * 3_600 + minute * 60));
     }
     moments.sort_unstable();
@@ -84,12 +92,12 @@ fn moments(schedule: &str) -> Result<Vec<i32>> {
     Ok(moments)
 }
 
-/// The fewest and the most seconds that a zone is ahead of UTC in the year to come.
+/// Returns a zone's smallest and largest UTC offset during the next year, in seconds.
 fn offsets(zone: &str) -> Result<(i32, i32)> {
     if ["UTC", "Etc/UTC"].contains(&zone) {
         return Ok((0, 0));
     }
-    let unknown = || format!("this machine does not know the timezone {zone:?}");
+    let unknown = || format!("the timezone {zone:?} is not in this machine's time zone database");
     ensure!(!zone.contains('.') && !zone.starts_with('/'), unknown());
     let rules = fs::read(Path::new("/usr/share/zoneinfo").join(zone))
         .ok()
@@ -120,7 +128,7 @@ mod tests {
         "0 0 * * thu-fri", "0 1 * * 4,5", (0, 0),
         "((time() - 0) % 604800 < bool 3600) + ((time() - 86400) % 604800 < bool 3600) > bool 0"
     )]
-    fn it_is_open_before_each_end_since_the_last_start(
+    fn query_is_active_from_the_latest_cron_start_until_each_cron_end(
         #[case] start: &str,
         #[case] end: &str,
         #[case] offsets: (i32, i32),
@@ -133,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn other_schedules_are_refused() {
+    fn unsupported_schedules_are_rejected() {
         for schedule in [
             "*/5 7 * * *",
             "0 7 1 * *",

@@ -1,4 +1,5 @@
-//! An autoscaler in the making, with notes on what did not translate. What is the same whatever it was made from.
+//! The `MetricAutoscaler` under construction, with notes on the fields that could not be converted. Contains the steps
+//! that HPAs and `ScaledObject`s share.
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::v1beta1::{Metric, Spec, VERSION};
@@ -8,17 +9,18 @@ use serde_json::{Map, Value, json};
 
 use super::SCALED_OBJECT;
 
-/// Of annotations that belong to the old object: they are its state, or what becomes the spec.
-const OF_THE_OLD_OBJECT: [&str; 2] = [
+/// Prefixes of annotations that are dropped without a note. They either hold the old object's state, or are converted
+/// to spec fields.
+const DROPPED_ANNOTATIONS: [&str; 2] = [
     "kubectl.kubernetes.io/last-applied-configuration",
     "autoscaling.alpha.kubernetes.io/",
 ];
 
-/// Of annotations that steer something, and what to do instead.
-const STEERING: [(&str, &str); 3] = [
+/// Prefixes of annotations that control another component, each with advice on a replacement.
+const CONTROL_ANNOTATIONS: [(&str, &str); 3] = [
     (
         "metric-config.",
-        "such an adapter reads only HPAs, so write the metric as a query",
+        "the metrics adapter reads it only on HPAs, so write the metric as a query",
     ),
     ("autoscaling.keda.sh/", "to pause, set mode: Paused"),
     ("scaledobject.keda.sh/", "only KEDA reads it"),
@@ -32,16 +34,16 @@ pub(crate) struct Draft {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Note {
-    /// The JSON pointer of what it stands before.
+    /// The JSON pointer of the field above which the note is printed.
     pub(crate) place: String,
     pub(crate) text: String,
-    /// The name of a field in there that is not known.
+    /// The name of the unknown field inside the object at `place`, if the note is about such a field.
     pub(crate) unknown: Option<String>,
 }
 
 impl Draft {
-    /// With the metadata and the target of the old object.
-    pub(super) fn of(old: &Value) -> Result<Self> {
+    /// Creates a draft that has the metadata and the `scaleTargetRef` of the original object.
+    pub(super) fn from_original(old: &Value) -> Result<Self> {
         let metadata = &old["metadata"];
         let spec = json!({"mode": "DryRun", "scaleTargetRef": target(&old["spec"]["scaleTargetRef"])?});
         let object = json!({"apiVersion": format!("{GROUP}/{VERSION}"), "kind": KIND, "metadata": {}, "spec": spec});
@@ -51,7 +53,7 @@ impl Draft {
         };
         draft.note(
             "/spec/mode",
-            "this only reports: keep the old autoscaler until you set mode: Active",
+            "a dry run does not scale: keep the old autoscaler until you set mode: Active",
         );
         name(metadata, "metadata.name")?;
         for field in ["name", "namespace", "labels"] {
@@ -62,7 +64,7 @@ impl Draft {
             let [kind, name] = ["kind", "name"].map(|field| owner[field].as_str().unwrap_or_default());
             ensure!(
                 kind != SCALED_OBJECT,
-                "KEDA has made it: convert the {kind} {name} instead"
+                "KEDA created it: convert the {kind} {name} instead"
             );
             draft.note(
                 "/metadata",
@@ -75,9 +77,9 @@ impl Draft {
     fn annotations(&mut self, old: &Value) -> Value {
         let mut kept = Map::new();
         for (name, value) in old.as_object().into_iter().flatten() {
-            if let Some((_, instead)) = STEERING.iter().find(|(prefix, _)| name.starts_with(prefix)) {
-                self.note("/metadata", format!("the annotation {name} is left out: {instead}"));
-            } else if !OF_THE_OLD_OBJECT.iter().any(|prefix| name.starts_with(prefix)) {
+            if let Some((_, instead)) = CONTROL_ANNOTATIONS.iter().find(|(prefix, _)| name.starts_with(prefix)) {
+                self.note("/metadata", format!("the annotation {name} was dropped: {instead}"));
+            } else if !DROPPED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix)) {
                 kept.insert(name.clone(), value.clone());
             }
         }
@@ -96,19 +98,20 @@ impl Draft {
         });
     }
 
-    /// Notes each field of a map that is none of these. Never its value, which may be a secret.
+    /// Adds a note for each field that is not in `known`. The note omits the value, which may be a secret.
     pub(super) fn note_others(&mut self, place: &str, prefix: &str, fields: &Value, known: &[&str]) {
         let names = fields.as_object().into_iter().flat_map(Map::keys);
         for name in names.filter(|name| !known.contains(&name.as_str())) {
             self.notes.push(Note {
                 place: place.to_owned(),
-                text: format!("{prefix}{name} has no counterpart, and is left out"),
+                text: format!("{prefix}{name} has no equivalent, and was dropped"),
                 unknown: Some(name.clone()),
             });
         }
     }
 
-    /// As the operator would read it. What it would not read becomes a note.
+    /// Validates the draft as the operator would. Removes each field that the operator would ignore, and adds a note
+    /// for it.
     pub(crate) fn checked(mut self) -> Result<Self> {
         clean(&mut self.object);
         for direction in ["scaleUp", "scaleDown"] {
@@ -120,20 +123,20 @@ impl Draft {
         spec.policy(|_| Seconds::ZERO)?;
         ensure_rules(&spec)?;
         let mut written = self.spec().take();
-        self.keep_read("/spec", &mut written, &json!(spec));
+        self.drop_unknown_fields("/spec", &mut written, &json!(spec));
         *self.spec() = written;
         Ok(self)
     }
 
-    fn keep_read(&mut self, place: &str, written: &mut Value, read: &Value) {
+    fn drop_unknown_fields(&mut self, place: &str, written: &mut Value, read: &Value) {
         match written {
             Value::Object(fields) => fields.retain(|name, value| {
                 match read.get(name) {
-                    Some(read) => self.keep_read(&format!("{place}/{name}"), value, read),
+                    Some(read) => self.drop_unknown_fields(&format!("{place}/{name}"), value, read),
                     None if *value == json!([]) || *value == json!({}) => {}
                     None => self.notes.push(Note {
                         place: place.to_owned(),
-                        text: format!("there is no field {name} here, so {value} is left out"),
+                        text: format!("unknown field {name}: its value {value} was dropped"),
                         unknown: Some(name.clone()),
                     }),
                 }
@@ -141,7 +144,7 @@ impl Draft {
             }),
             Value::Array(items) => {
                 for (index, item) in items.iter_mut().enumerate() {
-                    self.keep_read(&format!("{place}/{index}"), item, &read[index]);
+                    self.drop_unknown_fields(&format!("{place}/{index}"), item, &read[index]);
                 }
             }
             _ => {}
@@ -149,7 +152,7 @@ impl Draft {
     }
 }
 
-/// What only the definition checks, as far as an old object can break it.
+/// Checks those validation rules of the CRD that a converted object might violate.
 fn ensure_rules(spec: &Spec) -> Result<()> {
     for (index, metric) in spec.metrics.iter().enumerate() {
         let sources = usize::from(metric.prometheus.is_some()) + metric.hpa_sources().count();
@@ -174,7 +177,8 @@ fn ensure_rules(spec: &Spec) -> Result<()> {
     Ok(())
 }
 
-/// Without fields that are null, and with fractions quoted.
+/// Removes null fields. Also converts fractional numbers to strings, because a Kubernetes quantity must be an integer
+/// or a string.
 pub(crate) fn clean(value: &mut Value) {
     match value {
         Value::Object(fields) => {
@@ -187,7 +191,8 @@ pub(crate) fn clean(value: &mut Value) {
     }
 }
 
-/// In the group that serves its kind today: the HPA does not mind a group that is missing or gone.
+/// Converts a `scaleTargetRef`. Replaces an `apiVersion` that is missing or no longer served, because only the HPA
+/// tolerates that.
 fn target(old: &Value) -> Result<Value> {
     let (name, kind) = (
         name(old, "spec.scaleTargetRef.name")?,
@@ -210,12 +215,12 @@ fn name<'a>(of: &'a Value, field: &str) -> Result<&'a str> {
     let name = of["name"].as_str().with_context(|| format!("it has no {field}"))?;
     ensure!(
         name.split('.').all(is_label),
-        "{field} is {name:?}, but a name has only lower case letters, digits, '-' and '.'"
+        "{field} is {name:?}, but a name may contain only lowercase letters, digits, '-' and '.'"
     );
     Ok(name)
 }
 
-/// A DNS label, of any length.
+/// Returns whether the text is a DNS label, ignoring the length limit.
 pub(super) fn is_label(text: &str) -> bool {
     let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
     !text.is_empty() && text.bytes().all(is_allowed) && text.trim_matches('-') == text

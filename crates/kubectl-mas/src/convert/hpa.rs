@@ -1,4 +1,5 @@
-//! The spec of a `HorizontalPodAutoscaler`. Its `apiVersion` does not tell which names are inside, so all are looked for.
+//! Converts the spec of a `HorizontalPodAutoscaler`. Accepts the field names of all versions, because manifests often
+//! do not match their `apiVersion`.
 
 use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
@@ -8,7 +9,7 @@ use crate::datadog::DatadogMetric;
 
 const CPU_OF_V1: &str = "targetCPUUtilizationPercentage";
 
-/// The fields of a source in `v2beta1`, and where they are in `v2`.
+/// The fields of a metric in `autoscaling/v2beta1`, each with its new path in `autoscaling/v2`.
 const RENAMED: [(&str, [&str; 2]); 7] = [
     ("metricName", ["metric", "name"]),
     ("metricSelector", ["metric", "selector"]),
@@ -23,10 +24,7 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
     let spec = &hpa["spec"];
     let of_v1 = annotation(hpa, "metrics")?;
     let mut metrics = Vec::new();
-    for (field, list) in [
-        ("spec.metrics", &spec["metrics"]),
-        ("the annotation of metrics", &of_v1),
-    ] {
+    for (field, list) in [("spec.metrics", &spec["metrics"]), ("the metrics annotation", &of_v1)] {
         let list: Option<Vec<Map<String, Value>>> = serde_json::from_value(list.clone())
             .ok()
             .with_context(|| format!("{field} is not a list of metrics"))?;
@@ -71,7 +69,7 @@ fn in_v2(mut metric: Map<String, Value>) -> Value {
             let described = source.shift_remove("target");
             source.insert("describedObject".to_owned(), described.into());
         }
-        // In `v2beta1` an object has a `targetValue` even where it is not meant.
+        // In `v2beta1`, an object metric has a `targetValue` even if it uses `averageValue`. Drop the unused one.
         if source.contains_key("averageValue") {
             source.shift_remove("targetValue");
         }
@@ -86,14 +84,14 @@ fn in_v2(mut metric: Map<String, Value>) -> Value {
     metric.into()
 }
 
-/// What `autoscaling/v1` has no field for is JSON in an annotation.
+/// Parses one of the JSON annotations in which `autoscaling/v1` stores the fields of later versions.
 fn annotation(hpa: &Value, name: &str) -> Result<Value> {
     let name = format!("autoscaling.alpha.kubernetes.io/{name}");
     let text = hpa["metadata"]["annotations"][&name].as_str().unwrap_or("null");
     serde_json::from_str(text).with_context(|| format!("the annotation {name} is not JSON"))
 }
 
-/// That annotation has the names of Go's fields.
+/// Lowercases the first letter of each key, because the `behavior` annotation uses Go's field names.
 fn uncapitalized(value: Value) -> Value {
     let field = |(mut name, value): (String, Value)| {
         if let Some(first) = name.get_mut(..1) {

@@ -1,4 +1,5 @@
-//! The spec of a `ScaledObject`, with KEDA's defaults written out (`docs/guide/coming-from-hpa.md` has the table).
+//! Converts the spec of a `ScaledObject`, and makes KEDA's defaults explicit. `docs/guide/coming-from-hpa.md` has the
+//! mapping.
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::limits::MAX_METRIC_NAME;
@@ -20,7 +21,7 @@ const FIELDS: [&str; 9] = [
     "triggers",
 ];
 
-/// Of the triggers that translate. KEDA itself does not read `metricName` any more.
+/// The known metadata keys of the supported triggers. KEDA itself no longer reads `metricName`.
 const METADATA: [&str; 15] = [
     "query",
     "threshold",
@@ -47,24 +48,24 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     );
     let least = count(spec, "minReplicaCount")?.unwrap_or(0);
     let most = count(spec, "maxReplicaCount")?.unwrap_or(100);
-    let (mut metrics, is_whole) = metrics(draft, spec)?;
+    let (mut metrics, is_complete) = metrics(draft, spec)?;
     let idle = count(spec, "idleReplicaCount")?;
     if idle.is_some_and(|idle| idle > 0) {
         draft.note(
             "/spec/minReplicas",
-            "an idleReplicaCount above 0 has no counterpart, and is left out",
+            "an idleReplicaCount above 0 has no equivalent, and was dropped",
         );
     }
     let would_sleep = least == 0 || idle == Some(0);
-    if would_sleep && !is_whole {
-        draft.note("/spec/minReplicas", "without cooldownPeriod and activationThreshold it stays awake: a trigger that is left out could not wake the target");
+    if would_sleep && !is_complete {
+        draft.note("/spec/minReplicas", "scale to zero is off, and cooldownPeriod and activationThreshold were dropped: a dropped trigger could not wake the target");
     }
-    let sleeps = would_sleep && is_whole && metrics.iter().any(|metric| metric["prometheus"].is_object());
+    let sleeps = would_sleep && is_complete && metrics.iter().any(|metric| metric["prometheus"].is_object());
     if sleeps && least > 1 {
         let floors: Vec<Value> = metrics.iter().filter_map(|metric| floor(metric, least)).collect();
         draft.note(
             format!("/spec/metrics/{}", metrics.len()),
-            format!("from here on: at least {least} replicas while there is work"),
+            format!("this metric and the following ones keep at least {least} replicas while there is work"),
         );
         metrics.extend(floors);
     }
@@ -101,7 +102,7 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
     if draft.spec()["intervalSeconds"].as_u64() > Some(30) {
         draft.note(
             "/spec/intervalSeconds",
-            "all scaling goes at this pace, not only waking: the HPA of KEDA looks every 15 s",
+            "this interval applies to all scaling, not only to waking from zero: KEDA's HPA decides every 15 s",
         );
     }
     if spec["fallback"].is_object() {
@@ -125,18 +126,19 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
     if spec["advanced"]["restoreToOriginalReplicaCount"] == true {
         draft.note(
             "/spec",
-            "remove advanced.restoreToOriginalReplicaCount from the ScaledObject before you delete it",
+            "remove advanced.restoreToOriginalReplicaCount from the ScaledObject before you delete it, or KEDA \
+             resets the replica count",
         );
     }
 }
 
-/// Those of the triggers that translate, and whether all do.
+/// Converts the supported triggers to metrics. Also returns whether all triggers are supported.
 fn metrics(draft: &mut Draft, spec: &Value) -> Result<(Vec<Value>, bool)> {
     let triggers = spec["triggers"]
         .as_array()
         .filter(|triggers| !triggers.is_empty())
         .context("it has no triggers")?;
-    let (mut metrics, mut refused) = (Vec::new(), Vec::new());
+    let (mut metrics, mut unsupported) = (Vec::new(), Vec::new());
     for trigger in triggers {
         let place = format!("/spec/metrics/{}", metrics.len());
         let kind = trigger["type"].as_str().unwrap_or("without a type");
@@ -158,18 +160,19 @@ fn metrics(draft: &mut Draft, spec: &Value) -> Result<(Vec<Value>, bool)> {
                 );
                 metrics.push(metric);
             }
-            Err(why) => refused.push(format!("the trigger {kind} does not translate: {why:#}")),
+            Err(why) => unsupported.push(format!("the trigger {kind} cannot be converted: {why:#}")),
         }
     }
-    ensure!(!metrics.is_empty(), refused.join("; "));
-    let is_whole = refused.is_empty();
-    for why in refused {
+    ensure!(!metrics.is_empty(), unsupported.join("; "));
+    let is_complete = unsupported.is_empty();
+    for why in unsupported {
         draft.note("/spec/metrics", why);
     }
-    Ok((metrics, is_whole))
+    Ok((metrics, is_complete))
 }
 
-/// With what is to be said of it. Its name comes first, and is set later.
+/// Converts one trigger to a metric and an optional note. The metric's `name` is null, and the caller fills it in. It
+/// is set here so that it comes first in the YAML.
 fn metric(kind: &str, trigger: &Value) -> Result<(Value, Option<String>)> {
     let metadata = &trigger["metadata"];
     let target = trigger["metricType"].as_str().or(metadata["type"].as_str());
@@ -192,7 +195,7 @@ fn metric(kind: &str, trigger: &Value) -> Result<(Value, Option<String>)> {
                 "name": name, "prometheus": {"query": text(metadata, "query")?}, "target": {field: amount(metadata, "threshold")?},
                 "activationValue": activation, "whenMissing": zero, "whenNaN": zero,
             });
-            let note = "this asks the operator's Prometheus, not serverAddress: for another one, or for a login, set prometheus.source";
+            let note = "the query goes to the operator's Prometheus, not to serverAddress: for another server, or for credentials, set prometheus.source";
             Ok((metric, Some(note.to_owned())))
         }
         "cpu" | "memory" => {
@@ -227,17 +230,17 @@ fn metric(kind: &str, trigger: &Value) -> Result<(Value, Option<String>)> {
                 Some(note),
             ))
         }
-        _ => bail!("write a query of that system's Prometheus exporter"),
+        _ => bail!("write a query on the metrics of that system's Prometheus exporter"),
     }
 }
 
-/// A metric that asks for so many replicas while this one is active.
+/// Returns a metric that recommends `replicas` while `metric` is above its activation value.
 fn floor(metric: &Value, replicas: u32) -> Option<Value> {
     let (query, above) = (
         metric["prometheus"]["query"].as_str()?,
         metric["activationValue"].as_str().unwrap_or("0"),
     );
-    // A comment in it would take the bracket with it.
+    // If the query ends in a comment, the closing parenthesis needs a new line.
     let end = if query.contains('#') { "\n" } else { "" };
     Some(json!({
         "prometheus": {"query": format!("{replicas} * (({query}{end}) > bool {above})")}, "target": {"averageValue": 1},
@@ -245,7 +248,7 @@ fn floor(metric: &Value, replicas: u32) -> Option<Value> {
     }))
 }
 
-/// Ours never scales down, so one of no replicas is none.
+/// Converts KEDA's `fallback`. A fallback to 0 replicas is dropped, because the operator's fallback never scales down.
 fn fallback(old: &Value, interval: u32, most: u32) -> Result<Value> {
     let failures = count(old, "failureThreshold")?.unwrap_or(1).max(1);
     let replicas = count(old, "replicas")?.filter(|replicas| *replicas > 0);
@@ -254,7 +257,7 @@ fn fallback(old: &Value, interval: u32, most: u32) -> Result<Value> {
     Ok(replicas.map(fallback).into())
 }
 
-/// Quoted or not.
+/// Returns a field as a string, whether or not it is quoted in the YAML.
 fn text(of: &Value, field: &str) -> Result<String> {
     match &of[field] {
         Value::Null => bail!("it has no {field}"),

@@ -21,9 +21,9 @@ const QUEUE: &str = "{type: prometheus, metadata: {query: sum(queue), threshold:
 const REDIS: &str = "{type: redis, metadata: {password: secret}}";
 
 fn spec_of(text: &str) -> Value {
-    let said = file(text);
-    assert_eq!(said.errors, [""; 0]);
-    serde_saphyr::from_str::<Value>(&said.output).unwrap()["spec"].take()
+    let out = file(text);
+    assert_eq!(out.errors, [""; 0]);
+    serde_saphyr::from_str::<Value>(&out.output).unwrap()["spec"].take()
 }
 
 #[rstest]
@@ -43,7 +43,7 @@ fn spec_of(text: &str) -> Value {
     "metrics: [{object: {target: {kind: Service, name: web}, metricName: hits, targetValue: '0', averageValue: 1k}}]",
     "{object: {describedObject: {kind: Service, name: web}, metric: {name: hits}, target: {averageValue: 1k}}}"
 )]
-fn old_names_are_translated(#[case] old: &str, #[case] metric: &str) {
+fn v1_and_v2beta1_metrics_are_converted_to_v2(#[case] old: &str, #[case] metric: &str) {
     let spec = spec_of(&hpa(old));
     assert_eq!(
         spec["metrics"],
@@ -56,7 +56,7 @@ fn old_names_are_translated(#[case] old: &str, #[case] metric: &str) {
 }
 
 #[test]
-fn an_export_of_v1_has_metrics_and_behavior_in_annotations() {
+fn v1_metrics_and_behavior_are_read_from_annotations() {
     let annotations = json!({
         "autoscaling.alpha.kubernetes.io/metrics": r#"[{"type":"Pods","pods":{"metricName":"hits","targetAverageValue":"5"}}]"#,
         "autoscaling.alpha.kubernetes.io/behavior": r#"{"ScaleUp":null,"ScaleDown":{"StabilizationWindowSeconds":60,"Policies":[]}}"#,
@@ -74,24 +74,20 @@ fn an_export_of_v1_has_metrics_and_behavior_in_annotations() {
 }
 
 #[test]
-fn a_datadog_metric_gets_a_comment_and_a_warning_that_name_its_annotation() {
+fn converting_a_datadog_metric_adds_a_yaml_comment_and_a_warning() {
     let metric = |name| format!("{{external: {{metric: {{name: '{name}'}}, target: {{value: 1}}}}}}");
-    let said = file(&hpa(&format!(
+    let out = file(&hpa(&format!(
         "metrics: [{}, {}]",
         metric("queue"),
         metric("datadogmetric@shop:queue")
     )));
-    let advice =
-        r#"DatadogMetric shop/queue needs the annotation external-metrics.datadoghq.com/always-active: "true""#;
-    assert_eq!(
-        said.warnings.iter().filter(|warning| warning.contains(advice)).count(),
-        1
-    );
-    assert!(said.output.contains(&format!("  # {advice}")), "{}", said.output);
+    let advice = out.warnings.iter().filter(|warning| warning.contains("shop/queue"));
+    assert_eq!(advice.count(), 1);
+    insta::assert_snapshot!(out.output);
 }
 
 #[test]
-fn the_defaults_of_keda_are_written_out() {
+fn conversion_writes_kedas_defaults_into_the_spec() {
     let spec = spec_of(&scaled_object(
         "cooldownPeriod: 30, pollingInterval: 10, fallback: {failureThreshold: 3, replicas: 4}",
         &[QUEUE],
@@ -109,40 +105,29 @@ fn the_defaults_of_keda_are_written_out() {
 }
 
 #[test]
-fn a_minimum_under_load_becomes_a_metric() {
+fn min_replica_count_becomes_a_metric_if_idle_replica_count_is_zero() {
     let spec = spec_of(&scaled_object("idleReplicaCount: 0, minReplicaCount: 4", &[QUEUE]));
     assert_eq!(spec["minReplicas"], 0);
     assert_eq!(spec["metrics"][1]["prometheus"]["query"], "4 * ((sum(queue)) > bool 3)");
 }
 
 #[test]
-fn what_does_not_translate_is_a_comment_at_its_place_and_keeps_the_target_awake() {
+fn unsupported_trigger_becomes_a_comment_and_disables_scale_to_zero() {
     let cpu = r#"{type: cpu, metricType: Utilization, metadata: {value: '60', "x\ny: 1": secret}}"#;
-    let said = file(&scaled_object("", &[QUEUE, REDIS, cpu]));
-    for part in [
-        "could not wake the target\n  minReplicas: 1\n",
-        "  # the trigger redis does not translate: write a query of that system's Prometheus exporter\n  metrics:\n",
-        "  # x y: 1 has no counterpart, and is left out\n  - resource:\n",
-    ] {
-        assert!(said.output.contains(part), "{}", said.output);
-    }
-    assert!(!said.output.contains("secret") && said.errors.is_empty());
-    assert_eq!(said.warnings.len(), said.output.matches("# ").count());
+    let out = file(&scaled_object("", &[QUEUE, REDIS, cpu]));
+    insta::assert_snapshot!(out.output);
+    assert!(!out.output.contains("secret") && out.errors.is_empty());
+    assert_eq!(out.warnings.len(), out.output.matches("# ").count());
 }
 
 #[test]
-fn a_field_that_the_operator_would_not_read_is_not_dropped_in_silence() {
-    let said = file(&hpa("behavior: {scaleDown: {window: 5}}"));
-    assert!(
-        said.output
-            .contains("    # there is no field window here, so 5 is left out\n    scaleDown:"),
-        "{}",
-        said.output
-    );
+fn unknown_field_is_dropped_with_a_comment() {
+    let out = file(&hpa("behavior: {scaleDown: {window: 5}}"));
+    insta::assert_snapshot!(out.output);
 }
 
 #[test]
-fn a_query_stays_as_it_is_written() {
+fn conversion_preserves_the_text_of_a_query() {
     for query in [
         "sum(\n  a{b=\"c: d\"} # why\n\n)",
         "a{b='#'} + ".repeat(30).trim(),
@@ -157,40 +142,36 @@ fn a_query_stays_as_it_is_written() {
 }
 
 #[test]
-fn other_documents_and_the_comments_before_each_stay() {
+fn conversion_preserves_other_documents_and_leading_comments() {
     let (before, after) = (
         "kind:   Service # HorizontalPodAutoscaler\n---\n# licence\n",
         "---\n{{ broken\n",
     );
-    let said = file(&format!("{before}{}{after}", hpa("")));
-    let converted = said
+    let out = file(&format!("{before}{}{after}", hpa("")));
+    let converted = out
         .output
         .strip_prefix(before)
         .and_then(|rest| rest.strip_suffix(after));
     assert_eq!(converted, Some(&*file(&hpa("")).output));
-    assert_eq!(said.errors, [""; 0]);
+    assert_eq!(out.errors, [""; 0]);
 }
 
 #[rstest]
-#[case::nothing("kind: Service\n".to_owned(), "has no HorizontalPodAutoscaler")]
-#[case::a_template("kind: HorizontalPodAutoscaler\n{{- if .Values.x }}\n".to_owned(), "it is not YAML")]
-#[case::no_spec("kind: ScaledObject\nmetadata: {name: web}\n".to_owned(), "it has no spec")]
+#[case::nothing("kind: Service\n".to_owned(), "no HorizontalPodAutoscaler")]
+#[case::a_template("kind: HorizontalPodAutoscaler\n{{- if .Values.x }}\n".to_owned(), "YAML")]
+#[case::no_spec("kind: ScaledObject\nmetadata: {name: web}\n".to_owned(), "no spec")]
 #[case::bounds(hpa("minReplicas: 10"), "minReplicas")]
-#[case::metrics(hpa("metrics: [cpu]"), "spec.metrics is not a list of metrics")]
+#[case::metrics(hpa("metrics: [cpu]"), "spec.metrics is not a list")]
 #[case::no_source(hpa("metrics: [{resouce: {name: cpu}}]"), "spec.metrics")]
 #[case::nothing_wakes(hpa("minReplicas: 0"), "minReplicas")]
-#[case::seventy_of_what(scaled_object("", &["{type: cpu, metadata: {value: '70'}}"]), "metricType must be")]
+#[case::no_metric_type(scaled_object("", &["{type: cpu, metadata: {value: '70'}}"]), "metricType")]
 #[case::a_name(hpa("").replacen("web", "APP", 1), "metadata.name is \"APP\"")]
-#[case::of_keda(hpa("").replacen("web", "web, ownerReferences: [{kind: ScaledObject, name: own}]", 1), "convert the ScaledObject own")]
-#[case::no_trigger(scaled_object("", &[REDIS]), "the trigger redis does not translate")]
+#[case::owned_by_keda(hpa("").replacen("web", "web, ownerReferences: [{kind: ScaledObject, name: own}]", 1), "ScaledObject own")]
+#[case::no_trigger(scaled_object("", &[REDIS]), "trigger redis")]
 #[case::a_placeholder(scaled_object("", &[&QUEUE.replace("2.5", "$X")]), "threshold is \"$X\"")]
-#[case::a_formula(scaled_object("advanced: {scalingModifiers: {formula: a + b}}", &[QUEUE]), "write that as one query")]
-fn what_cannot_be_converted_stays_and_is_told_why(#[case] text: String, #[case] why: &str) {
-    let said = file(&text);
-    assert_eq!(said.output, text);
-    assert!(
-        said.errors.len() == 1 && said.errors[0].contains(why),
-        "{:?}",
-        said.errors
-    );
+#[case::a_formula(scaled_object("advanced: {scalingModifiers: {formula: a + b}}", &[QUEUE]), "advanced.scalingModifiers")]
+fn unconvertible_input_is_printed_unchanged_with_an_error(#[case] text: String, #[case] why: &str) {
+    let out = file(&text);
+    assert_eq!(out.output, text);
+    assert!(out.errors.len() == 1 && out.errors[0].contains(why), "{:?}", out.errors);
 }

@@ -1,4 +1,5 @@
-//! An object as YAML, with notes as comments before what they are about. The library writes comments only beside a number or a text.
+//! Writes an object as YAML, with each note as a comment above its field. This needs its own code, because
+//! `serde_saphyr` can attach comments only to scalars.
 
 use serde_json::{Value, json};
 
@@ -45,7 +46,7 @@ fn indented(first: &'static str, lines: Vec<String>) -> impl Iterator<Item = Str
 }
 
 fn plain(field: &Value) -> Vec<String> {
-    // A query that is folded is harder to read, and to search for.
+    // Disable line folding, because a folded query is harder to read and to search for.
     let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
     let text = serde_saphyr::to_string_with_options(field, options).expect("JSON can be written as YAML");
     text.lines().map(str::to_owned).collect()

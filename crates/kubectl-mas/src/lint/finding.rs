@@ -1,4 +1,4 @@
-//! What is wrong, and where it stands in the object that was written. Pure.
+//! Lint findings, and their location in the user's manifest.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use crate::metric::Metric;
 use crate::setting::field;
 use crate::text::one_line;
 
-/// Of a metric.
+/// The JSON pointer of the query, relative to its metric.
 pub(super) const QUERY: &str = "/prometheus/query";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -33,13 +33,13 @@ pub(super) enum Rule {
 #[derive(Debug)]
 pub(super) struct Mistake {
     rule: Rule,
-    /// A JSON pointer into an object, or into a metric.
+    /// The JSON pointer of the wrong field, relative to the object or to a metric.
     place: String,
     message: String,
     better: Option<String>,
 }
 
-/// In the order in which they are printed.
+/// A mistake with its location. The order of the fields is the sort order of the output.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Finding {
     file: Option<String>,
@@ -65,7 +65,7 @@ impl Mistake {
     }
 
     /// Returns whether Prometheus rejects the query.
-    pub(super) fn is_refusal(&self) -> bool {
+    pub(super) fn is_rejected_query(&self) -> bool {
         self.rule == Rule::RefusedQuery
     }
 
@@ -74,7 +74,8 @@ impl Mistake {
         Self { better, ..self }
     }
 
-    pub(super) fn of(self, manifest: &Manifest) -> Finding {
+    /// Converts the mistake to a `Finding`, by looking up the file and the line of the wrong field in the manifest.
+    pub(super) fn locate(self, manifest: &Manifest) -> Finding {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         let (file, line) = manifest.place(&self.place).unzip();
         Finding {
@@ -90,16 +91,17 @@ impl Mistake {
         }
     }
 
-    /// None for a metric that nobody wrote, but the conversion.
-    pub(super) fn of_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
+    /// Converts a mistake in `metric` to a `Finding` with its location. Returns `None` if the metric is not in the
+    /// manifest, because the conversion generated it.
+    pub(super) fn locate_in_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
         self.place = if manifest.kind() == SCALED_OBJECT {
             let index = manifest.object["spec"]["triggers"]
                 .as_array()?
                 .iter()
-                .position(|trigger| is_of(trigger, metric))?;
+                .position(|trigger| is_source_of(trigger, metric))?;
             self.better = self.better.map(|better| for_keda(&better));
             if self.rule == Rule::OrVectorZero {
-                "or vector(0) turns a failed scrape into no load, which scales down; so does KEDA, without ignoreNullValues: \"false\"".clone_into(&mut self.message);
+                "or vector(0) turns a failed scrape into no load, which scales down; KEDA does the same unless you set ignoreNullValues: \"false\"".clone_into(&mut self.message);
             }
             let field = if self.place == QUERY {
                 "metadata/query"
@@ -118,18 +120,18 @@ impl Mistake {
 
             format!("/spec/metrics/{}{}", metric.index, self.place)
         };
-        Some(self.of(manifest))
+        Some(self.locate(manifest))
     }
 }
 
-fn is_of(trigger: &Value, metric: &Metric) -> bool {
+fn is_source_of(trigger: &Value, metric: &Metric) -> bool {
     match &metric.query {
         Some(query) => trigger["metadata"]["query"].as_str().map(str::trim) == Some(query.text()),
         None => metric.resource().is_some_and(|(name, _)| trigger["type"] == name),
     }
 }
 
-/// A target as a trigger says it.
+/// Rewrites a suggested fix in the terms of a KEDA trigger.
 fn for_keda(better: &str) -> String {
     let target = better
         .strip_prefix("target: {")
@@ -159,7 +161,7 @@ impl fmt::Display for Finding {
         };
         writeln!(formatter, "{}", one_line(&format!("{place}: {message} ({rule:?})")))?;
         match &self.better {
-            // Blanks within a query's strings matter.
+            // Do not use `one_line`, because whitespace inside a query's strings is significant.
             Some(better) => writeln!(formatter, "    better: {}", better.replace(char::is_control, " ")),
             None => Ok(()),
         }

@@ -1,4 +1,4 @@
-//! Reports what the operator's probes find, as far as they need neither pods nor history.
+//! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
 use autoscaler_core::{Cause, explain};
 use autoscaler_promql::archive::Archive;
@@ -10,9 +10,9 @@ use crate::metric::Metric;
 
 #[derive(Debug, Default)]
 pub(super) struct Found {
-    /// What keeps the operator from scaling until the user acts.
+    /// Problems that block scaling until the user acts.
     pub(super) mistakes: Vec<Mistake>,
-    /// What the operator corrects, or what passes by itself.
+    /// Problems that the operator compensates for, or that resolve on their own.
     pub(super) notes: Vec<String>,
 }
 
@@ -35,7 +35,7 @@ pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Met
         match &cause {
             Cause::StaleSamples { selector } => {
                 let message = format!("the newest sample of {selector} is more than {limit} old, so the operator would not scale");
-                let better = "if its samples always arrive this late, a larger maxSampleAgeSeconds".to_owned();
+                let better = "if its samples always arrive this late, raise prometheus.maxSampleAgeSeconds".to_owned();
                 found.mistakes.push(Mistake::new(Rule::StaleSamples, QUERY, message).better(better));
             }
             Cause::ProbeFailed(_) => {

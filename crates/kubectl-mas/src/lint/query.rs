@@ -1,32 +1,34 @@
-//! Mistakes that the text of a query shows. Pure.
+//! Finds mistakes in the text of a query, without running it.
 
 use std::time::Duration;
 
 use autoscaler_promql::PlanError;
-use autoscaler_promql::plan::Mend;
+use autoscaler_promql::plan::Fix;
 use jiff::SignedDuration;
 
 use super::finding::{Mistake, QUERY, Rule};
 use crate::metric::Metric;
 
-/// A rate needs two samples. With four in its range it survives a failed scrape, and one that is late.
+/// The minimum number of scrapes that a query's range must cover. A rate needs two samples, so four scrapes allow for
+/// one failed and one late scrape.
 const SCRAPES_IN_A_RANGE: i32 = 4;
 
-/// The time from one scrape to the next.
+/// The scrape interval, and whether it was measured or assumed.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Scrapes {
     Assumed(SignedDuration),
     Measured(SignedDuration),
 }
 
-/// `is_asked`: Prometheus judges a text that our parser does not know.
-pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, is_asked: bool) -> Vec<Mistake> {
+/// Returns the mistakes in a query's text. With `has_prometheus`, a parse error is not reported, because Prometheus
+/// checks the syntax itself.
+pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, has_prometheus: bool) -> Vec<Mistake> {
     let Some(query) = &metric.query else { return Vec::new() };
     let mistake = |rule, message: String| Mistake::new(rule, QUERY, message);
     let plan = match query.plan() {
         Ok(plan) => plan,
-        Err(error) if error.refuses_the_text() => return vec![mistake(Rule::RefusedQuery, error.to_string())],
-        Err(PlanError::NotParsed { why }) if !is_asked => {
+        Err(error) if error.prevents_sending() => return vec![mistake(Rule::RefusedQuery, error.to_string())],
+        Err(PlanError::NotParsed { why }) if !has_prometheus => {
             return vec![mistake(
                 Rule::RefusedQuery,
                 format!("this does not look like PromQL: {why}"),
@@ -50,17 +52,20 @@ pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, is_asked: bool) -> Vec
         .min()
         .filter(|range| *range < least);
     let short = shortest.map(|range| {
-        format!("a range of {range:#} holds fewer than four scrapes, so it may find nothing: {how_often}")
+        format!("a range of {range:#} covers fewer than four scrapes, so the query may return nothing: {how_often}")
     });
-    let counter = plan
-        .counter
-        .as_ref()
-        .map(|name| format!("{name} is named like a counter: that only grows, and so would the replicas"));
-    let zero = query.mended(&[Mend::Zero]).map(|_| {
-        "or vector(0) turns a wrong name or label into no load, which scales down; if no series does mean no load, say whenMissing: Zero".to_owned()
+    let counter = plan.counter.as_ref().map(|name| {
+        format!(
+            "{name} is named like a counter: its value only increases, so the replica count would only increase too"
+        )
     });
-    // One text for all: whoever pastes one must not get another mistake back.
-    let better = query.mended(&[Mend::Ranges(range), Mend::Rate(range), Mend::Zero]);
+    let zero = query.with_fixes(&[Fix::Zero]).map(|_| {
+        "or vector(0) turns a wrong name or label into no load, which scales down; if an empty result really means \
+         no load, set whenMissing: Zero"
+            .to_owned()
+    });
+    // Suggest one query that fixes all mistakes, so that the user does not get another finding after pasting it.
+    let better = query.with_fixes(&[Fix::Ranges(range), Fix::Rate(range), Fix::Zero]);
     let all = [
         (Rule::ShortRange, short),
         (Rule::CounterWithoutRate, counter),

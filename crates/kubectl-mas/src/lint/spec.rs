@@ -1,4 +1,4 @@
-//! What the API server would refuse, or drop in silence. Pure.
+//! Finds fields that the API server would reject or silently drop.
 
 use anyhow::Error;
 use autoscaler_api::{GROUP, KIND, SpecError, VERSION, v1beta1};
@@ -9,8 +9,9 @@ use crate::autoscaler::Autoscaler;
 use crate::manifest::Manifest;
 use crate::setting::pointer;
 
-/// Of one that cannot be read. None for another kind, as far as it only cannot be converted.
-pub(super) fn refusal(manifest: &Manifest, error: &Error) -> Option<Mistake> {
+/// Returns the mistake that makes an autoscaler invalid. Returns `None` for an HPA or a `ScaledObject` that is valid
+/// but cannot be converted.
+pub(super) fn rejection(manifest: &Manifest, error: &Error) -> Option<Mistake> {
     let place = error
         .downcast_ref()
         .map_or("/spec".to_owned(), |error: &SpecError| pointer(&error.path));
@@ -18,7 +19,8 @@ pub(super) fn refusal(manifest: &Manifest, error: &Error) -> Option<Mistake> {
     is_invalid.then(|| Mistake::new(Rule::Invalid, place, format!("{error:#}")))
 }
 
-/// Of a `MetricAutoscaler` or an HPA that can.
+/// Returns the remaining mistakes in a `MetricAutoscaler` or an HPA that was parsed successfully, such as unknown
+/// fields.
 pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscaler) -> Vec<Mistake> {
     let unknown = autoscaler
         .notes
@@ -28,7 +30,7 @@ pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscal
         Mistake::new(
             Rule::Invalid,
             format!("{place}/{name}"),
-            format!("there is no field {name} here"),
+            format!("unknown field {name}"),
         )
     });
     let mut mistakes: Vec<_> = unknown.collect();
@@ -38,11 +40,12 @@ pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscal
     let versions = [v1beta1::VERSION, VERSION].map(|version| format!("{GROUP}/{version}"));
     if versions.iter().all(|version| object["apiVersion"] != *version) {
         mistakes.push(
-            Mistake::new(Rule::Invalid, "/apiVersion", "there is no such version")
+            Mistake::new(Rule::Invalid, "/apiVersion", "unknown API version")
                 .better(format!("apiVersion: {}", versions[0])),
         );
     }
-    // The targets of an HPA's metrics take a fraction as it is.
+    // The API server rejects an unquoted fraction only in these fields. The target values of HPA-style metrics accept
+    // one.
     let amounts = |index| {
         ["target/value", "target/averageValue", "activationValue"].map(|field| format!("/spec/metrics/{index}/{field}"))
     };
@@ -54,7 +57,9 @@ pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscal
             .filter(|number| number.fract() != 0.0)
         {
             let better = format!("{}: \"{fraction}\"", place.rsplit('/').next().unwrap_or_default());
-            mistakes.push(Mistake::new(Rule::Invalid, place, "a fraction needs quotes here").better(better));
+            mistakes.push(
+                Mistake::new(Rule::Invalid, place, "a fractional number in this field must be quoted").better(better),
+            );
         }
     }
     mistakes

@@ -1,4 +1,4 @@
-//! Targets that do not fit their metric, or their workload. Pure.
+//! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
 use serde_json::Value;
@@ -7,7 +7,7 @@ use super::finding::{Mistake, Rule};
 use crate::metric::Metric;
 use crate::text::figure;
 
-/// `tolerance` is that of scaling up.
+/// Returns the mistake in a metric's `target` field, if there is one. `tolerance` is the scale-up tolerance.
 pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
@@ -15,25 +15,27 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
     let (rule, message, better) = match target.kind() {
         TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => (
             Rule::ValueForQueue,
-            "with value, a long queue multiplies the replicas at every decision, up to maxReplicas: say how much of it one replica should have",
+            "with a target of type value, a long queue multiplies the replicas at every decision, up to maxReplicas: \
+             set the queue length per replica instead",
             "averageValue",
         ),
         TargetKind::Value if is_a_total(metric) => (
             Rule::UnreachableTarget,
-            "a total does not fall with more replicas, so value drives them to maxReplicas or minReplicas: say how much of it one replica should carry",
+            "a total does not fall with more replicas, so a target of type value drives the replicas to maxReplicas \
+             or minReplicas: set the load per replica instead",
             "averageValue",
         ),
         TargetKind::AverageValue if metric.is_mean() && is_one_number && !metric.is_a_queue() => (
             Rule::UnreachableTarget,
-            "the query answers with an average or a ratio, and averageValue divides it by the replicas once more",
+            "the query returns an average or a ratio, and averageValue divides it by the replicas again",
             "value",
         ),
         TargetKind::Utilization | TargetKind::AverageValue => {
-            return beyond_the_pods(metric, &place, workload?, tolerance);
+            return unreachable_resource_target(metric, &place, workload?, tolerance);
         }
         TargetKind::Value => return None,
     };
-    // An HPA needs the type, and a query has none.
+    // The `target` of an HPA-style metric needs a `type` field, but the `target` of a Prometheus metric has none.
     let kind = match (&metric.query, better) {
         (Some(_), _) => "",
         (None, "value") => "type: Value, ",
@@ -42,7 +44,7 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
     Some(Mistake::new(rule, place, message).better(format!("target: {{{kind}{better}: {written}}}")))
 }
 
-/// The sum of a rate, and nothing else.
+/// Returns whether the query is a plain sum of one rate.
 fn is_a_total(metric: &Metric) -> bool {
     metric.query.as_ref().is_some_and(|query| {
         let text: String = query.text().split_whitespace().collect::<String>().to_ascii_lowercase();
@@ -54,8 +56,9 @@ fn is_a_total(metric: &Metric) -> bool {
     })
 }
 
-/// A target of CPU or memory that the pods cannot exceed: for want of requests, or because of their limits.
-fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Quantity) -> Option<Mistake> {
+/// Finds a CPU or memory target value that the pods can never exceed, because they lack resource requests or their
+/// limits are too low.
+fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, tolerance: Quantity) -> Option<Mistake> {
     let ((resource, only), target) = (metric.resource()?, metric.policy.target?);
     let mistake = |message: String| Mistake::new(Rule::UnreachableTarget, place, message);
     let amount = |of: &Value, part: &str| amount(&of["resources"][part][resource]);
@@ -80,7 +83,7 @@ fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Qu
                 .as_str()
                 .unwrap_or_default();
             let message = format!(
-                "container {name} requests no {resource}, so unless a LimitRange adds that, there is nothing to take percent of"
+                "container {name} requests no {resource}, so utilization cannot be computed unless a LimitRange adds a request"
             );
             let example = if resource == "cpu" { "100m" } else { "128Mi" };
             return Some(mistake(message).better(format!(
@@ -92,7 +95,7 @@ fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Qu
     let (most, needed) = (limits? / unit, target.amount().as_f64() * (1.0 + tolerance.as_f64()));
     (most <= needed).then(|| {
         let message = format!(
-            "it takes more than {} to scale up, and the limits of a pod allow {}",
+            "scaling up needs a usage above {}, but the pod's limits allow only {}",
             figure(needed),
             figure(most)
         );
@@ -105,7 +108,7 @@ fn beyond_the_pods(metric: &Metric, place: &str, workload: &Value, tolerance: Qu
     })
 }
 
-/// The containers that go on running, or the pod, if its own requests take the place of theirs.
+/// Returns the containers and sidecars whose resources count, or the pod itself if it has pod-level requests.
 fn measured<'a>(pod: &'a Value, resource: &str, only: Option<&str>) -> Vec<&'a Value> {
     if only.is_none() && !pod["resources"]["requests"][resource].is_null() {
         return vec![pod];

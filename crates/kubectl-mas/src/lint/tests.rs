@@ -21,20 +21,17 @@ fn web(query: &str, target: &str) -> String {
     WEB.replace("QUERY", query).replace("TARGET", target)
 }
 
-fn sound() -> String {
+fn valid() -> String {
     web("sum(rate(a_total[4m]))", "averageValue")
 }
 
-/// Line, rule and better text of each finding.
+/// Lints the text, and returns the line, the rule and the suggested fix of each finding.
 async fn linted(text: &str) -> Vec<String> {
     let (mut errors, minute) = (Vec::new(), SignedDuration::from_mins(1));
     let manifests = manifest::parse("web.yaml", text, "shop", &mut errors);
     let (found, _) = findings(&manifests, None, minute, &mut errors).await.unwrap();
-    assert!(
-        errors.iter().all(|error| error.contains("the trigger kafka")),
-        "{errors:?}"
-    );
-    let told = |it: &Finding| {
+    assert!(errors.iter().all(|error| error.contains("trigger kafka")), "{errors:?}");
+    let describe = |it: &Finding| {
         format!(
             "{} {:?} {}",
             it.line.unwrap(),
@@ -42,7 +39,7 @@ async fn linted(text: &str) -> Vec<String> {
             it.better.as_deref().unwrap_or("-")
         )
     };
-    found.iter().map(told).collect()
+    found.iter().map(describe).collect()
 }
 
 #[rstest]
@@ -60,7 +57,11 @@ async fn linted(text: &str) -> Vec<String> {
 #[case("sum(a)", "averageValue: 1, value", "13 Invalid -")]
 #[case("sum(a)", "averageValue: 1, vlaue", "13 Invalid -")]
 #[tokio::test]
-async fn a_mistake_has_its_line_and_the_better_text(#[case] query: &str, #[case] target: &str, #[case] expected: &str) {
+async fn lint_reports_the_line_the_rule_and_a_fix_for_each_mistake(
+    #[case] query: &str,
+    #[case] target: &str,
+    #[case] expected: &str,
+) {
     assert_eq!(linted(&web(query, target)).await, [expected]);
 }
 
@@ -73,17 +74,17 @@ async fn a_mistake_has_its_line_and_the_better_text(#[case] query: &str, #[case]
 #[case("sum(a) + (sum(b) or vector(0))", "averageValue")]
 #[case("sum(rate(a_total[5m])) / sum(rate(b_total[5m]))", "value")]
 #[tokio::test]
-async fn what_is_sound_is_left_alone(#[case] query: &str, #[case] target: &str) {
+async fn lint_finds_no_mistake_in_a_valid_query_and_target_value(#[case] query: &str, #[case] target: &str) {
     assert_eq!(linted(&web(query, target)).await, [""; 0]);
 }
 
 #[rstest]
 #[case("", "{requests: {cpu: 1}}", &[])]
-#[case("replicas: 2, ", "{requests: {cpu: 0.5}, limits: {cpu: 1}}", &["17 TwoWriters leave replicas out"])]
+#[case("replicas: 2, ", "{requests: {cpu: 0.5}, limits: {cpu: 1}}", &["17 TwoWriters remove spec.replicas"])]
 #[case("", "{limits: {cpu: 500m}}", &["9 UnreachableTarget target: {type: Utilization, averageUtilization: 70}"])]
 #[case("", "{}", &["9 UnreachableTarget in that container, resources: {requests: {cpu: 100m}}"])]
 #[tokio::test]
-async fn a_workload_is_held_against_its_autoscaler(
+async fn lint_reports_workload_replicas_and_resources_that_hinder_autoscaling(
     #[case] replicas: &str,
     #[case] resources: &str,
     #[case] expected: &[&str],
@@ -91,14 +92,14 @@ async fn a_workload_is_held_against_its_autoscaler(
     let spec = format!("{{{replicas}template: {{spec: {{containers: [{{name: app, resources: {resources}}}]}}}}}}");
     let text = format!(
         "{}---\nkind: Deployment\nmetadata: {{name: web}}\nspec: {spec}\n",
-        sound()
+        valid()
     );
     assert_eq!(linted(&text).await, expected);
 }
 
 #[tokio::test]
-async fn what_the_api_server_would_refuse_is_invalid() {
-    let text = sound().replace(": 50", ": 0.5").replace("v1beta1", "v9") + "  minReplica: 2\n";
+async fn lint_reports_a_spec_that_the_api_server_would_reject() {
+    let text = valid().replace(": 50", ": 0.5").replace("v1beta1", "v9") + "  minReplica: 2\n";
     let expected = [
         "2 Invalid apiVersion: metricautoscaler.dev/v1beta1",
         "13 Invalid averageValue: \"0.5\"",
@@ -108,27 +109,27 @@ async fn what_the_api_server_would_refuse_is_invalid() {
 }
 
 #[tokio::test]
-async fn a_mistyped_field_of_an_hpa_is_invalid() {
+async fn lint_reports_a_mistyped_hpa_field() {
     let hpa = "kind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec:\n  scaleTargetRef: {name: web}\n  maxReplicas: 3\n  minReplica: 2";
     assert_eq!(linted(hpa).await, ["6 Invalid -"]);
 }
 
 #[tokio::test]
-async fn ours_gives_way_to_another_writer_unless_it_only_reports() {
+async fn hpa_on_the_same_target_is_a_conflict_except_in_dry_run() {
     let hpa = "---\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec: {maxReplicas: 3, scaleTargetRef: {kind: Deployment, name: web}}";
     assert_eq!(
-        linted(&(sound() + hpa)).await,
+        linted(&(valid() + hpa)).await,
         ["6 TwoWriters until then, mode: DryRun"]
     );
-    assert_eq!(linted(&(sound() + "  mode: DryRun\n" + hpa)).await, [""; 0]);
+    assert_eq!(linted(&(valid() + "  mode: DryRun\n" + hpa)).await, [""; 0]);
     assert_eq!(
-        linted(&(sound() + &hpa.replace("old", "old, namespace: blog"))).await,
+        linted(&(valid() + &hpa.replace("old", "old, namespace: blog"))).await,
         [""; 0]
     );
 }
 
 #[tokio::test]
-async fn a_trigger_in_a_list_is_told_in_its_own_words() {
+async fn lint_uses_kedas_field_names_for_a_mistake_in_a_keda_trigger() {
     let list = "---
 kind: List
 items:
@@ -160,7 +161,7 @@ items:
 #[case::used_by_an_hpa("HorizontalPodAutoscaler", "datadogmetric@shop:queue", "false", 0)]
 #[case::another_adapter("MetricAutoscaler", "queue", "false", 0)]
 #[tokio::test]
-async fn a_datadog_metric_that_is_not_always_active_gets_a_warning(
+async fn lint_warns_about_a_datadog_metric_without_the_always_active_annotation(
     #[case] kind: &str,
     #[case] metric: &str,
     #[case] is_active: &str,

@@ -1,4 +1,4 @@
-//! Several that set the replicas of one workload (R22). Pure.
+//! Finds workloads whose replicas are set by more than one writer (R22).
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use crate::manifest::Manifest;
 
 pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
     let mut writers: Vec<&Manifest> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
-    // As for the operator, ours gives way to the others, and then the younger one does.
+    // Sort as the operator does in a conflict: HPAs and `ScaledObject`s take precedence over a `MetricAutoscaler`, and
+    // older objects over newer ones.
     writers.sort_by_key(|writer| {
         (
             writer.kind() == KIND,
@@ -26,11 +27,11 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
             findings.push(
                 Mistake::new(Rule::TwoWriters, "/spec/scaleTargetRef", message)
                     .better(better)
-                    .of(writer),
+                    .locate(writer),
             );
         }
     }
-    // In a cluster every workload has replicas, and so has one that was exported from it.
+    // Skip workloads that have a UID. They come from a cluster, where `spec.replicas` is always set.
     let is_applied = |workload: &&Manifest| workload.object["metadata"]["uid"].is_null();
     for workload in manifests
         .iter()
@@ -39,12 +40,12 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
     {
         if let Some(writer) = first.get(&workload.identity()) {
             let message = format!(
-                "each apply sets the replicas back, against {} {}",
+                "applying this manifest resets the replica count that {} {} has set",
                 writer.kind(),
                 writer.name()
             );
             let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message);
-            findings.push(mistake.better("leave replicas out".to_owned()).of(workload));
+            findings.push(mistake.better("remove spec.replicas".to_owned()).locate(workload));
         }
     }
     findings

@@ -1,4 +1,4 @@
-//! On which line of a document each field begins.
+//! Maps the fields of a YAML document to their line numbers.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -12,8 +12,8 @@ use serde_saphyr::Spanned;
 pub(super) struct Lines(HashMap<String, (u64, Self)>);
 
 impl Lines {
-    /// As far as a JSON pointer leads.
-    pub(super) fn of(&self, pointer: &str) -> usize {
+    /// Returns the line of the field at a JSON pointer, or of its nearest existing parent.
+    pub(super) fn line_of(&self, pointer: &str) -> usize {
         let (mut line, mut lines) = (1, self);
         for step in pointer.split('/').skip(1) {
             let Some((found, within)) = lines.0.get(step) else {

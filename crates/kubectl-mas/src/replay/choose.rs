@@ -1,4 +1,5 @@
-//! Which settings are replayed: those that set the replicas today, and others beside them. Pure.
+//! Selects the autoscalers to replay: the one that scales the workload now, and optionally a changed one to compare
+//! with.
 
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
@@ -11,18 +12,19 @@ use crate::setting::Setting;
 
 #[derive(Debug)]
 pub(super) struct Choice {
-    /// What has made the recorded sizes.
+    /// The autoscaler that scales the workload now, and so produced the recorded replicas.
     pub(super) present: Autoscaler,
-    /// The one that was asked for, as it is written. Another than the present one if it stands by beside that.
+    /// The autoscaler that the user named, unchanged. It differs from `present` if another autoscaler scales its
+    /// target.
     pub(super) named: Autoscaler,
-    /// What is set in it.
+    /// The settings from `--set`.
     pub(super) settings: Vec<Setting>,
-    /// The named one with these settings, unless that is the present one.
+    /// The autoscaler `named`, with `settings` applied. `None` if the result would equal `present`.
     pub(super) changed: Option<Autoscaler>,
 }
 
 impl Choice {
-    /// The present one first.
+    /// Returns the autoscalers to replay, `present` first.
     pub(super) fn all(&self) -> impl Iterator<Item = &Autoscaler> {
         [&self.present].into_iter().chain(&self.changed)
     }
@@ -32,11 +34,11 @@ impl Choice {
     }
 }
 
-pub(super) fn choose(manifests: &[Manifest], asked: Option<&str>, settings: &[Setting]) -> Result<Choice> {
+pub(super) fn choose(manifests: &[Manifest], requested: Option<&str>, settings: &[Setting]) -> Result<Choice> {
     let mut all: Vec<&Manifest> = manifests.iter().filter(|manifest| manifest.is_autoscaler()).collect();
-    // Whose writes count comes first (R22).
+    // Sort by precedence, so that the autoscaler that really scales comes first (R22).
     all.sort_by_key(|manifest| (!manifest.acts(), manifest.kind() == KIND));
-    let (kind, name) = match asked.map(|asked| asked.trim().split_once('/').ok_or(asked.trim())) {
+    let (kind, name) = match requested.map(|requested| requested.trim().split_once('/').ok_or(requested.trim())) {
         Some(Ok((kind, name))) => (Some(kind_of(kind)?), Some(name)),
         Some(Err(name)) => (None, Some(name)),
         None => (None, None),
@@ -47,7 +49,7 @@ pub(super) fn choose(manifests: &[Manifest], asked: Option<&str>, settings: &[Se
         [] if all.is_empty() => bail!("there is no {KIND}, {HPA} or {SCALED_OBJECT} here"),
         [] => bail!(
             "there is no autoscaler {}; there are: {}",
-            asked.unwrap_or_default(),
+            requested.unwrap_or_default(),
             names(&all)
         ),
         [only] => only,
@@ -59,7 +61,7 @@ pub(super) fn choose(manifests: &[Manifest], asked: Option<&str>, settings: &[Se
         .find(|other| other.target() == named.target() && other.acts());
     let writer = writer.filter(|writer| writer.identity() != named.identity());
     let read = |manifest: &Manifest| {
-        Autoscaler::of(manifest).with_context(|| format!("{} {}", manifest.kind(), manifest.name()))
+        Autoscaler::from_manifest(manifest).with_context(|| format!("{} {}", manifest.kind(), manifest.name()))
     };
     let (present, named) = (read(writer.unwrap_or(named))?, read(named)?);
     let changed = (writer.is_some() || !settings.is_empty()).then(|| named.with(settings).context("--set"));
@@ -71,12 +73,12 @@ pub(super) fn choose(manifests: &[Manifest], asked: Option<&str>, settings: &[Se
     })
 }
 
-/// As kubectl takes it, and as `-o name` prints it.
+/// Parses a kind in any form that kubectl accepts or that `-o name` prints.
 fn kind_of(word: &str) -> Result<&'static str> {
     let plain = word.split('.').next().unwrap_or(word).to_ascii_lowercase();
     let fits = |(short, kind): &(&str, &str)| plain == *short || plain.trim_end_matches('s').eq_ignore_ascii_case(kind);
     let found = SHORT.into_iter().find(fits).map(|(_, kind)| kind);
-    found.with_context(|| format!("{word} is no kind of autoscaler: write mas, hpa or so"))
+    found.with_context(|| format!("{word} is not an autoscaler kind: use mas, hpa or so"))
 }
 
 const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJECT)];

@@ -1,4 +1,5 @@
-//! The past of an autoscaler from Prometheus: the recorded sizes, and the load of each metric. What is not there is named.
+//! Fetches the data of a replay from Prometheus: the recorded replicas and each metric's load. Records which data is
+//! missing.
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 
@@ -7,24 +8,24 @@ use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
 
 use super::choose::Choice;
-use super::past::{Load, Loads, Past, Record, Sample, Sharing};
 use super::queries::{Hints, Queries};
 use super::ranges::Ranges;
 use super::record;
+use super::timeline::{Load, Loads, Record, Sample, Sharing, Timeline};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 
 use crate::time::clock;
 
-/// How often metrics-server measures.
+/// The interval at which metrics-server collects samples.
 const RESOLUTION: SignedDuration = SignedDuration::from_secs(15);
 
 #[derive(Debug)]
 pub(super) struct Gatherer<'a> {
     ranges: Ranges<'a>,
     hints: &'a Hints,
-    /// Each text is asked once.
-    answers: Vec<(String, Vec<Sample>)>,
+    /// Results by query text, so that each query is sent only once.
+    results: Vec<(String, Vec<Sample>)>,
     record: Option<Record>,
     missing: Vec<String>,
 }
@@ -34,22 +35,23 @@ impl<'a> Gatherer<'a> {
         Self {
             ranges,
             hints,
-            answers: Vec::new(),
+            results: Vec::new(),
             record: None,
             missing: Vec::new(),
         }
     }
 
-    /// With the loads of each autoscaler of the choice. `since` is the first step that counts.
+    /// Fetches the timeline, and the metric values of each chosen autoscaler. `since` is the first step that counts in
+    /// the score.
     pub(super) async fn gather(
         mut self,
         choice: &Choice,
         since: usize,
         ready_after: Option<SignedDuration>,
-    ) -> Result<(Past, Vec<Loads>)> {
+    ) -> Result<(Timeline, Vec<Loads>)> {
         self.hints
             .check(choice.all().flat_map(|autoscaler| &autoscaler.metrics))?;
-        let queries = self.queries(&choice.present).sizes(&choice.named.name);
+        let queries = self.queries(&choice.present).replica_counts(&choice.named.name);
         let pace = (choice.named.policy.interval, ready_after);
         let (record, ready_after) = record::read(&mut self.ranges, &queries, pace, &mut self.missing).await?;
         self.record = record;
@@ -71,10 +73,10 @@ impl<'a> Gatherer<'a> {
                 "There is no load before {time}, so the replay begins there. Prometheus keeps 15 days by default."
             ));
         }
-        let warned = |warning| format!("Answers with a warning count as no data: {warning}");
+        let warned = |warning| format!("Responses with a warning count as no data: {warning}");
         missing.extend(ranges.warnings.iter().map(warned));
         let counted = first.max(since)..grid.steps;
-        let past = Past {
+        let timeline = Timeline {
             grid,
             first,
             counted,
@@ -83,10 +85,11 @@ impl<'a> Gatherer<'a> {
             ready_after,
             missing,
         };
-        Ok((past, loads))
+        Ok((timeline, loads))
     }
 
-    /// Asked only where it matters: a large Prometheus has many targets.
+    /// Returns for each step whether Prometheus had any scrape targets. The query is expensive on a large Prometheus,
+    /// so it is sent only if a missing value can count as zero.
     async fn scraping(&mut self, choice: &Choice, loads: &[Loads]) -> Result<Vec<bool>> {
         let mut policies = choice.all().flat_map(|autoscaler| &autoscaler.policy.metrics);
         let may_be_zero = policies.any(|it| it.when_missing == WhenMissing::Zero || it.when_nan == WhenNan::Zero);
@@ -95,19 +98,24 @@ impl<'a> Gatherer<'a> {
             return Ok(Vec::new());
         }
         let query = self.queries(&choice.present).scrape_targets();
-        let targets = self.ranges.ask("when Prometheus scraped", &query).await?;
+        let targets = self.ranges.fetch("the scrape targets", &query).await?;
         Ok(targets.iter().map(|count| matches!(count, Sample::Number(_))).collect())
     }
 
-    /// A schedule has a number at any time. And that there is no series means no load only since the workload is there.
+    /// Returns the first step with data. Ignores queries that depend only on the time, because they always have a
+    /// value. A missing series counts as data (zero load) only once the workload exists.
     fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
         let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
         let measured: Vec<_> = measured.map(|metric| &loads[metric.name()].totals).collect();
-        let is_recorded = |step: usize| self.record.as_ref().is_some_and(|record| record.sizes[step].is_some());
+        let is_recorded = |step: usize| {
+            self.record
+                .as_ref()
+                .is_some_and(|record| record.replica_counts[step].is_some())
+        };
         let is_idle = |step: usize| scraping.get(step) == Some(&true) && is_recorded(step);
         let has_number = |step: usize| measured.is_empty() || measured.iter().any(|load| load[step].number().is_some());
         let first = (0..self.ranges.grid.steps).find(|step| has_number(*step) || is_idle(*step));
-        first.context("no metric has a number in that time")
+        first.context("no metric has a value in that period")
     }
 
     async fn loads(&mut self, autoscaler: &Autoscaler) -> Result<Loads> {
@@ -120,12 +128,12 @@ impl<'a> Gatherer<'a> {
                 let may_be_absent =
                     metric.policy.when_missing != WhenMissing::Hold || metric.policy.when_nan != WhenNan::Hold;
                 let why = if has(Sample::Several) {
-                    "its query answers with several series, and must answer with one"
+                    "its query returns several series, but must return one"
                 } else {
-                    "its query answers with no number in that time: check its names and labels, --since and --until"
+                    "its query returns no value in that period: check its names and labels, --since and --until"
                 };
                 ensure!(may_be_absent && !has(Sample::Several), "{}: {why}", about());
-                self.missing.push(format!("There is no load of {}: {why}.", about()));
+                self.missing.push(format!("There is no data for {}: {why}.", about()));
             } else if has(Sample::Several) {
                 self.missing.push(format!(
                     "At times {} has several series, which counts as no data.",
@@ -141,14 +149,14 @@ impl<'a> Gatherer<'a> {
         if let Some(resource) = metric.resource() {
             return self.resource(queries, metric, resource).await;
         }
-        let (query, is_of_pods) = queries.of_metric(metric)?;
-        let mut totals = self.ask(&format!("metric {}", metric.name()), &query).await?;
+        let (query, is_of_pods) = queries.metric_query(metric)?;
+        let mut totals = self.fetch(&format!("metric {}", metric.name()), &query).await?;
         let spans = metric.query.as_ref().map_or(RESOLUTION, PlannedQuery::spans);
         if is_of_pods {
             if metric.query.is_some() && is_empty(&totals) {
                 self.ensure_pods(queries).await?;
             }
-            return Ok(self.of_pods(metric, totals, spans));
+            return Ok(self.per_pod_load(metric, totals, spans));
         }
         if metric
             .policy
@@ -164,11 +172,11 @@ impl<'a> Gatherer<'a> {
         }
         let record = self.record.as_ref().ok_or_else(|| {
             anyhow!(
-                "a target with value depends on the replicas that there were. {}",
+                "a metric with a target of type value can be replayed only if the replica counts were recorded. {}",
                 self.missing[0]
             )
         })?;
-        for (total, size) in totals.iter_mut().zip(&record.sizes) {
+        for (total, size) in totals.iter_mut().zip(&record.replica_counts) {
             *total = total.map(|mean| {
                 Some(Quantity::from_nanos(
                     mean.nanos().saturating_mul((*size)?.ready.max(1).into()),
@@ -183,7 +191,8 @@ impl<'a> Gatherer<'a> {
         })
     }
 
-    /// For a target in percent, the unit is what one pod requests.
+    /// Fetches the total CPU or memory usage. For a `Utilization` target, divides it by the resource request of one
+    /// pod.
     async fn resource(
         &mut self,
         queries: Queries<'_>,
@@ -193,12 +202,13 @@ impl<'a> Gatherer<'a> {
         let given = self.hints.query(metric);
         let (name, usage) = queries.usage(resource, container)?;
         let mut totals = self
-            .ask(&format!("the use of {resource}"), given.unwrap_or(&usage))
+            .fetch(&format!("the {resource} usage"), given.unwrap_or(&usage))
             .await?;
         if given.is_none() && is_empty(&totals) {
             self.ensure_pods(queries).await?;
             bail!(
-                "Prometheus has no {name} of the target's pods. cAdvisor has it: scrape /metrics/cadvisor of the kubelets"
+                "Prometheus has no {name} of the target's pods. cAdvisor exports it: scrape /metrics/cadvisor of \
+                 the kubelets"
             );
         }
         if metric
@@ -207,27 +217,28 @@ impl<'a> Gatherer<'a> {
             .is_some_and(|target| target.kind() == TargetKind::Utilization)
         {
             let requests = self
-                .ask(
-                    &format!("the requests of {resource}"),
+                .fetch(
+                    &format!("the {resource} requests"),
                     &queries.request(resource, container),
                 )
                 .await?;
             ensure!(
                 !is_empty(&requests),
-                "Prometheus has no kube_pod_container_resource_requests of the target's pods. kube-state-metrics has it, if they request {resource}"
+                "Prometheus has no kube_pod_container_resource_requests of the target's pods. kube-state-metrics \
+                 exports it, if the pods request {resource}"
             );
             for (total, request) in totals.iter_mut().zip(requests) {
                 *total = total.map(|used| Quantity::from_f64(used.as_f64() / request.number()?.as_f64()));
             }
         }
-        Ok(self.of_pods(metric, totals, RESOLUTION))
+        Ok(self.per_pod_load(metric, totals, RESOLUTION))
     }
 
-    /// That no pod had a number is no gap while there was none.
-    fn of_pods(&self, metric: &Metric, mut totals: Vec<Sample>, spans: SignedDuration) -> Load {
+    /// Builds the load of a per-pod metric. A missing sample counts as zero while the workload had no replicas.
+    fn per_pod_load(&self, metric: &Metric, mut totals: Vec<Sample>, spans: SignedDuration) -> Load {
         for (total, size) in totals
             .iter_mut()
-            .zip(self.record.iter().flat_map(|record| &record.sizes))
+            .zip(self.record.iter().flat_map(|record| &record.replica_counts))
         {
             if *total == Sample::Missing && size.is_some_and(|size| size.replicas == 0) {
                 *total = Sample::Number(Quantity::ZERO);
@@ -242,11 +253,11 @@ impl<'a> Gatherer<'a> {
     }
 
     async fn ensure_pods(&mut self, queries: Queries<'_>) -> Result<()> {
-        let pods = self.ask("the pods", &format!("count({})", queries.pods())).await?;
+        let pods = self.fetch("the pods", &format!("count({})", queries.pods())).await?;
         let Autoscaler { namespace, spec, .. } = queries.autoscaler;
         ensure!(
             !is_empty(&pods),
-            "Prometheus knows no pod of {} {} in the namespace {namespace}. kube-state-metrics has them, in kube_pod_owner and \
+            "Prometheus has no pod of {} {} in the namespace {namespace}. kube-state-metrics has them, in kube_pod_owner and \
              kube_replicaset_owner: scrape it with honor_labels",
             spec.scale_target_ref.kind,
             spec.scale_target_ref.name
@@ -254,12 +265,12 @@ impl<'a> Gatherer<'a> {
         Ok(())
     }
 
-    async fn ask(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
-        if let Some((_, samples)) = self.answers.iter().find(|(text, _)| text == query) {
+    async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
+        if let Some((_, samples)) = self.results.iter().find(|(text, _)| text == query) {
             return Ok(samples.clone());
         }
-        let samples = self.ranges.ask(about, query).await?;
-        self.answers.push((query.to_owned(), samples.clone()));
+        let samples = self.ranges.fetch(about, query).await?;
+        self.results.push((query.to_owned(), samples.clone()));
         Ok(samples)
     }
 

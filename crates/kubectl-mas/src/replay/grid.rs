@@ -1,40 +1,42 @@
-//! The instants of a replay. Pure.
+//! The time grid of a replay: evenly spaced steps.
 
 use anyhow::{Result, ensure};
 use autoscaler_core::{Policy, Seconds};
 use jiff::{SignedDuration, Timestamp};
 
-/// A year of decisions every 15 s, and a little more.
-const MOST_STEPS: i64 = 2_200_000;
+/// The maximum number of steps: slightly more than a year at 15 s.
+const MAX_STEPS: i64 = 2_200_000;
 
-/// The instants that are asked about. Without a phase they are multiples of the step, which caches before a Prometheus need.
+/// The times at which a replay evaluates its queries. If `phase` is zero, they are multiples of the step length, which
+/// the query caches in front of Prometheus require.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Grid {
-    /// In seconds since 1970.
+    /// The first step, in seconds since the Unix epoch.
     pub(super) start: i64,
-    /// In seconds. Every decision falls on one, and it is at most a minute.
+    /// The step length in seconds. It divides every evaluation interval, and is at most a minute.
     pub(super) step: u32,
     pub(super) steps: usize,
-    /// How much later each of them is; less than a step.
+    /// An offset that is added to every time. It is shorter than a step.
     pub(super) phase: SignedDuration,
 }
 
 impl Grid {
-    /// For the time between the two, and before that for the longest memory of these policies. With the step at which that time begins.
+    /// Creates a grid from `since` to `until`, with extra steps before `since` that fill the policies' longest window.
+    /// Also returns the index of the step at `since`.
     pub(super) fn around(since: Timestamp, until: Timestamp, policies: &[&Policy]) -> Result<(Self, usize)> {
         let intervals = || policies.iter().map(|policy| policy.interval.get());
         let divides = |step: &u32| intervals().chain([60]).all(|interval| interval % step == 0);
         let step = (1..=60).rev().find(divides).unwrap_or(1);
-        let memory = policies.iter().map(|policy| memory(policy)).max().unwrap_or_default();
+        let warm_up = policies.iter().map(|policy| warm_up(policy)).max().unwrap_or_default();
         let [since, until] = [since, until].map(|time| time.as_second().div_euclid(step.into()));
         ensure!(since < until, "--since must be at least {step} s before --until");
         ensure!(since >= 0, "--since is before 1970");
         ensure!(
-            until - since <= MOST_STEPS,
+            until - since <= MAX_STEPS,
             "at most {} days can be replayed in steps of {step} s",
-            MOST_STEPS * i64::from(step) / 86_400
+            MAX_STEPS * i64::from(step) / 86_400
         );
-        let before = i64::from(memory.get().div_ceil(step));
+        let before = i64::from(warm_up.get().div_ceil(step));
         let (start, steps) = (
             (since - before) * i64::from(step),
             usize::try_from(until - since + before)?,
@@ -50,7 +52,8 @@ impl Grid {
         ))
     }
 
-    /// In step with a decision that was really made. A rate reads otherwise between two scrapes, and so a replay would skip other sizes.
+    /// Shifts the grid so that a step falls on the time of a real decision. A rate varies between two scrapes, so a
+    /// replay that decides at other times would compute different replica counts.
     pub(super) fn in_phase_with(self, decision: Option<Timestamp>) -> Self {
         let phase = decision.map_or(0, |at| at.as_millisecond().rem_euclid(i64::from(self.step) * 1000));
         Self {
@@ -67,14 +70,15 @@ impl Grid {
         Timestamp::from_second(self.second(step)).unwrap_or_default() + self.phase
     }
 
-    /// The nearest: not every server answers on the grid that it was asked for.
+    /// Returns the step nearest to a time. It rounds, because some servers do not return samples at exactly the
+    /// requested times.
     pub(super) fn step_at(self, time: Timestamp) -> Option<usize> {
         let length = i64::from(self.step) * 1000;
         let step = (time.as_millisecond() - self.time(0).as_millisecond() + length / 2).div_euclid(length);
         usize::try_from(step).ok().filter(|step| *step < self.steps)
     }
 
-    /// Rounded up.
+    /// Returns the number of steps in a duration, rounded up.
     pub(super) fn steps_in(self, duration: SignedDuration) -> usize {
         let steps = duration.as_secs().unsigned_abs().div_ceil(self.step.into());
         usize::try_from(steps).unwrap_or(usize::MAX)
@@ -85,8 +89,8 @@ impl Grid {
     }
 }
 
-/// How long anything that happened matters to a decision.
-fn memory(policy: &Policy) -> Seconds {
+/// Returns how long a past event can affect a decision: the longest window, period or cooldown.
+fn warm_up(policy: &Policy) -> Seconds {
     let rules = [&policy.scale_up, &policy.scale_down];
     let periods = rules
         .iter()

@@ -1,20 +1,22 @@
-//! How many replicas the load took at each step, if one carries what today's target says. Every replay is judged by that. Pure.
+//! Computes how many replicas the load required at each step, assuming that one replica can handle the current target
+//! value. Every replay is scored against these numbers.
 
 use autoscaler_core::ratio::Ratio;
 use autoscaler_core::{MetricPolicy, Policy, Quantity, Replicas, TargetKind, WhenMissing, WhenNan};
 
-use super::past::{Loads, Past, Sample};
+use super::timeline::{Loads, Sample, Timeline};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Need {
-    /// In replicas.
+    /// The load, divided by the load that one replica can handle.
     pub(super) load: f64,
-    /// Rounded up.
+    /// The load, rounded up to whole replicas.
     pub(super) replicas: u32,
 }
 
-/// None where a metric that counts has no number that can be believed.
-pub(super) fn needs(policy: &Policy, loads: &Loads, past: &Past) -> Vec<Option<Need>> {
+/// Returns the required replicas at each step. A step is `None` if a metric has no reliable value, unless `whenMissing:
+/// Ignore` applies to it.
+pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<Option<Need>> {
     let at = |step: usize| {
         let (mut most, mut has_work) = (None::<Need>, policy.bounds.sleeps_after().is_none());
         for metric in &policy.metrics {
@@ -25,7 +27,7 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, past: &Past) -> Vec<Option<N
             }
             let (total, target) = (
                 total(sample, metric, || {
-                    !load.is_checked || past.would_know(step, metric.look_back)
+                    !load.is_checked || timeline.is_absence_reliable(step, metric.look_back)
                 })?,
                 metric.target?,
             );
@@ -43,15 +45,15 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, past: &Past) -> Vec<Option<N
         }
         most.map(|need| if has_work { need } else { Need { replicas: 0, ..need } })
     };
-    (0..past.grid.steps).map(at).collect()
+    (0..timeline.grid.steps).map(at).collect()
 }
 
-fn total(sample: Sample, metric: &MetricPolicy, would_know: impl Fn() -> bool) -> Option<Quantity> {
+fn total(sample: Sample, metric: &MetricPolicy, is_absence_reliable: impl Fn() -> bool) -> Option<Quantity> {
     let is_zero = match sample {
         Sample::Number(total) => return Some(total),
         Sample::Missing => metric.when_missing == WhenMissing::Zero,
         Sample::NotANumber => metric.when_nan == WhenNan::Zero,
         Sample::Partial(_) | Sample::Infinite | Sample::Several | Sample::Unknown => false,
     };
-    (is_zero && would_know()).then_some(Quantity::ZERO)
+    (is_zero && is_absence_reliable()).then_some(Quantity::ZERO)
 }

@@ -1,4 +1,4 @@
-//! All that a replay has found, as `-o json` prints it after the conclusion.
+//! The complete result of a replay, as `-o json` prints it after the conclusion.
 
 use anyhow::{Result, ensure};
 use autoscaler_core::Bounds;
@@ -8,11 +8,11 @@ use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
-use super::judge::{Search, judge};
+use super::holdout::{Search, search_and_validate};
 use super::need::{Need, needs};
-use super::past::{Loads, Past, Sizes};
 use super::score::Score;
 use super::simulate::simulate;
+use super::timeline::{Loads, ReplicaCounts, Timeline};
 use super::trust::Trust;
 use crate::autoscaler::Autoscaler;
 
@@ -21,9 +21,9 @@ use crate::setting::Setting;
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Outcome {
-    /// Whose settings are the present ones.
+    /// The autoscaler that scales the workload now.
     pub(super) present_autoscaler: Identity,
-    /// Which one is changed or patched.
+    /// The autoscaler that `--set` and the suggested patches apply to.
     pub(super) autoscaler: Identity,
     pub(super) since: Timestamp,
     pub(super) until: Timestamp,
@@ -52,40 +52,40 @@ pub(super) struct Identity {
 pub(super) struct Run {
     #[serde(flatten)]
     pub(super) score: Score,
-    /// From when on there were how many replicas; null where that is not known.
+    /// Each change of the replica count, with its time. The count is null where it is unknown.
     replicas: Vec<(Timestamp, Option<u32>)>,
     #[serde(skip)]
-    pub(super) sizes: Sizes,
+    pub(super) replica_counts: ReplicaCounts,
 }
 
 impl Outcome {
-    /// `loads` are those of each autoscaler of the choice.
-    pub(super) fn of(choice: &Choice, past: &Past, loads: &[Loads], suggests: bool) -> Result<Self> {
+    /// Runs and scores all replays. `loads` has one entry for each autoscaler of `Choice::all`.
+    pub(super) fn new(choice: &Choice, timeline: &Timeline, loads: &[Loads], suggests: bool) -> Result<Self> {
         let policy = &choice.present.policy;
-        let needs = needs(policy, &loads[0], past);
-        let has_data = needs[past.counted.clone()].iter().any(Option::is_some);
+        let needs = needs(policy, &loads[0], timeline);
+        let has_data = needs[timeline.counted.clone()].iter().any(Option::is_some);
         ensure!(
             has_data,
-            "at no time all metrics have a number that can be believed. {}",
-            past.missing.join(" ")
+            "there is no time at which all metrics have a reliable value. {}",
+            timeline.missing.join(" ")
         );
 
         let replay = |autoscaler: &Autoscaler, loads| {
-            let sizes = simulate(&autoscaler.policy, loads, past, &needs, past.counted.end);
-            sizes.map(|sizes| Run::of(sizes, autoscaler.policy.bounds, past, &needs))
+            let replica_counts = simulate(&autoscaler.policy, loads, timeline, &needs, timeline.counted.end);
+            replica_counts.map(|replica_counts| Run::new(replica_counts, autoscaler.policy.bounds, timeline, &needs))
         };
         let (present, last) = (replay(&choice.present, &loads[0])?, &loads[loads.len() - 1]);
-        let trust = Trust::of(&present.sizes, past, policy.interval);
-        let record = past.record.as_ref().filter(|_| trust.is_some());
+        let trust = Trust::new(&present.replica_counts, timeline, policy.interval);
+        let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {
-            present_autoscaler: Identity::of(&choice.present),
-            autoscaler: Identity::of(&choice.named),
-            since: past.grid.time(past.counted.start),
-            until: past.grid.time(past.counted.end),
+            present_autoscaler: Identity::new(&choice.present),
+            autoscaler: Identity::new(&choice.named),
+            since: timeline.grid.time(timeline.counted.start),
+            until: timeline.grid.time(timeline.counted.end),
             interval_seconds: policy.interval.get(),
-            ready_after_seconds: past.ready_after.as_secs(),
+            ready_after_seconds: timeline.ready_after.as_secs(),
             trust,
-            recorded: record.map(|record| Run::of(record.sizes.clone(), policy.bounds, past, &needs)),
+            recorded: record.map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &needs)),
             settings: choice.settings.clone(),
             changed: choice
                 .changed
@@ -93,22 +93,22 @@ impl Outcome {
                 .map(|changed| replay(changed, last))
                 .transpose()?,
             search: suggests
-                .then(|| judge(choice, (last, past, &needs), &present.sizes))
+                .then(|| search_and_validate(choice, (last, timeline, &needs), &present.replica_counts))
                 .transpose()?,
             present,
-            missing: past.missing.clone(),
+            missing: timeline.missing.clone(),
             cannot_know: Vec::new(),
             needs,
         };
         let real = outcome.recorded.as_ref().unwrap_or(&outcome.present);
-        outcome.cannot_know = caveats::of(choice, &real.score, suggests);
+        outcome.cannot_know = caveats::list(choice, &real.score, suggests);
 
         Ok(outcome)
     }
 }
 
 impl Identity {
-    fn of(
+    fn new(
         Autoscaler {
             kind, namespace, name, ..
         }: &Autoscaler,
@@ -119,18 +119,18 @@ impl Identity {
 }
 
 impl Run {
-    fn of(sizes: Sizes, bounds: Bounds, past: &Past, needs: &[Option<Need>]) -> Self {
-        let count = |step: usize| sizes[step].map(|size| size.replicas);
-        let is_new = |step: &usize| *step == past.counted.start || count(*step) != count(step - 1);
+    fn new(replica_counts: ReplicaCounts, bounds: Bounds, timeline: &Timeline, needs: &[Option<Need>]) -> Self {
+        let count = |step: usize| replica_counts[step].map(|size| size.replicas);
+        let is_new = |step: &usize| *step == timeline.counted.start || count(*step) != count(step - 1);
         Self {
-            score: Score::of(&sizes, needs, bounds, past.grid, past.counted.clone()),
-            replicas: past
+            score: Score::new(&replica_counts, needs, bounds, timeline.grid, timeline.counted.clone()),
+            replicas: timeline
                 .counted
                 .clone()
                 .filter(is_new)
-                .map(|step| (past.grid.time(step), count(step)))
+                .map(|step| (timeline.grid.time(step), count(step)))
                 .collect(),
-            sizes,
+            replica_counts,
         }
     }
 }

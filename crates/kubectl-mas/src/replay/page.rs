@@ -1,17 +1,20 @@
-//! The outcome as one page, which needs nothing else: no script, no font, no request. Pure.
+//! Renders the outcome as a self-contained HTML page, without scripts, fonts or other external resources.
 
 use anyhow::Result;
 
 use super::outcome::Outcome;
-use super::past::Past;
 use super::plot::{self, NARROW, WIDE};
-use super::tell::Block;
+use super::summary::Block;
+use super::timeline::Timeline;
 
 const STYLE: &str = include_str!("page.css");
 
-pub(super) fn page(outcome: &Outcome, past: &Past, blocks: &[Block]) -> Result<String> {
-    // The same plot, drawn for each width: shrunk to a phone, its labels could not be read.
-    let (wide, narrow) = (plot::plot(outcome, past, WIDE)?, plot::plot(outcome, past, NARROW)?);
+pub(super) fn page(outcome: &Outcome, timeline: &Timeline, blocks: &[Block]) -> Result<String> {
+    // Draw the plot at two widths, because the labels of a wide plot are unreadable on a phone.
+    let (wide, narrow) = (
+        plot::plot(outcome, timeline, WIDE)?,
+        plot::plot(outcome, timeline, NARROW)?,
+    );
     let html = |block: &Block| match block {
         Block::Conclusion(text) => format!("<p class=conclusion>{}</p>\n", escaped(text)),
         Block::Plot => format!(
@@ -49,7 +52,7 @@ fn element(name: &str, text: &str) -> String {
     format!("<{name}>{}</{name}>\n", escaped(text))
 }
 
-/// For between tags. No attribute has a user's text.
+/// Escapes text for use between tags. Quotes are not escaped, because no attribute contains user input.
 fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -1,4 +1,5 @@
-//! The load, in replicas, under the recorded and the replayed sizes. Time without data is shaded. Pure.
+//! Plots the recorded and the replayed replica counts, with the load in the background. The load is shown as the number
+//! of replicas that it requires. Periods without data are shaded.
 
 use std::ops::Range;
 
@@ -11,13 +12,13 @@ use plotters::prelude::{
 };
 
 use super::outcome::Outcome;
-use super::past::{Past, Sizes};
+use super::timeline::{ReplicaCounts, Timeline};
 
-/// In pixels.
+/// The size of the wide plot, in pixels.
 pub(super) const WIDE: (u32, u32) = (900, 340);
 pub(super) const NARROW: (u32, u32) = (360, 320);
 
-// Of Okabe and Ito, which people who are blind to some colours can tell apart.
+// The lines use the Okabe-Ito palette, which people with color blindness can distinguish.
 const LOAD: RGBColor = RGBColor(200, 228, 246);
 const RECORDED: RGBColor = RGBColor(184, 184, 184);
 const PRESENT: RGBColor = RGBColor(0, 82, 150);
@@ -27,7 +28,7 @@ const GAP: RGBColor = RGBColor(250, 232, 160);
 
 const FONT: (&str, u32) = ("sans-serif", 16);
 
-/// Between two labels, in seconds.
+/// The possible distances between two labels on the time axis, in seconds.
 const TICKS: [i64; 18] = [
     5,
     15,
@@ -50,27 +51,27 @@ const TICKS: [i64; 18] = [
 ];
 const DAY: i64 = 86_400;
 
-type Line<'a> = (&'static str, RGBColor, u32, &'a Sizes);
+type Line<'a> = (&'static str, RGBColor, u32, &'a ReplicaCounts);
 
-/// Where there are more steps than pixels, each point is the highest of its steps: a peak must not vanish.
-pub(super) fn plot(outcome: &Outcome, past: &Past, size: (u32, u32)) -> Result<String> {
-    let (grid, Range { start, end }) = (past.grid, past.counted.clone());
+/// Renders the plot as SVG. If a point covers several steps, it shows their maximum, so that no peak disappears.
+pub(super) fn plot(outcome: &Outcome, timeline: &Timeline, size: (u32, u32)) -> Result<String> {
+    let (grid, Range { start, end }) = (timeline.grid, timeline.counted.clone());
     let length = (end - start).div_ceil(usize::try_from(size.0 / 2)?);
     let parts: Vec<_> = (start..end)
         .step_by(length)
         .map(|first| first..end.min(first + length))
         .collect();
-    let outline = |value: &dyn Fn(usize) -> Option<f64>| outlines(&parts, past, value);
+    let outline = |value: &dyn Fn(usize) -> Option<f64>| outlines(&parts, timeline, value);
     let load = outline(&|step| Some(outcome.needs[step]?.load));
     let lines = lines(outcome, length == 1);
     let paths: Vec<_> = lines
         .iter()
-        .map(|(.., sizes)| outline(&|step| Some(sizes[step]?.replicas.into())))
+        .map(|(.., replica_counts)| outline(&|step| Some(replica_counts[step]?.replicas.into())))
         .collect();
     let highest =
         |outlines: &Vec<Vec<(i64, f64)>>| outlines.iter().flatten().map(|(_, value)| *value).fold(1.0, f64::max);
     let most = paths.iter().map(highest).fold(1.0, f64::max);
-    // One wild sample must not flatten all else.
+    // Cap the axis, so that one outlier does not flatten the rest of the plot.
     let top = highest(&load).clamp(most, 3.0 * most) * 1.06;
     let gaps = parts
         .iter()
@@ -126,7 +127,7 @@ pub(super) fn plot(outcome: &Outcome, past: &Past, size: (u32, u32)) -> Result<S
     Ok(svg)
 }
 
-/// The last one is drawn on top: the record shows around it, and other replays where they differ.
+/// Returns the lines in drawing order. The recorded line is wider, so it stays visible under the replays.
 fn lines(outcome: &Outcome, has_room: bool) -> Vec<Line<'_>> {
     let (wide, thin) = if has_room { (9, 3) } else { (5, 2) };
     let best = outcome.search.as_ref().and_then(|search| search.suggestions.first());
@@ -134,22 +135,22 @@ fn lines(outcome: &Outcome, has_room: bool) -> Vec<Line<'_>> {
         outcome
             .recorded
             .as_ref()
-            .map(|run| ("recorded", RECORDED, wide, &run.sizes)),
+            .map(|run| ("recorded", RECORDED, wide, &run.replica_counts)),
         outcome
             .changed
             .as_ref()
-            .map(|run| ("replay: changed", CHANGED, thin, &run.sizes)),
-        best.map(|best| ("replay: suggestion 1", SUGGESTED, thin, &best.sizes)),
-        Some(("replay: present", PRESENT, thin, &outcome.present.sizes)),
+            .map(|run| ("replay: changed", CHANGED, thin, &run.replica_counts)),
+        best.map(|best| ("replay: suggestion 1", SUGGESTED, thin, &best.replica_counts)),
+        Some(("replay: present", PRESENT, thin, &outcome.present.replica_counts)),
     ];
     lines.into_iter().flatten().collect()
 }
 
-/// Stairs, one for each stretch that has values.
-fn outlines(parts: &[Range<usize>], past: &Past, value: &dyn Fn(usize) -> Option<f64>) -> Vec<Vec<(i64, f64)>> {
+/// Returns one staircase-shaped line for each period in which `value` has no gaps.
+fn outlines(parts: &[Range<usize>], timeline: &Timeline, value: &dyn Fn(usize) -> Option<f64>) -> Vec<Vec<(i64, f64)>> {
     let stair = |part: &Range<usize>| {
         let highest = part.clone().filter_map(value).reduce(f64::max)?;
-        Some([part.start, part.end].map(|step| (past.grid.second(step), highest)))
+        Some([part.start, part.end].map(|step| (timeline.grid.second(step), highest)))
     };
     let stairs: Vec<_> = parts.iter().map(stair).collect();
     let stretches = stairs.split(Option::is_none).filter(|stretch| !stretch.is_empty());
@@ -158,7 +159,7 @@ fn outlines(parts: &[Range<usize>], past: &Past, value: &dyn Fn(usize) -> Option
         .collect()
 }
 
-/// Above the plot, for the library's own would cover it. Returns its height.
+/// Draws the legend above the plot, because the legend of `plotters` would cover the data. Returns its height.
 fn legend(
     area: &DrawingArea<SVGBackend<'_>, Shift>,
     keys: impl Iterator<Item = (&'static str, RGBColor)>,
@@ -177,7 +178,7 @@ fn legend(
     Ok(y + 26)
 }
 
-/// The time between two labels, and where they stand.
+/// Returns the distance between two time labels, and their positions.
 fn ticks(Range { start, end }: Range<i64>, width: u32) -> (i64, Vec<i64>) {
     let fits = |tick: &i64| (end - start) / tick <= i64::from(width / 95);
     let tick = TICKS.into_iter().find(fits).unwrap_or(DAY * 365);
@@ -185,7 +186,7 @@ fn ticks(Range { start, end }: Range<i64>, width: u32) -> (i64, Vec<i64>) {
     (tick, all.filter(|at| *at >= start).collect())
 }
 
-/// There is no half a replica.
+/// Formats a label of the replica axis. Fractions get no label.
 fn whole(replicas: f64) -> String {
     if replicas.fract() == 0.0 {
         replicas.to_string()

@@ -1,4 +1,5 @@
-//! The PromQL for what an autoscaler does not ask Prometheus itself: the pods of its target, their CPU and memory, its sizes. Pure.
+//! Builds the PromQL for data that the autoscaler does not query itself: the target's pods, their CPU and memory, and
+//! the recorded replicas.
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::PerPod;
@@ -10,8 +11,8 @@ use crate::metric::Metric;
 use crate::prometheus::{bracketed, picked};
 use crate::text::quoted;
 
-/// For each kind that kube-state-metrics knows: its replicas, and those that are ready.
-const SIZES: [(&str, &str, &str); 3] = [
+/// The kube-state-metrics series for the desired and the Ready replicas of each workload kind.
+const REPLICA_METRICS: [(&str, &str, &str); 3] = [
     (
         "Deployment",
         "kube_deployment_spec_replicas",
@@ -29,12 +30,12 @@ const SIZES: [(&str, &str, &str); 3] = [
     ),
 ];
 
-const OURS: &str = "metric_autoscaler_current_replicas";
+const OPERATOR_METRIC: &str = "metric_autoscaler_current_replicas";
 
-/// What only the user knows.
+/// Flags for information that the plugin cannot discover by itself.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Hints {
-    /// The query behind a metric that comes from an adapter. For a metric of pods, their sum
+    /// The query behind a metric that an adapter serves. For a per-pod metric, give the sum over all pods
     #[arg(long = "query", value_name = "METRIC=PROMQL", value_parser = pair)]
     queries: Vec<(String, String)>,
     /// A label that the series of kube-state-metrics, cAdvisor and the operator must have, such as cluster=prod
@@ -42,18 +43,19 @@ pub(super) struct Hints {
     labels: Vec<(String, String)>,
 }
 
-/// A metric that has the replicas, and one that has those that are ready.
+/// The selectors for a workload's replicas and, if available, its Ready replicas.
 #[derive(Debug)]
-pub(super) struct SizeQuery {
+pub(super) struct ReplicaQuery {
     pub(super) name: &'static str,
     pub(super) replicas: String,
     pub(super) ready: Option<String>,
 }
 
-impl SizeQuery {
-    /// Ours has the size that an evaluation has found, which the one before has set.
-    pub(super) fn is_ours(&self) -> bool {
-        self.name == OURS
+impl ReplicaQuery {
+    /// Returns whether the replica count comes from the operator's own metric. That metric lags by one interval,
+    /// because each evaluation exports the count that the previous one set.
+    pub(super) fn is_from_operator(&self) -> bool {
+        self.name == OPERATOR_METRIC
     }
 }
 
@@ -88,8 +90,8 @@ impl Hints {
 }
 
 impl Queries<'_> {
-    /// Of any but CPU and memory: one number, and whether that is the sum of a metric of every pod.
-    pub(super) fn of_metric(self, metric: &Metric) -> Result<(String, bool)> {
+    /// Returns the query for a metric other than CPU or memory, and whether that query sums a per-pod metric.
+    pub(super) fn metric_query(self, metric: &Metric) -> Result<(String, bool)> {
         let written = metric.spec.prometheus.as_ref();
         let labels = written.and_then(|written| written.query.per_pod.as_ref());
         let query = match (self.hints.query(metric), written, labels) {
@@ -98,31 +100,31 @@ impl Queries<'_> {
             (None, Some(written), None) => picked(&written.query.query, written.series.as_ref()),
             (None, None, _) => {
                 let flag = quoted(&format!("{}=sum(...)", metric.name()));
-                bail!("it comes from an adapter, which has no past: give the query behind it with --query {flag}")
+                bail!("it comes from an adapter, which keeps no history: give the query behind it with --query {flag}")
             }
         };
         let compact: String = query.split_whitespace().collect();
         let is_fixed = ["@start()", "@end()"].iter().any(|word| compact.contains(word));
         ensure!(
             !is_fixed,
-            "@ start() and @ end() mean another time in a replay: leave them out"
+            "@ start() and @ end() refer to different times in a replay: remove them"
         );
         Ok((query, labels.is_some() || metric.spec.pods.is_some()))
     }
 
-    /// Selectors, the best first.
-    pub(super) fn sizes(self, ours: &str) -> Vec<SizeQuery> {
+    /// Returns the queries that may find the recorded replica counts, the most accurate first.
+    pub(super) fn replica_counts(self, ours: &str) -> Vec<ReplicaQuery> {
         let Autoscaler { kind, name, spec, .. } = self.autoscaler;
         let target = &spec.scale_target_ref;
         let query = |name, label: &str, value: &str, ready: Option<&str>| {
             let of = |metric| self.selector(metric, &[equal(label, value)]);
-            SizeQuery {
+            ReplicaQuery {
                 name,
                 replicas: of(name),
                 ready: ready.map(of),
             }
         };
-        let known = SIZES.into_iter().filter(|(kind, ..)| *kind == target.kind);
+        let known = REPLICA_METRICS.into_iter().filter(|(kind, ..)| *kind == target.kind);
         let of_target =
             known.map(|(kind, name, ready)| query(name, &kind.to_ascii_lowercase(), &target.name, Some(ready)));
         let hpa = match kind.as_str() {
@@ -138,11 +140,11 @@ impl Queries<'_> {
                 None,
             )
         });
-        let of_ours = query(OURS, "name", ours, None);
+        let of_ours = query(OPERATOR_METRIC, "name", ours, None);
         of_target.chain(of_hpa).chain([of_ours]).collect()
     }
 
-    /// One series for each pod that the target owned at the time, by itself or through a `ReplicaSet`.
+    /// Returns a query with one series for each pod that the target owned, directly or through a `ReplicaSet`.
     pub(super) fn pods(self) -> String {
         let target = &self.autoscaler.spec.scale_target_ref;
         let owner = [equal("owner_kind", &target.kind), equal("owner_name", &target.name)];
@@ -156,13 +158,13 @@ impl Queries<'_> {
         )
     }
 
-    /// How many targets Prometheus has.
+    /// Returns a query that counts the scrape targets of Prometheus.
     pub(super) fn scrape_targets(self) -> String {
         let given: Vec<_> = self.hints.matchers().collect();
         format!("count(up{{{}}})", given.join(", "))
     }
 
-    /// The sum of a query with one series for each pod.
+    /// Returns a query that sums a per-pod query over the target's pods.
     fn sum_of_pods(self, query: &str, labels: &PerPod) -> String {
         let renamed = |series, (to, from): (&str, &str)| {
             format!(r#"label_replace({series}, {}, "$1", "{from}", "(.+)")"#, json!(to))
@@ -180,11 +182,12 @@ impl Queries<'_> {
         )
     }
 
-    /// The name of cAdvisor's metric, and what all pods use. As metrics-server does, it takes the last two samples for CPU.
+    /// Returns the name of cAdvisor's metric, and a query for the total usage of all pods. Like metrics-server, the
+    /// query computes CPU usage from the last two samples.
     pub(super) fn usage(self, resource: &str, container: Option<&str>) -> Result<(&'static str, String)> {
         ensure!(
             ["cpu", "memory"].contains(&resource),
-            "only the past of cpu and memory is known, not that of {resource}"
+            "only cpu and memory can be replayed, not {resource}"
         );
         let is_cpu = resource == "cpu";
         let name = if is_cpu {
@@ -193,12 +196,13 @@ impl Queries<'_> {
             "container_memory_working_set_bytes"
         };
         let series = self.pod_selector(name, &[containers(container)]);
-        // The series of a container that has crashed lives on for minutes, beside that of the next one.
+        // Use only each container's newest series, because the series of a crashed container overlaps with that of its
+        // replacement for minutes.
         let newest = format!(
             "timestamp({series}) == on (pod, container) group_left max by (pod, container) (timestamp({series}))"
         );
         let (used, pods) = if is_cpu {
-            // What a pod burns while it starts is no load (R10).
+            // Skip pods that are not Ready, because CPU used during startup is not load (R10).
             let ready = self.pod_selector("kube_pod_status_ready", &[equal("condition", "true")]);
             (
                 format!("irate({series}[5m])"),
@@ -213,7 +217,7 @@ impl Queries<'_> {
         ))
     }
 
-    /// What one pod requests, on average. An init container counts if it goes on running.
+    /// Returns a query for the average resource request of one pod, including its sidecar containers.
     pub(super) fn request(self, resource: &str, container: Option<&str>) -> String {
         let matchers = [equal("resource", resource), containers(container)];
         let requests = self.pod_selector("kube_pod_container_resource_requests", &matchers);
@@ -223,7 +227,8 @@ impl Queries<'_> {
         format!("avg(sum by (pod) ({each}) and on (pod) {})", self.pods())
     }
 
-    /// The names of its pods begin with the target's, or with most of it. That keeps the others of the namespace from being read.
+    /// Returns a selector for the pods whose names begin with the target's name, so that Prometheus skips the other
+    /// pods in the namespace.
     fn pod_selector(self, metric: &str, matchers: &[String]) -> String {
         let name = self.autoscaler.spec.scale_target_ref.name.chars();
         let beginning: String = name
@@ -249,13 +254,14 @@ fn equal(label: &str, value: &str) -> String {
     format!("{label}={}", json!(value))
 }
 
-/// cAdvisor has series for the whole pod, and for its sandbox, too.
+/// Returns a label matcher for one container, or for all containers. The matcher excludes cAdvisor's extra series for
+/// the whole pod and for its sandbox.
 fn containers(only: Option<&str>) -> String {
     only.map_or(r#"container!~"|POD""#.to_owned(), |name| equal("container", name))
 }
 
 fn pair(text: &str) -> Result<(String, String)> {
-    let (name, value) = text.split_once('=').context("write a name, = and a value")?;
+    let (name, value) = text.split_once('=').context("expected NAME=VALUE")?;
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
@@ -264,7 +270,7 @@ fn label(text: &str) -> Result<(String, String)> {
     let is_label = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     ensure!(
         is_label && !value.starts_with('~'),
-        "write the name of a label, = and its whole value"
+        "expected NAME=VALUE with a label name and an exact value"
     );
     Ok((name, value.trim_matches('"').to_owned()))
 }

@@ -1,4 +1,4 @@
-//! A query over the whole grid, asked in parts and one at a time, which spares a Prometheus that others need too.
+//! Runs a range query over the whole grid. Sends it in sequential chunks, to limit the load on a shared Prometheus.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,21 +11,21 @@ use autoscaler_promql::archive::{Archive, Matrix, Refusal};
 use jiff::SignedDuration;
 
 use super::grid::Grid;
-use super::past::Sample;
-use super::terminal::progress;
-use crate::prometheus::{scrape_interval, told};
+use super::progress::progress;
+use super::timeline::Sample;
+use crate::prometheus::{scrape_interval, to_error};
 
-/// A day at 15 s. Prometheus refuses more than 11,000.
-const LONGEST_PART: usize = 5760;
-/// A part that is too much for Prometheus is halved, down to this.
-const SHORTEST_PART: usize = 90;
+/// The maximum number of steps in one request: a day at 15 s. Prometheus rejects more than 11,000.
+const MAX_CHUNK: usize = 5760;
+/// If Prometheus cannot handle a chunk, the chunk is halved, unless it has at most this many steps.
+const MIN_CHUNK: usize = 90;
 
 #[derive(Debug)]
 pub(super) struct Ranges<'a> {
     archive: &'a Archive,
     namespace: &'a str,
     pub(super) grid: Grid,
-    /// Of Prometheus, a few.
+    /// Up to three distinct warnings from Prometheus.
     pub(super) warnings: BTreeSet<String>,
 }
 
@@ -40,14 +40,15 @@ impl<'a> Ranges<'a> {
         }
     }
 
-    /// One sample for each step.
-    pub(super) async fn ask(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
+    /// Runs the query, and returns one sample for each step.
+    pub(super) async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
         let (grid, bar) = (self.grid, progress(&format!("reading {about}"), self.grid.steps));
-        let (mut samples, mut first, mut length) = (vec![Sample::Missing; grid.steps], 0, LONGEST_PART);
+        let (mut samples, mut first, mut length) = (vec![Sample::Missing; grid.steps], 0, MAX_CHUNK);
         while first < grid.steps {
             bar.set_position(first as u64);
             let part = first..grid.steps.min(first + length);
-            // One more, for a server that moves them back to multiples of the step.
+            // If the grid is shifted by a phase, request one extra step, because some servers round the times down to
+            // multiples of the step length.
             let (start, end) = (
                 grid.time(part.start),
                 grid.time(part.end - usize::from(grid.phase.is_zero())),
@@ -65,18 +66,18 @@ impl<'a> Ranges<'a> {
                 )
                 .await
             {
-                Ok(answer) => {
+                Ok(response) => {
                     first = part.end;
-                    self.keep(answer, &part, &mut samples);
+                    self.keep(response, &part, &mut samples);
                 }
-                Err(refusal) if is_too_much(&refusal) && part.len() > SHORTEST_PART => length = part.len() / 2,
-                Err(refusal) => return Err(told(refusal).context(format!("failed to read {about}"))),
+                Err(rejection) if is_overload(&rejection) && part.len() > MIN_CHUNK => length = part.len() / 2,
+                Err(rejection) => return Err(to_error(rejection).context(format!("failed to read {about}"))),
             }
         }
         Ok(samples)
     }
 
-    /// As it was at a step. Zero where that cannot be told.
+    /// Returns a selector's scrape interval at a step, or zero if it cannot be measured.
     pub(super) async fn scrape_interval(&self, selector: &str, step: usize) -> SignedDuration {
         let found = scrape_interval(self.archive, selector, self.namespace, self.grid.time(step)).await;
         found.ok().flatten().unwrap_or_default()
@@ -108,7 +109,7 @@ impl<'a> Ranges<'a> {
     }
 }
 
-fn is_too_much(refusal: &Refusal) -> bool {
+fn is_overload(rejection: &Refusal) -> bool {
     use FailureClass::{AnswerTooLarge, Execution, Timeout, Unavailable};
-    [AnswerTooLarge, Execution, Timeout, Unavailable].contains(&refusal.failure.class)
+    [AnswerTooLarge, Execution, Timeout, Unavailable].contains(&rejection.failure.class)
 }

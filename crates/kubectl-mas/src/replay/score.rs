@@ -1,4 +1,4 @@
-//! What sizes cost, and how well they served. Pure.
+//! Scores a series of replica counts by its cost and by how well it covered the load.
 
 use std::ops::Range;
 
@@ -8,9 +8,9 @@ use serde::Serialize;
 
 use super::grid::Grid;
 use super::need::Need;
-use super::past::{Size, changes, real};
+use super::timeline::{ReplicaCount, changes, to_f64};
 
-/// A change that goes against the one before within this time is a flap.
+/// The time within which a change in the opposite direction counts as a flap.
 const FLAP: SignedDuration = SignedDuration::from_mins(10);
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
@@ -18,11 +18,11 @@ const FLAP: SignedDuration = SignedDuration::from_mins(10);
 pub(super) struct Score {
     pub(super) minutes: f64,
     pub(super) pod_hours: f64,
-    /// With fewer ready replicas than were needed.
+    /// The minutes with fewer Ready replicas than the load required.
     pub(super) short_minutes: f64,
-    /// The replicas that were missing, times how long.
+    /// The missing replicas, multiplied by the minutes for which they were missing.
     pub(super) short_pod_minutes: f64,
-    /// In which the maximum would not have been enough.
+    /// The minutes in which the load required more than `maxReplicas`.
     pub(super) minutes_beyond_maximum: f64,
     pub(super) most_short: u32,
     pub(super) most_short_at: Option<Timestamp>,
@@ -31,43 +31,44 @@ pub(super) struct Score {
     pub(super) minutes_at_minimum: f64,
     pub(super) minutes_at_maximum: f64,
     pub(super) minutes_at_zero: f64,
-    /// Of the load or of the size. Nobody knows whether they were short.
+    /// The minutes in which the load or the replica count is unknown. They do not count in `short_minutes`.
     pub(super) minutes_without_data: f64,
 }
 
 impl Score {
-    pub(super) fn of(
-        sizes: &[Option<Size>],
+    pub(super) fn new(
+        replica_counts: &[Option<ReplicaCount>],
         needs: &[Option<Need>],
         bounds: Bounds,
         grid: Grid,
         steps: Range<usize>,
     ) -> Self {
-        // Pods cost while nobody records them, too: the nearest size that is known stands for them.
-        let first = sizes[steps.clone()].iter().flatten().next().copied();
-        let last = |last: &mut Option<Size>, size: &Option<Size>| {
+        // Pods cost money even while their number is not recorded, so fill each gap with the last known count. Fill a
+        // gap at the start with the first known count.
+        let first = replica_counts[steps.clone()].iter().flatten().next().copied();
+        let last = |last: &mut Option<ReplicaCount>, size: &Option<ReplicaCount>| {
             *last = size.or(*last);
             Some(last.map(|size| size.replicas))
         };
-        let known = || sizes[steps.clone()].iter().scan(first, last).flatten();
-        let at = |replicas: u32| grid.minutes(real(known().filter(|own| *own == replicas).count()));
+        let known = || replica_counts[steps.clone()].iter().scan(first, last).flatten();
+        let at = |replicas: u32| grid.minutes(to_f64(known().filter(|own| *own == replicas).count()));
         let beyond = needs[steps.clone()]
             .iter()
             .flatten()
             .filter(|need| need.replicas > bounds.max().get());
         let mut score = Self {
-            minutes: grid.minutes(real(steps.len())),
+            minutes: grid.minutes(to_f64(steps.len())),
             pod_hours: grid.minutes(known().map(f64::from).sum()) / 60.0,
             minutes_at_minimum: at(bounds.lowest().get()),
             minutes_at_maximum: at(bounds.max().get()),
             minutes_at_zero: at(0),
-            minutes_beyond_maximum: grid.minutes(real(beyond.count())),
+            minutes_beyond_maximum: grid.minutes(to_f64(beyond.count())),
             ..Self::default()
         };
         let (mut without_data, mut short, mut missing) = (0.0, 0.0, 0.0);
         for step in steps.clone() {
             match needs[step]
-                .zip(sizes[step])
+                .zip(replica_counts[step])
                 .map(|(need, size)| need.replicas.saturating_sub(size.ready))
             {
                 None => without_data += 1.0,
@@ -82,19 +83,19 @@ impl Score {
         }
         [score.minutes_without_data, score.short_minutes, score.short_pod_minutes] =
             [without_data, short, missing].map(|steps| grid.minutes(steps));
-        (score.changes, score.flaps) = changes_and_flaps(sizes, grid, steps);
+        (score.changes, score.flaps) = changes_and_flaps(replica_counts, grid, steps);
         score
     }
 
-    /// In percent of the other's pod-hours.
+    /// Returns how many pod-hours this score saves compared with `other`, in percent of the pod-hours of `other`.
     pub(super) fn saving(&self, other: &Self) -> f64 {
         100.0 * (other.pod_hours - self.pod_hours) / other.pod_hours.max(f64::MIN_POSITIVE)
     }
 }
 
-fn changes_and_flaps(sizes: &[Option<Size>], grid: Grid, steps: Range<usize>) -> (u32, u32) {
+fn changes_and_flaps(replica_counts: &[Option<ReplicaCount>], grid: Grid, steps: Range<usize>) -> (u32, u32) {
     let (mut count, mut flaps, mut last) = (0, 0, None);
-    for (step, from, to) in changes(sizes, steps) {
+    for (step, from, to) in changes(replica_counts, steps) {
         count += 1;
         flaps +=
             u32::from(last.is_some_and(|(before, grew)| grew != (from < to) && step - before <= grid.steps_in(FLAP)));

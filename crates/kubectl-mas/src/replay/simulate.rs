@@ -1,4 +1,4 @@
-//! The operator's own decision at each interval of the past, with pods that take their time to start. Pure.
+//! Runs the operator's decision code at each past interval, with simulated pods that take time to become Ready.
 
 use anyhow::{Result, ensure};
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
@@ -10,44 +10,51 @@ use autoscaler_core::{
 use jiff::Timestamp;
 
 use super::need::Need;
-use super::past::{Load, Loads, Past, Sample, Sharing, Size, Sizes};
+use super::timeline::{Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
 
-/// Each of them is an object here.
-const MOST_REPLICAS: u32 = 10_000;
+/// The maximum number of replicas in a replay. The limit exists because a replay keeps one object in memory for each
+/// pod.
+const MAX_REPLICAS: u32 = 10_000;
 
-/// The sizes up to a step. Until the first that counts they are the recorded ones, so that every replay begins where the workload was.
+/// Simulates the replica counts up to step `end`. Before the scored period, it copies the recorded counts, so that
+/// every replay starts from the workload's real replica count.
 pub(super) fn simulate(
     policy: &Policy,
     loads: &Loads,
-    past: &Past,
+    timeline: &Timeline,
     needs: &[Option<Need>],
     end: usize,
-) -> Result<Sizes> {
-    let (mut sizes, grid) = (vec![None; end], past.grid);
-    // From 0 replicas that it has not chosen, an autoscaler never moves (R12).
+) -> Result<ReplicaCounts> {
+    let (mut replica_counts, grid) = (vec![None; end], timeline.grid);
+    // Start at one replica or more unless `minReplicas` is 0, because a zero set by another writer pauses scaling
+    // (R12).
     let lowest = policy.bounds.lowest().min(Replicas::new(1));
-    let recorded = |step| past.recorded(step).map(|size| Replicas::new(size.replicas).max(lowest));
-    let needed = needs[past.first..]
+    let recorded = |step| {
+        timeline
+            .recorded(step)
+            .map(|size| Replicas::new(size.replicas).max(lowest))
+    };
+    let needed = needs[timeline.first..]
         .iter()
         .flatten()
         .next()
         .map_or(0, |need| need.replicas);
-    let first = recorded(past.first).or(recorded(past.counted.start));
-    let mut world = World::new(policy, loads, past);
+    let first = recorded(timeline.first).or(recorded(timeline.counted.start));
+    let mut world = World::new(policy, loads, timeline);
     world.resize(
         first.unwrap_or(policy.bounds.clamp(Replicas::new(needed))),
         Timestamp::UNIX_EPOCH,
     )?;
     let (mut history, every) = (History::default(), grid.steps_in(policy.interval.duration()));
-    for (step, size) in sizes.iter_mut().enumerate().skip(past.first) {
+    for (step, size) in replica_counts.iter_mut().enumerate().skip(timeline.first) {
         let (now, from) = (grid.time(step), world.observation.replicas);
         let mut to = from;
-        if (step - past.first).is_multiple_of(every) {
+        if (step - timeline.first).is_multiple_of(every) {
             world.observe(step, now);
             let decision = decide_with(policy, &world.observation, &world.details, &history, now);
             (to, history) = (decision.desired, decision.history);
         }
-        let to = recorded(step).filter(|_| step < past.counted.start).unwrap_or(to);
+        let to = recorded(step).filter(|_| step < timeline.counted.start).unwrap_or(to);
         if to != from {
             world.resize(to, now)?;
             history.record_change(
@@ -60,26 +67,27 @@ pub(super) fn simulate(
                 policy,
             );
         }
-        *size = Some(Size {
+        *size = Some(ReplicaCount {
             replicas: to.get(),
             ready: world.start_pods(now).get(),
         });
     }
-    Ok(sizes)
+    Ok(replica_counts)
 }
 
-/// What the operator would have seen. It is changed in place: a month has 170,000 decisions.
+/// The simulated inputs of a decision. They are updated in place for speed, because replaying a month takes 170,000
+/// decisions.
 struct World<'a> {
-    past: &'a Past,
+    timeline: &'a Timeline,
     metrics: Vec<(&'a MetricPolicy, &'a Load)>,
     observation: Observation,
     details: Details,
-    /// The first so many of the pods, which are the oldest.
+    /// The number of Ready pods. They are the oldest, and come first in the list.
     ready: usize,
 }
 
 impl<'a> World<'a> {
-    fn new(policy: &'a Policy, loads: &'a Loads, past: &'a Past) -> Self {
+    fn new(policy: &'a Policy, loads: &'a Loads, timeline: &'a Timeline) -> Self {
         let metrics: Vec<_> = policy
             .metrics
             .iter()
@@ -103,7 +111,7 @@ impl<'a> World<'a> {
             ..Details::default()
         };
         Self {
-            past,
+            timeline,
             metrics,
             observation,
             details,
@@ -111,11 +119,11 @@ impl<'a> World<'a> {
         }
     }
 
-    /// The youngest pods go first.
+    /// Adds or removes pods. The newest pods are removed first.
     fn resize(&mut self, replicas: Replicas, now: Timestamp) -> Result<()> {
         ensure!(
-            replicas.get() <= MOST_REPLICAS,
-            "at most {MOST_REPLICAS} replicas can be replayed, and these settings lead to {replicas}"
+            replicas.get() <= MAX_REPLICAS,
+            "at most {MAX_REPLICAS} replicas can be replayed, and these settings lead to {replicas}"
         );
         let (pods, count) = (
             self.observation.pods.get_or_insert_default(),
@@ -146,9 +154,9 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// Returns how many are ready.
+    /// Marks pods as Ready once their startup time has passed, and returns the number of Ready pods.
     fn start_pods(&mut self, now: Timestamp) -> Replicas {
-        let after = self.past.ready_after;
+        let after = self.timeline.ready_after;
         for pod in &mut self.observation.pods.get_or_insert_default()[self.ready..] {
             let Some(since) = pod
                 .started
@@ -194,8 +202,8 @@ impl<'a> World<'a> {
             };
             let has_range =
                 !load.spans.is_zero() && metric.target.is_some_and(|target| target.source() == Source::Query);
-            let would_know = || !load.is_checked || self.past.would_know(step, metric.look_back);
-            read.reading = reading(sample, has_range && load.is_checked, would_know);
+            let is_absence_reliable = || !load.is_checked || self.timeline.is_absence_reliable(step, metric.look_back);
+            read.reading = reading(sample, has_range && load.is_checked, is_absence_reliable);
             self.details
                 .infinite
                 .extend((sample == Sample::Infinite).then(|| metric.name.clone()));
@@ -209,8 +217,9 @@ impl<'a> World<'a> {
     }
 }
 
-/// No probe can be sent into the past. After a gap, a range is taken to read low until it is full again, as for a query that cannot be probed (R2).
-fn reading(sample: Sample, has_range: bool, would_know: impl Fn() -> bool) -> Reading {
+/// Converts a sample to a reading. A replay cannot probe past data. So after a gap, a query with a range is assumed to
+/// return too low a value until its range is full of samples again (R2).
+fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl Fn() -> bool) -> Reading {
     let evidence = if has_range {
         Evidence::Unprobeable
     } else {
@@ -223,11 +232,11 @@ fn reading(sample: Sample, has_range: bool, would_know: impl Fn() -> bool) -> Re
             cause: PartialCause::Warning { evidence },
         },
         Sample::NotANumber => Reading::NotANumber {
-            source_proven: would_know(),
+            source_proven: is_absence_reliable(),
         },
         Sample::Infinite => Reading::NotANumber { source_proven: false },
         Sample::Missing => Reading::Missing {
-            source_proven: would_know(),
+            source_proven: is_absence_reliable(),
         },
         Sample::Unknown => Reading::Failed(Failure::of(FailureClass::Unavailable)),
         Sample::Several => Reading::TooMany { series: 2, pod: None },

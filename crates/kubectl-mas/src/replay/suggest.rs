@@ -1,4 +1,5 @@
-//! The search for settings that cost less, with no more short minutes. It is given the first two thirds of the past only.
+//! Searches for cheaper settings that do not increase the time with too few replicas ("short minutes"). The search sees
+//! only the first two thirds of the data.
 
 mod knobs;
 
@@ -6,12 +7,13 @@ use std::collections::HashMap;
 
 pub(super) use self::knobs::Knobs;
 use self::knobs::Position;
+use super::progress::progress;
 use super::score::Score;
-use super::terminal::progress;
 
 use crate::setting::Setting;
 
-/// One search for each, until three have found something. The last is for short minutes that no setting shortens.
+/// The goals of the search, tried in order until three have a result. The last goal accepts as many overloaded minutes
+/// as the current settings have, in case no setting can reduce them.
 const GOALS: [Goal; 6] = [
     Goal {
         short: 0.98,
@@ -39,28 +41,30 @@ const GOALS: [Goal; 6] = [
     },
 ];
 
-/// With more, one would pass the judgement by chance.
-const MOST_FOUND: usize = 3;
+/// The maximum number of candidate settings. With more, one of them would pass the check on the last third of the data
+/// by chance.
+const MAX_CANDIDATES: usize = 3;
 
-/// How often each knob is turned, at most.
+/// The number of times that the search goes through all the spec fields that it may change.
 const ROUNDS: usize = 2;
 
-/// Up to three that differ, and how many were tried. `replay` has no score for settings that cannot be followed.
+/// Returns up to three distinct candidates, and the number of settings tried. `replay` returns `None` for invalid
+/// settings.
 pub(super) fn search(
     knobs: Knobs,
-    today: Score,
+    current: Score,
     replay: impl Fn(&[Setting]) -> Option<Score>,
 ) -> (Vec<Vec<Setting>>, usize) {
     let mut search = Descent {
         knobs,
-        today,
+        current,
         replay,
         tried: HashMap::new(),
     };
     let bar = progress("trying settings", GOALS.len() * ROUNDS * search.knobs.count());
     let mut found = Vec::new();
     for goal in GOALS {
-        if found.len() == MOST_FOUND {
+        if found.len() == MAX_CANDIDATES {
             break;
         }
         let best = search
@@ -73,7 +77,9 @@ pub(super) fn search(
 
 #[derive(Debug, Clone, Copy)]
 struct Goal {
-    /// Of today's short minutes. Less than all: what is just as short as today here would be shorter in every other week.
+    /// The allowed time with too few replicas, as a fraction of that time with the current settings. Most goals are
+    /// below 1, because settings that are only equally good on this data would be worse in about half of all other
+    /// weeks.
     short: f64,
     keeps: Keeps,
 }
@@ -81,21 +87,22 @@ struct Goal {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Keeps {
     Nothing,
-    /// Another target may only suit the levels at which the load has rested in these weeks.
+    /// Keep the metrics' target values, because different values might suit only the load levels of this period.
     Targets,
-    /// No more than today.
+    /// Allow no more flaps (quick reversals of the scaling direction) than the current settings have.
     Flaps,
 }
 
 struct Descent<F> {
     knobs: Knobs,
-    today: Score,
+    current: Score,
     replay: F,
     tried: HashMap<Vec<Setting>, Option<Score>>,
 }
 
 impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
-    /// One knob after the other, each with the target that is best for it.
+    /// Optimizes one spec field at a time (coordinate descent). For each value that it tries, it also finds the best
+    /// target values.
     fn descend(&mut self, goal: Goal, tick: impl Fn()) -> Option<Position> {
         let start = self.knobs.start();
         let mut best = self.with_best_target(start.clone(), goal);
@@ -103,7 +110,7 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
             let from = best.as_ref().map_or(&start, |(position, _)| position).clone();
             for position in self.knobs.turned(&from, knob) {
                 let found = self.with_best_target(position, goal);
-                // A knob is worth turning for a twentieth of a percent.
+                // Accept a change only if it saves at least 0.05%.
                 if found
                     .as_ref()
                     .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best * 0.9995))
@@ -113,11 +120,12 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
             }
             tick();
         }
-        best.filter(|(_, cost)| *cost < self.today.pod_hours)
+        best.filter(|(_, cost)| *cost < self.current.pod_hours)
             .map(|(position, _)| position)
     }
 
-    /// The highest target that is not too short, and what it costs. A higher one is taken to be shorter and cheaper.
+    /// Returns `position` with the highest target values that meet the goal, and its cost. Assumes that higher target
+    /// values cost less, but cause more time with too few replicas.
     fn with_best_target(&mut self, mut position: Position, goal: Goal) -> Option<(Position, f64)> {
         if goal.keeps == Keeps::Targets {
             return self.cost(&position, goal).map(|cost| (position, cost));
@@ -128,7 +136,8 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
             let cost = self.cost(&position, goal);
             let percent = position.percent;
             if let Some(cost) = cost {
-                // Where the minimum decides, another target would be a change for nothing.
+                // Accept a higher target value only if it costs less. It changes nothing while `minReplicas` determines
+                // the replica count.
                 if best.as_ref().is_none_or(|(_, best)| cost < *best) {
                     best = Some((position.clone(), cost));
                 }
@@ -147,13 +156,14 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         best
     }
 
-    /// None if it misses the goal, or lacks more pod-minutes than today.
+    /// Returns the pod-hours that these settings cost. Returns `None` if they miss the goal, or if their total shortage
+    /// of replicas, in pod-minutes, exceeds that of the current settings.
     fn cost(&mut self, position: &Position, goal: Goal) -> Option<f64> {
         let tried = self.tried.entry(self.knobs.settings(position));
         let score = (*tried.or_insert_with_key(|settings| (self.replay)(settings)))?;
-        let fits = score.short_minutes <= self.today.short_minutes * goal.short
-            && (goal.keeps != Keeps::Flaps || score.flaps <= self.today.flaps)
-            && score.short_pod_minutes <= self.today.short_pod_minutes;
+        let fits = score.short_minutes <= self.current.short_minutes * goal.short
+            && (goal.keeps != Keeps::Flaps || score.flaps <= self.current.flaps)
+            && score.short_pod_minutes <= self.current.short_pod_minutes;
         fits.then_some(score.pod_hours)
     }
 }

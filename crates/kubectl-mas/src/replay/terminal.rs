@@ -1,16 +1,7 @@
-//! A replay on a terminal: how far it is, and its outcome.
+//! Renders the summary of a replay for a terminal.
 
-use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-
-use super::tell::Block;
+use super::summary::Block;
 use crate::text::{columns, one_line};
-
-/// On standard error, if that is a terminal.
-pub(super) fn progress(about: &str, length: usize) -> ProgressBar {
-    let style = ProgressStyle::with_template("{msg} [{bar:30}] {percent}%").expect("the template is valid");
-    let bar = ProgressBar::new(length as u64).with_style(style.progress_chars("=> "));
-    bar.with_message(one_line(about)).with_finish(ProgressFinish::AndClear)
-}
 
 pub(super) fn text(blocks: &[Block]) -> String {
     let wrapped = |text: &str, first: &str, next: &str| {

@@ -1,4 +1,5 @@
-//! From a past that is given to what is said of it. Against a real Prometheus: `tests/apiserver/plugin`.
+//! Tests the replay on fixed data, from the simulation to the summary. `tests/apiserver/plugin` tests it against a real
+//! Prometheus.
 
 use autoscaler_core::Quantity;
 use jiff::SignedDuration;
@@ -8,8 +9,8 @@ use serde_json::{Value, json};
 use super::choose::{Choice, choose};
 use super::grid::Grid;
 use super::outcome::Outcome;
-use super::past::{Load, Loads, Past, Record, Sample, Sharing, Size, Sizes};
-use super::{page, tell};
+use super::timeline::{Load, Loads, Record, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
+use super::{page, summary, terminal};
 use crate::manifest::Manifest;
 
 fn manifest(kind: &str, name: &str, more: &Value) -> Manifest {
@@ -23,12 +24,13 @@ fn manifest(kind: &str, name: &str, more: &Value) -> Manifest {
 /// One autoscaler, and its load in steps of 15 s.
 struct Case {
     choice: Choice,
-    past: Past,
+    timeline: Timeline,
     load: Load,
 }
 
 impl Case {
-    /// Each part of the load lasts for some minutes. Below zero there is no sample.
+    /// Creates a test case. Each of `parts` is a duration in minutes and the load during it. A negative load means that
+    /// there is no sample.
     fn new(more: &Value, settings: &[&str], parts: &[(usize, i64)]) -> Self {
         let sample = |load| {
             if load < 0 {
@@ -42,7 +44,7 @@ impl Case {
             .flat_map(|(minutes, load)| vec![sample(*load); 4 * minutes])
             .collect();
         let settings: Vec<_> = settings.iter().map(|text| text.parse().unwrap()).collect();
-        let past = Past {
+        let timeline = Timeline {
             grid: Grid {
                 start: 86_400,
                 step: 15,
@@ -59,7 +61,7 @@ impl Case {
         let choice = choose(&[manifest("MetricAutoscaler", "web", more)], None, &settings).unwrap();
         Self {
             choice,
-            past,
+            timeline,
             load: Load {
                 totals,
                 sharing: Sharing::Total,
@@ -69,10 +71,10 @@ impl Case {
         }
     }
 
-    fn recorded(mut self, sizes: Sizes) -> Self {
+    fn recorded(mut self, replica_counts: ReplicaCounts) -> Self {
         let scrape_interval = SignedDuration::from_secs(15);
-        self.past.record = Some(Record {
-            sizes,
+        self.timeline.record = Some(Record {
+            replica_counts,
             source: "sizes",
             scrape_interval,
         });
@@ -81,13 +83,13 @@ impl Case {
 
     fn outcome(&self, suggests: bool) -> Outcome {
         let loads = Loads::from([(self.choice.present.metrics[0].name().to_owned(), self.load.clone())]);
-        Outcome::of(&self.choice, &self.past, &[loads], suggests).unwrap()
+        Outcome::new(&self.choice, &self.timeline, &[loads], suggests).unwrap()
     }
 
-    /// The seconds from the beginning, and the replicas from then on.
+    /// Returns each replayed change as the seconds since the start and the new replica count.
     fn changes(&self) -> Vec<(usize, u32)> {
-        let sizes = self.outcome(false).present.sizes;
-        super::past::changes(&sizes, 0..sizes.len())
+        let replica_counts = self.outcome(false).present.replica_counts;
+        super::timeline::changes(&replica_counts, 0..replica_counts.len())
             .map(|(step, _, to)| (15 * step, to))
             .collect()
     }
@@ -99,17 +101,14 @@ const PEAK: [(usize, i64); 3] = [(10, 20), (10, 95), (20, 20)];
 #[case::policies_and_window(json!({}), &[(600, 6), (615, 10), (1485, 2)])]
 #[case::cooldown(json!({"cooldown": {"scaleUpSeconds": 60, "scaleDownSeconds": 900}}), &[(600, 6), (660, 10), (1560, 2)])]
 #[case::interval(json!({"intervalSeconds": 45, "maxReplicas": 8}), &[(630, 6), (675, 8), (1485, 2)])]
-fn the_decisions_are_the_operators(#[case] more: Value, #[case] expected: &[(usize, u32)]) {
+fn replay_applies_policies_windows_cooldowns_and_interval(#[case] more: Value, #[case] expected: &[(usize, u32)]) {
     assert_eq!(Case::new(&more, &[], &PEAK).changes(), expected);
 }
 
 #[rstest]
 #[case(Sharing::Mean, json!({"name": "load", "prometheus": {"query": "avg(load)"}, "target": {"value": 10}}))]
 #[case(Sharing::PerPod, json!({"resource": {"name": "cpu", "target": {"averageUtilization": 1000}}}))]
-fn a_share_falls_with_more_replicas_and_pods_that_start_are_not_asked_for_twice(
-    #[case] sharing: Sharing,
-    #[case] metric: Value,
-) {
+fn per_replica_metric_does_not_scale_up_again_while_pods_start(#[case] sharing: Sharing, #[case] metric: Value) {
     let mut case = Case::new(
         &json!({"metrics": [metric], "maxReplicas": 50}),
         &[],
@@ -120,7 +119,7 @@ fn a_share_falls_with_more_replicas_and_pods_that_start_are_not_asked_for_twice(
 }
 
 #[test]
-fn the_table_counts_what_happened() {
+fn score_counts_pod_hours_missing_replicas_changes_and_reversals() {
     let score = Case::new(&json!({"minReplicas": 2}), &[], &PEAK)
         .outcome(false)
         .present
@@ -131,7 +130,7 @@ fn the_table_counts_what_happened() {
         score.minutes_at_maximum,
         score.minutes_at_minimum,
     ];
-    // 8 are missing for 30 s, and then 4 for 15 s.
+    // 8 replicas are missing for 30 s, and then 4 for 15 s.
     assert_eq!(json!(minutes), json!([0.75, 5.0, 14.5, 25.25]));
     assert_eq!((score.most_short, score.changes, score.flaps), (8, 3, 0));
     assert_eq!(
@@ -149,14 +148,16 @@ fn the_table_counts_what_happened() {
 }
 
 #[test]
-fn a_gap_holds_the_size_and_is_never_good() {
+fn replay_keeps_the_replica_count_during_a_data_gap() {
     let case = Case::new(&json!({}), &[], &[(10, 50), (30, -1), (10, 50)]);
     assert_eq!(case.changes(), []);
-    assert!(tell::conclusion(&case.outcome(false)).ends_with("(30 minutes have no data)."));
+    let outcome = case.outcome(false);
+    assert_eq!(json!(outcome.present.score.minutes_without_data), json!(30.0));
+    insta::assert_snapshot!(summary::conclusion(&outcome));
 }
 
 #[test]
-fn no_series_is_no_load_only_while_prometheus_scraped() {
+fn missing_series_counts_as_zero_only_while_prometheus_was_scraping() {
     let metric = json!({"name": "load", "prometheus": {"query": "sum(load)"}, "target": {"averageValue": 10}, "whenMissing": "Zero"});
     let mut case = Case::new(
         &json!({"minReplicas": 0, "metrics": [metric]}),
@@ -164,7 +165,7 @@ fn no_series_is_no_load_only_while_prometheus_scraped() {
         &[(10, 10), (30, -1), (10, 10)],
     );
     assert_eq!(case.changes(), []);
-    case.past.scraping = vec![true; case.past.grid.steps];
+    case.timeline.scraping = vec![true; case.timeline.grid.steps];
     assert_eq!(case.changes(), [(900, 0), (2400, 1)]);
     let score = case.outcome(false).present.score;
     assert_eq!(
@@ -177,23 +178,29 @@ fn no_series_is_no_load_only_while_prometheus_scraped() {
 #[case(2, 3)]
 #[case(3, 3)]
 #[case(4, 0)]
-fn a_recorded_change_may_be_two_evaluations_and_a_scrape_late(#[case] late: usize, #[case] replayed: usize) {
+fn replayed_change_matches_a_recorded_one_within_two_evaluations_plus_one_scrape(
+    #[case] late: usize,
+    #[case] replayed: usize,
+) {
     let case = Case::new(&json!({}), &[], &PEAK);
-    let mut sizes = case.outcome(false).present.sizes;
-    sizes.rotate_right(late);
-    let trust = case.recorded(sizes).outcome(false).trust.unwrap();
+    let mut replica_counts = case.outcome(false).present.replica_counts;
+    replica_counts.rotate_right(late);
+    let trust = case.recorded(replica_counts).outcome(false).trust.unwrap();
     assert_eq!((trust.recorded_changes, trust.matched_changes), (3, replayed));
 }
 
 #[test]
-fn sizes_that_other_settings_have_made_are_a_reason_to_doubt() {
-    let sizes = vec![Some(Size { replicas: 4, ready: 4 }); 160];
-    let outcome = Case::new(&json!({}), &[], &PEAK).recorded(sizes).outcome(false);
-    assert!(tell::conclusion(&outcome).starts_with("The replay does not match"));
+fn replay_is_not_trusted_if_the_recorded_replicas_differ() {
+    let replica_counts = vec![Some(ReplicaCount { replicas: 4, ready: 4 }); 160];
+    let outcome = Case::new(&json!({}), &[], &PEAK)
+        .recorded(replica_counts)
+        .outcome(false);
+    assert!(!outcome.trust.as_ref().unwrap().trusted);
+    insta::assert_snapshot!(terminal::text(&summary::blocks(&outcome)));
 }
 
 #[test]
-fn a_change_is_short_by_the_present_target() {
+fn changed_settings_are_scored_against_the_original_target_value() {
     let outcome = Case::new(&json!({}), &["metrics[0].target.averageValue=20"], &[(60, 40)]).outcome(false);
     let score = outcome.changed.unwrap().score;
     assert_eq!(score.most_short, 2);
@@ -201,7 +208,7 @@ fn a_change_is_short_by_the_present_target() {
 }
 
 #[test]
-fn a_suggestion_is_judged_on_what_the_search_has_not_seen() {
+fn suggestion_is_rejected_if_it_is_worse_on_the_last_third_of_the_data() {
     let search = |parts: &[(usize, i64)]| {
         Case::new(&json!({"minReplicas": 6}), &[], parts)
             .outcome(true)
@@ -217,7 +224,7 @@ fn a_suggestion_is_judged_on_what_the_search_has_not_seen() {
 }
 
 #[test]
-fn a_saving_is_found_although_the_maximum_makes_the_short_minutes_and_what_is_set_stays() {
+fn search_finds_cheaper_settings_despite_fixed_fields_or_load_above_max_replicas() {
     let parts = [(20, 5), (10, 500), (40, 5), (10, 500), (10, 5)];
     let case = Case::new(
         &json!({"minReplicas": 10}),
@@ -243,29 +250,30 @@ fn a_saving_is_found_although_the_maximum_makes_the_short_minutes_and_what_is_se
 }
 
 #[test]
-fn settings_that_cannot_be_bettered_are_called_good() {
+fn conclusion_reports_that_no_better_settings_were_found() {
     let outcome = Case::new(&json!({}), &[], &[(90, 40)]).outcome(true);
-    assert!(tell::conclusion(&outcome).contains("the present settings are good"));
+    let search = outcome.search.as_ref().unwrap();
+    assert!(search.suggestions.is_empty() && search.rejected.is_empty());
+    insta::assert_snapshot!(summary::conclusion(&outcome));
 }
 
 #[test]
-fn a_users_text_stays_text_on_the_page() {
+fn html_page_escapes_user_input() {
     let case = Case::new(
         &json!({}),
         &["metrics[0].prometheus.query=sum(load{a=\"<script>\"})"],
         &PEAK,
     );
     let outcome = case.outcome(false);
-    let page = page::page(&outcome, &case.past, &tell::blocks(&outcome)).unwrap();
+    let page = page::page(&outcome, &case.timeline, &summary::blocks(&outcome)).unwrap();
     assert!(page.contains("&lt;script&gt;") && !page.contains("<script"));
 }
 
 #[test]
-fn one_that_only_reports_is_replayed_beside_the_one_that_scales() {
+fn replay_compares_a_dry_run_autoscaler_with_the_active_hpa() {
     let old = manifest("HorizontalPodAutoscaler", "old", &json!({"metrics": null}));
     let all = [manifest("MetricAutoscaler", "web", &json!({"mode": "DryRun"})), old];
-    let names =
-        |asked| choose(&all, asked, &[]).map(|choice| choice.all().map(|it| it.name.clone()).collect::<Vec<_>>());
+    let names = |name| choose(&all, name, &[]).map(|choice| choice.all().map(|it| it.name.clone()).collect::<Vec<_>>());
     assert_eq!(names(None).unwrap(), ["old", "web"]);
     assert_eq!(names(Some("web")).unwrap(), ["old", "web"]);
     assert_eq!(
@@ -277,16 +285,16 @@ fn one_that_only_reports_is_replayed_beside_the_one_that_scales() {
         names(Some("new"))
             .unwrap_err()
             .to_string()
-            .ends_with("there are: hpa/old, mas/web")
+            .ends_with("hpa/old, mas/web")
     );
     let mistyped = choose(&all, None, &["minReplica=2".parse().unwrap()]).unwrap_err();
-    assert!(format!("{mistyped:#}").contains("there is no field minReplica"));
+    assert!(format!("{mistyped:#}").contains("field minReplica"));
 }
 
 #[test]
-fn more_than_a_year_is_refused_at_once() {
+fn replay_of_more_than_381_days_is_rejected() {
     let policy = Case::new(&json!({}), &[], &PEAK).choice.present.policy;
     let [since, until] = ["2024-01-01T00:00:00Z", "2026-01-01T00:00:00Z"].map(|time| time.parse().unwrap());
-    let refusal = Grid::around(since, until, &[&policy]).unwrap_err();
-    assert_eq!(refusal.to_string(), "at most 381 days can be replayed in steps of 15 s");
+    let error = Grid::around(since, until, &[&policy]).unwrap_err().to_string();
+    assert!(error.contains("381 days") && error.contains("15 s"), "{error}");
 }

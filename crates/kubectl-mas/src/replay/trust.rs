@@ -1,48 +1,50 @@
-//! Whether a replay can be trusted: the recorded sizes against a replay of the settings that made them. Pure.
+//! Checks whether a replay is reliable, by comparing the recorded replicas with a replay of the settings that produced
+//! them.
 
 use autoscaler_core::Seconds;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::past::{Past, Size, changes, real};
+use super::timeline::{ReplicaCount, Timeline, changes, to_f64};
 
-/// The operator has its own phase, and its timers jitter.
+/// The number of evaluations by which a replayed change may be earlier or later than the recorded one. This allows for
+/// the offset and the jitter of the operator's timers.
 pub(super) const EVALUATIONS_OFF: usize = 2;
 
-/// A replay is trusted if it is off by at most so many percent of the recorded replicas, on average.
-const MOST_DEVIATION: f64 = 5.0;
-/// And if sizes were recorded for at least so many percent of the time.
-const LEAST_COVERAGE: f64 = 50.0;
+/// A replay is trusted only if it deviates from the recorded replica counts by at most this percentage on average.
+const MAX_DEVIATION: f64 = 5.0;
+/// A replay is trusted only if replica counts were recorded for at least this percentage of the time.
+const MIN_COVERAGE: f64 = 50.0;
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Trust {
     pub(super) trusted: bool,
     pub(super) source: &'static str,
-    /// A recorded change may have been made so much earlier.
+    /// The scrape interval of the recorded replicas. A change may have happened this long before it was recorded.
     pub(super) scrape_interval_seconds: i64,
     pub(super) recorded_changes: usize,
-    /// Those that the replay makes too, to the same size.
+    /// The number of recorded changes that the replay also makes, to the same replica count.
     pub(super) matched_changes: usize,
-    /// The first that it does not make.
+    /// The time of the first recorded change that the replay does not make.
     pub(super) first_missed: Option<Timestamp>,
     pub(super) recorded_percent: f64,
-    /// Of the recorded time.
+    /// The percentage of the recorded time in which the replay has the same replica count.
     pub(super) same_size_percent: f64,
     pub(super) deviation_percent: f64,
 }
 
 impl Trust {
-    /// None without a record of the time that counts.
-    pub(super) fn of(replayed: &[Option<Size>], past: &Past, interval: Seconds) -> Option<Self> {
-        let (record, grid) = (past.record.as_ref()?, past.grid);
+    /// Compares a replay with the recorded replicas. Returns `None` if none are recorded in the scored period.
+    pub(super) fn new(replayed: &[Option<ReplicaCount>], timeline: &Timeline, interval: Seconds) -> Option<Self> {
+        let (record, grid) = (timeline.record.as_ref()?, timeline.grid);
         let (slack, lag) = (
             EVALUATIONS_OFF * grid.steps_in(interval.duration()),
             grid.steps_in(record.scrape_interval),
         );
         let near = |step: usize| step.saturating_sub(slack + lag)..replayed.len().min(step + slack + 1);
         let off = |step: usize| {
-            let recorded = record.sizes[step]?.replicas;
+            let recorded = record.replica_counts[step]?.replicas;
             let off = replayed[near(step)]
                 .iter()
                 .flatten()
@@ -50,28 +52,28 @@ impl Trust {
                 .min()?;
             Some((f64::from(recorded), f64::from(off)))
         };
-        let offs: Vec<_> = past.counted.clone().filter_map(off).collect();
+        let offs: Vec<_> = timeline.counted.clone().filter_map(off).collect();
         let (replicas, off) = offs
             .iter()
             .copied()
             .reduce(|sum, next| (sum.0 + next.0, sum.1 + next.1))?;
-        let recorded: Vec<_> = changes(&record.sizes, past.counted.clone()).collect();
+        let recorded: Vec<_> = changes(&record.replica_counts, timeline.counted.clone()).collect();
         let is_missed = |(step, _, to): &&(usize, u32, u32)| changes(replayed, near(*step)).all(|(.., own)| own != *to);
         let missed: Vec<_> = recorded.iter().filter(is_missed).collect();
         let deviation_percent = 100.0 * off / replicas.max(1.0);
-        let recorded_percent = 100.0 * real(offs.len()) / real(past.counted.len());
-        // A size that hardly moves is near any other: the two must be about as restless, too.
-        let own = changes(replayed, past.counted.clone()).count();
+        let recorded_percent = 100.0 * to_f64(offs.len()) / to_f64(timeline.counted.len());
+        // Almost any replay is close to a nearly constant replica count, so also require a similar number of changes.
+        let own = changes(replayed, timeline.counted.clone()).count();
         let moves_alike = !recorded.is_empty() && own <= 2 * recorded.len() && recorded.len() <= 2 * own;
         Some(Self {
-            trusted: deviation_percent <= MOST_DEVIATION && recorded_percent >= LEAST_COVERAGE && moves_alike,
+            trusted: deviation_percent <= MAX_DEVIATION && recorded_percent >= MIN_COVERAGE && moves_alike,
             source: record.source,
             scrape_interval_seconds: record.scrape_interval.as_secs(),
             recorded_changes: recorded.len(),
             matched_changes: recorded.len() - missed.len(),
             first_missed: missed.first().map(|(step, ..)| grid.time(*step)),
             recorded_percent,
-            same_size_percent: 100.0 * real(offs.iter().filter(|(_, off)| *off == 0.0).count()) / real(offs.len()),
+            same_size_percent: 100.0 * to_f64(offs.iter().filter(|(_, off)| *off == 0.0).count()) / to_f64(offs.len()),
             deviation_percent,
         })
     }

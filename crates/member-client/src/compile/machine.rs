@@ -1,4 +1,5 @@
-//! What the machine of the core has to know of a profile: its steps without their requests, sizes, quorum, times and digest.
+//! Compiles the part of a profile that the core's state machine needs: step names, allowed member counts, quorum, times
+//! and digest.
 
 use std::fmt::Write as _;
 
@@ -9,11 +10,11 @@ use autoscaler_core::membership::{DrainStep, Profile, Quorum, Sizes, Times, Undo
 use autoscaler_core::{Replicas, Seconds};
 use ring::digest::{SHA256, digest};
 
-use super::{ACT_SECONDS, Faults};
+use super::{ACT_SECONDS, Compiler};
 
-pub(super) fn profile(faults: &mut Faults, spec: &MembershipProfileSpec) -> Option<Profile> {
-    let sizes = sizes(faults, spec.sizes.as_ref());
-    let times = times(faults, spec);
+pub(super) fn profile(compiler: &mut Compiler, spec: &MembershipProfileSpec) -> Option<Profile> {
+    let sizes = sizes(compiler, spec.sizes.as_ref());
+    let times = times(compiler, spec);
     Some(Profile {
         digest: digest_of(spec),
         drain: spec.drain.iter().flatten().map(step).collect(),
@@ -40,15 +41,15 @@ fn step(step: &ProfileStep) -> DrainStep {
     }
 }
 
-fn sizes(faults: &mut Faults, rule: Option<&SizeRule>) -> Option<Sizes> {
+fn sizes(compiler: &mut Compiler, rule: Option<&SizeRule>) -> Option<Sizes> {
     let field = "spec.sizes.list";
     let Some(rule) = rule else { return Some(Sizes::Any) };
     let list = rule.list.as_deref().unwrap_or_default();
     let is_list = rule.allowed == AllowedSizes::List;
     if is_list == list.is_empty() || list.len() > MAX_ALLOWED_SIZES {
-        faults.fault(
+        compiler.error(
             field,
-            &format!("set 1 to {MAX_ALLOWED_SIZES} sizes with allowed: List, and none otherwise"),
+            &format!("must have 1 to {MAX_ALLOWED_SIZES} sizes if `allowed` is List, and must be empty otherwise"),
         );
         return None;
     }
@@ -58,19 +59,21 @@ fn sizes(faults: &mut Faults, rule: Option<&SizeRule>) -> Option<Sizes> {
         AllowedSizes::List if list.is_sorted_by(|one, two| one < two) => {
             let size = |size: &i32| u32::try_from(*size).ok().filter(|size| *size > 0).map(Replicas::new);
             let sizes: Option<Vec<Replicas>> = list.iter().map(size).collect();
-            faults.note(
+            compiler.note(
                 field,
-                sizes.map(Sizes::List).ok_or_else(|| "a size is at least 1".to_owned()),
+                sizes
+                    .map(Sizes::List)
+                    .ok_or_else(|| "each size must be at least 1".to_owned()),
             )
         }
         AllowedSizes::List => {
-            faults.fault(field, "must be in ascending order");
+            compiler.error(field, "must be in ascending order");
             None
         }
     }
 }
 
-fn times(faults: &mut Faults, spec: &MembershipProfileSpec) -> Option<Times> {
+fn times(compiler: &mut Compiler, spec: &MembershipProfileSpec) -> Option<Times> {
     let given = spec.times.clone().unwrap_or_default();
     let mut time = |name: &str, given: Option<i32>, default: i32, least: i32| {
         let value = given.unwrap_or(default);
@@ -80,7 +83,7 @@ fn times(faults: &mut Faults, spec: &MembershipProfileSpec) -> Option<Times> {
         let outcome = seconds
             .map(Seconds::new)
             .ok_or_else(|| format!("must be {least} to {MAX_DAY_SECONDS}"));
-        faults.note(&format!("spec.times.{name}"), outcome)
+        compiler.note(&format!("spec.times.{name}"), outcome)
     };
     let times = Times {
         gossip: time("gossipSeconds", given.gossip_seconds, 30, 1)?,
@@ -94,21 +97,21 @@ fn times(faults: &mut Faults, spec: &MembershipProfileSpec) -> Option<Times> {
     let longest = longest_reply(spec);
     let least = longest.saturating_add(SENDING_SECONDS);
     if u32::try_from(least).is_ok_and(|least| times.in_flight < Seconds::new(least)) {
-        faults.fault(
+        compiler.error(
             "spec.times.inFlightSeconds",
             &format!(
-                "must be at least {least}, {SENDING_SECONDS} more than the longest timeoutSeconds: an act is under way from when it \
-                 is stored until its reply has come"
+                "must be at least {least}, {SENDING_SECONDS} more than the longest timeoutSeconds: an act is in flight \
+                 from when it is stored in the status until its response arrives"
             ),
         );
     }
     Some(times)
 }
 
-/// From when an act is stored until it is sent: what takes longer is not sent.
+/// The minimum time that `inFlightSeconds` must leave between storing an act in the status and sending it.
 const SENDING_SECONDS: i32 = 5;
 
-/// The longest time for which the reply to one request is waited for.
+/// Returns the longest `timeoutSeconds` of the profile's acts.
 fn longest_reply(spec: &MembershipProfileSpec) -> i32 {
     let steps = spec.drain.iter().flatten();
     let acts = steps.flat_map(|step| [Some(&step.act), step.undo.as_ref().map(|undo| &undo.act)]);
@@ -118,18 +121,19 @@ fn longest_reply(spec: &MembershipProfileSpec) -> i32 {
         .unwrap_or(0)
 }
 
-/// What the same spec means to this version of the operator: raised when it comes to mean something else.
+/// The version of the profile language, which is part of the digest. Increase it when a code change gives existing
+/// profiles a different meaning.
 const LANGUAGE: &str = "1";
-/// 128 bits in hexadecimal.
+/// The length of the digest in bytes (32 hexadecimal digits).
 const DIGEST_LENGTH: usize = 16;
 
-/// The same for the same spec, whatever wrote it; another one for every change. An operation keeps that of its profile (M9).
+/// Returns a hash of the spec's content. An operation stores the hash to detect edits of its profile (M9).
 fn digest_of(spec: &MembershipProfileSpec) -> String {
-    let text = serde_json::to_string(spec).expect("a spec has only texts, numbers and lists");
+    let text = serde_json::to_string(spec).expect("a spec always serializes to JSON");
     let sum = digest(&SHA256, format!("{LANGUAGE}\n{text}").as_bytes());
     let mut text = String::new();
     for byte in sum.as_ref().iter().take(DIGEST_LENGTH) {
-        write!(text, "{byte:02x}").expect("a String takes everything");
+        write!(text, "{byte:02x}").expect("writing to a String cannot fail");
     }
     text
 }

@@ -1,4 +1,4 @@
-//! Every fault is told with its field; what is shipped has none.
+//! Tests that invalid profiles are rejected with field paths, and that the built-in profiles compile.
 
 use autoscaler_api::MembershipProfile;
 use rstest::rstest;
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::shipped::{BUILT_IN, built_in};
 
-/// A profile with everything, and nothing wrong with it.
+/// Returns a valid profile with a gate, a reversible step and a committing step.
 fn whole() -> Value {
     json!({
         "member": {"name": "m@$(pod)", "port": 80, "credential": {"name": "key", "header": "x-key"}},
@@ -47,7 +47,7 @@ fn compile(spec: Value) -> Result<Compiled, Vec<String>> {
     Compiled::compile(&spec).map_err(|faults| faults.iter().map(ToString::to_string).collect())
 }
 
-/// The whole profile with one field put in its place.
+/// Returns the valid profile with the field at a JSON pointer set to `value`.
 fn with(field: &str, value: Value) -> Value {
     let mut spec = whole();
     let (parent, name) = field.rsplit_once('/').unwrap();
@@ -60,7 +60,7 @@ fn with(field: &str, value: Value) -> Value {
 }
 
 #[test]
-fn a_whole_profile_compiles() {
+fn valid_profile_compiles() {
     let compiled = compile(whole()).unwrap();
     let machine = compiled.machine();
     assert_eq!(
@@ -72,53 +72,121 @@ fn a_whole_profile_compiles() {
     assert!(!machine.can_forget && !machine.has_progress);
 }
 
-#[rstest]
-#[case::name("/member/name", json!("same"), "spec.member.name: must tell one member from the next: use $(pod) or $(ordinal)")]
-#[case::variable_of_a_name("/member/name", json!("$(pod)$(member.name)"), "spec.member.name: there is no variable \"member.name\" here")]
-#[case::port("/member/port", json!(70000), "spec.member.port: must be 1 to 65535")]
-#[case::credential("/member/credential/name", json!("../key"), "spec.member.credential.name: must be lower case letters, digits and '-'")]
-#[case::header("/member/credential/header", json!("a b"), "spec.member.credential.header: is not the name of an HTTP header")]
-#[case::tls("/member/tls", json!({"name": "../etcd"}), "spec.member.tls.name: must be lower case letters, digits and '-'")]
-#[case::variable_of_a_server("/member/tls", json!({"name": "etcd", "serverName": "$(pot)"}), "spec.member.tls.serverName: there is no variable \"pot\" here")]
-#[case::server_with_a_port("/member/tls", json!({"name": "etcd", "serverName": "$(pod).etcd:2379"}), "spec.member.tls.serverName: must be a DNS name in lower case, without port or wildcard")]
-#[case::server_by_address("/member/tls", json!({"name": "etcd", "serverName": "10.0.0.1"}), "spec.member.tls.serverName: must be a DNS name in lower case, without port or wildcard")]
-#[case::members("/membership/members", json!({"expr": "[member.name]"}), "spec.membership.members: needs http: it is what the other questions may read as members")]
-#[case::asked_twice("/drained/of", json!("Leaving"), "spec.drained.of: it is said already who is asked here")]
-#[case::hollow("/drained/expr", json!("members.size() > 0 && json.all(x, x.ok)"), "spec.drained.expr: there is no variable \"json\" here; there are members, leaving, member")]
-#[case::promql("/drain/0/doneWhen", json!({"promql": "up", "expr": "value == 1.0"}), "spec.drain[0].doneWhen.promql: is for gates and progress only")]
-#[case::both("/gates/0/ask/http", json!({"path": "/"}), "spec.gates[0].ask: ask by http or by promql, not by both")]
-#[case::promql_of_nobody("/gates/0/ask/promql", json!("up{pod=\"$(member.pod)\"}"), "spec.gates[0].ask.promql: there is no variable \"member.pod\" here")]
-#[case::two_of_a_name("/drain/1/name", json!("soft"), "spec.drain[1].name: there is another \"soft\"")]
-#[case::undo_of_a_commit("/drain/0/commits", json!(true), "spec.drain[0].undo: a step that commits cannot be undone: set either undo or commits, not both")]
-#[case::path("/drain/1/act/http/path", json!("hard"), "spec.drain[1].act.http.path: must begin with one '/'")]
-#[case::another_host("/drain/1/act/http/path", json!("//evil/x"), "spec.drain[1].act.http.path: must begin with one '/'")]
-#[case::query_in_the_path("/drain/1/act/http/path", json!("/hard?a=b"), "spec.drain[1].act.http.path: must be the path of a URL: what stands behind the '?' belongs to query")]
-#[case::item_of_nothing("/drain/1/act/http/path", json!("/$(item.id)"), "spec.drain[1].act.http.path: there is no variable \"item.id\" here")]
-#[case::body("/drain/0/act/http/body", json!("{\"who\": $(leaving.name)}"), "spec.drain[0].act.http.body: must be JSON, with its variables inside of texts")]
-#[case::timeout("/drain/1/act/timeoutSeconds", json!(61), "spec.drain[1].act.timeoutSeconds: must be 1 to 60")]
-#[case::sizes("/sizes", json!({"allowed": "List", "list": [3, 3]}), "spec.sizes.list: must be in ascending order")]
-#[case::no_sizes("/sizes", json!({"allowed": "List"}), "spec.sizes.list: set 1 to 32 sizes with allowed: List, and none otherwise")]
-#[case::doubt("/subject", json!({}), "spec.subject.leaving: is needed: \"hard\" commits and is not repeatable, and nobody else can tell whether it was begun")]
-#[case::times("/times", json!({"gossipSeconds": 0}), "spec.times.gossipSeconds: must be 1 to 86400")]
-#[case::in_flight("/times", json!({"inFlightSeconds": 30}), "spec.times.inFlightSeconds: must be at least 65, 5 more than the longest timeoutSeconds: an act is under way from when it is stored until its reply has come")]
-fn a_fault_is_told_with_its_field(#[case] field: &str, #[case] value: Value, #[case] fault: &str) {
-    assert_eq!(compile(with(field, value)).unwrap_err(), [fault]);
+#[test]
+fn each_invalid_field_yields_one_error_with_its_path() {
+    let cases = [
+        ("/member/name", json!("same"), "spec.member.name"),
+        ("/member/name", json!("$(pod)$(member.name)"), "spec.member.name"),
+        ("/member/port", json!(70000), "spec.member.port"),
+        (
+            "/member/credential/name",
+            json!("../key"),
+            "spec.member.credential.name",
+        ),
+        (
+            "/member/credential/header",
+            json!("a b"),
+            "spec.member.credential.header",
+        ),
+        ("/member/tls", json!({"name": "../etcd"}), "spec.member.tls.name"),
+        (
+            "/member/tls",
+            json!({"name": "etcd", "serverName": "$(pot)"}),
+            "spec.member.tls.serverName",
+        ),
+        (
+            "/member/tls",
+            json!({"name": "etcd", "serverName": "$(pod).etcd:2379"}),
+            "spec.member.tls.serverName",
+        ),
+        (
+            "/member/tls",
+            json!({"name": "etcd", "serverName": "10.0.0.1"}),
+            "spec.member.tls.serverName",
+        ),
+        (
+            "/membership/members",
+            json!({"expr": "[member.name]"}),
+            "spec.membership.members",
+        ),
+        ("/drained/of", json!("Leaving"), "spec.drained.of"),
+        (
+            "/drained/expr",
+            json!("members.size() > 0 && json.all(x, x.ok)"),
+            "spec.drained.expr",
+        ),
+        (
+            "/drain/0/doneWhen",
+            json!({"promql": "up", "expr": "value == 1.0"}),
+            "spec.drain[0].doneWhen.promql",
+        ),
+        ("/gates/0/ask/http", json!({"path": "/"}), "spec.gates[0].ask"),
+        (
+            "/gates/0/ask/promql",
+            json!("up{pod=\"$(member.pod)\"}"),
+            "spec.gates[0].ask.promql",
+        ),
+        ("/drain/1/name", json!("soft"), "spec.drain[1].name"),
+        ("/drain/0/commits", json!(true), "spec.drain[0].undo"),
+        ("/drain/1/act/http/path", json!("hard"), "spec.drain[1].act.http.path"),
+        (
+            "/drain/1/act/http/path",
+            json!("//evil/x"),
+            "spec.drain[1].act.http.path",
+        ),
+        (
+            "/drain/1/act/http/path",
+            json!("/hard?a=b"),
+            "spec.drain[1].act.http.path",
+        ),
+        (
+            "/drain/1/act/http/path",
+            json!("/$(item.id)"),
+            "spec.drain[1].act.http.path",
+        ),
+        (
+            "/drain/0/act/http/body",
+            json!("{\"who\": $(leaving.name)}"),
+            "spec.drain[0].act.http.body",
+        ),
+        (
+            "/drain/1/act/timeoutSeconds",
+            json!(61),
+            "spec.drain[1].act.timeoutSeconds",
+        ),
+        ("/sizes", json!({"allowed": "List", "list": [3, 3]}), "spec.sizes.list"),
+        ("/sizes", json!({"allowed": "List"}), "spec.sizes.list"),
+        ("/subject", json!({}), "spec.subject.leaving"),
+        ("/times", json!({"gossipSeconds": 0}), "spec.times.gossipSeconds"),
+        ("/times", json!({"inFlightSeconds": 30}), "spec.times.inFlightSeconds"),
+    ];
+
+    let errors = cases.map(|(field, value, path)| {
+        let errors = compile(with(field, value.clone())).unwrap_err();
+        assert!(
+            errors.len() == 1 && errors[0].starts_with(&format!("{path}: ")),
+            "{field}: {errors:?}"
+        );
+        format!("{field} = {value}\n  {}", errors[0])
+    });
+
+    insta::assert_snapshot!(errors.join("\n"));
 }
 
 #[rstest]
 #[case::healthy("/membership/healthy/expr", "spec.membership.healthy.expr")]
 #[case::done("/drain/0/doneWhen/expr", "spec.drain[0].doneWhen.expr")]
-fn a_proof_that_holds_of_nothing_is_a_fault(#[case] field: &str, #[case] path: &str) {
+fn proof_that_is_true_for_an_empty_list_is_rejected(#[case] field: &str, #[case] path: &str) {
     let faults = compile(with(field, json!("json.rows.all(row, row.ok)"))).unwrap_err();
     assert_eq!(faults.len(), 1);
     assert!(
-        faults[0].starts_with(&format!("{path}: it holds of an empty list")),
+        faults[0].starts_with(&format!("{path}: ")) && faults[0].contains("size() > 0"),
         "{faults:?}"
     );
 }
 
 #[test]
-fn every_fault_is_told_at_once() {
+fn all_errors_are_reported_together() {
     let mut spec = with("/member/port", json!(0));
     spec["drained"]["expr"] = json!("nobody");
     spec["times"] = json!({"stallSeconds": -1});
@@ -126,7 +194,7 @@ fn every_fault_is_told_at_once() {
 }
 
 #[test]
-fn the_digest_is_of_every_field_and_of_nothing_else() {
+fn digest_is_stable_and_changes_with_each_edit() {
     let digest = |spec| compile(spec).unwrap().digest().to_owned();
     assert_eq!(digest(whole()), digest(whole()));
     assert_eq!(digest(whole()).len(), 32);
@@ -143,7 +211,7 @@ fn the_digest_is_of_every_field_and_of_nothing_else() {
 }
 
 #[test]
-fn every_built_in_profile_compiles_and_is_what_is_shipped() {
+fn built_in_profiles_compile_and_match_the_shipped_files() {
     for name in BUILT_IN {
         let compiled = built_in(name).unwrap();
         let name = &*name.replace("opensearch", "elasticsearch");
@@ -152,7 +220,7 @@ fn every_built_in_profile_compiles_and_is_what_is_shipped() {
         let shipped: MembershipProfile = serde_saphyr::from_str(&text).unwrap();
         assert_eq!(shipped.metadata.name.as_deref(), Some(name));
         assert_eq!(compiled.spec(), &shipped.spec);
-        // An operation keeps its profile in the status.
+        // An operation stores its profile in the status, so the profile must be small and survive a JSON round trip.
         let kept = serde_json::to_string(compiled.spec()).unwrap();
         assert!(kept.len() < 32_768, "{name}: {}", kept.len());
         let again: MembershipProfileSpec = serde_json::from_str(&kept).unwrap();
@@ -162,7 +230,7 @@ fn every_built_in_profile_compiles_and_is_what_is_shipped() {
 }
 
 #[test]
-fn may_stay_ready_requires_idle() {
+fn may_stay_ready_field_is_rejected_without_an_idle_question() {
     let mut spec = with("/subject/mayStayReady", json!(true));
     assert!(compile(spec.clone()).unwrap_err()[0].starts_with("spec.subject.mayStayReady"));
     spec["subject"]["idle"] = json!({"http": {"path": "/"}, "expr": "json.idle"});

@@ -1,19 +1,19 @@
-//! What of CEL a profile may use: what needs a time and a memory that grow with the answer, and not with its square.
+//! Restricts profiles to a subset of CEL, which bounds the time and memory of an evaluation.
 //!
-//! `docs/reference/profiles.md` has the grammar. A loop stands in no loop, and makes only lists of what it reads: so nothing
-//! that comes out is larger than what went in.
+//! `docs/reference/profiles.md` has the grammar. Loops cannot be nested, and can only build lists from parts of their
+//! input, so a result is never larger than the input.
 
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, LiteralValue, operators};
 
-use super::Use;
+use super::Options;
 
-/// Most nodes of an expression.
+/// The maximum number of nodes in an expression's syntax tree.
 pub(super) const MAX_NODES: usize = 160;
-/// Deepest nesting.
+/// The maximum depth of an expression's syntax tree.
 pub(super) const MAX_DEPTH: usize = 24;
 
-/// Operators of the language.
+/// The allowed operators.
 const OPERATORS: [&str; 12] = [
     operators::LOGICAL_AND,
     operators::LOGICAL_OR,
@@ -28,50 +28,54 @@ const OPERATORS: [&str; 12] = [
     operators::IN,
     operators::INDEX,
 ];
-/// Functions of one argument.
+/// The allowed functions. Each takes one argument.
 pub(super) const FUNCTIONS: [&str; 4] = ["size", "int", "double", "string"];
-/// Functions of a value before the dot, and their number of arguments.
+/// The allowed methods, each with its number of arguments.
 pub(super) const METHODS: [(&str, usize); 4] = [("size", 0), ("startsWith", 1), ("endsWith", 1), ("contains", 1)];
-/// Methods between a text and a list, each with one character as its argument: what comes out is no larger than what went in.
+/// The methods that convert between a string and a list. Their separator must be one character, so that the result is
+/// no larger than the input.
 pub(super) const SPLIT: &str = "split";
 pub(super) const JOIN: &str = "join";
 pub(super) const ITEMS: &str = "items";
 
-/// A macro, as the parser wrote it out.
+/// A CEL macro, recognized from the comprehension that the parser expanded it to.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Macro<'a> {
     All(&'a IdedExpr),
     Exists(&'a IdedExpr),
     ExistsOne(&'a IdedExpr),
-    /// `map` without a condition; `filter`, whose element is the variable itself; and `map` with one.
+    /// `map` (with or without a condition) or `filter`. For `filter`, `element` is the loop variable itself.
     List {
         keep: Option<&'a IdedExpr>,
         element: &'a IdedExpr,
     },
 }
 
-/// Whether an expression is one of the language, with these variables.
-pub(super) fn check(expression: &IdedExpr, purpose: Use<'_>) -> Result<(), String> {
+/// Checks that an expression uses only the allowed subset of CEL and the given variables.
+pub(super) fn check(expression: &IdedExpr, options: Options<'_>) -> Result<(), String> {
     let mut walk = Walk {
-        purpose,
+        options,
         nodes: 0,
-        of_loop: None,
+        loop_variable: None,
     };
     walk.enter(expression, 0)
 }
 
 struct Walk<'a> {
-    purpose: Use<'a>,
+    options: Options<'a>,
     nodes: usize,
-    /// The variable of the loop that this stands in.
-    of_loop: Option<&'a str>,
+    /// The variable of the enclosing loop, if any.
+    loop_variable: Option<&'a str>,
 }
 
 impl<'a> Walk<'a> {
     fn enter(&mut self, expression: &'a IdedExpr, depth: usize) -> Result<(), String> {
         self.nodes += 1;
         if self.nodes > MAX_NODES || depth > MAX_DEPTH {
-            return Err("it is too long or too deep: ask for less, or in several gates".to_owned());
+            return Err(
+                "the expression is too long or too deeply nested: simplify it, or split it into several gates"
+                    .to_owned(),
+            );
         }
         let depth = depth + 1;
         match &expression.expr {
@@ -84,30 +88,30 @@ impl<'a> Walk<'a> {
             Expr::Call(call) => self.call(call, depth),
             Expr::Comprehension(loops) => self.comprehension(loops, depth),
             Expr::List(_) | Expr::Map(_) | Expr::Struct(_) | Expr::Unspecified => {
-                Err("it makes objects: an expression of a profile only reads".to_owned())
+                Err("the expression creates an object, which is not allowed in a profile".to_owned())
             }
         }
     }
 
     fn variable(&self, name: &str) -> Result<(), String> {
-        if self.of_loop == Some(name) || self.purpose.variables.contains(&name) {
+        if self.loop_variable == Some(name) || self.options.variables.contains(&name) {
             return Ok(());
         }
         Err(format!(
-            "there is no variable {name:?} here; there are {}",
-            self.purpose.variables.join(", ")
+            "unknown variable {name:?}; available here: {}",
+            self.options.variables.join(", ")
         ))
     }
 
     fn call(&mut self, call: &'a CallExpr, depth: usize) -> Result<(), String> {
         let (name, arguments) = (call.func_name.as_str(), call.args.len());
         let is_known = match call.target {
-            Some(_) if [SPLIT, JOIN, ITEMS].contains(&name) => return self.list_in_a_text(call, depth),
+            Some(_) if [SPLIT, JOIN, ITEMS].contains(&name) => return self.separator_method(call, depth),
             Some(_) => METHODS.contains(&(name, arguments)),
             None => OPERATORS.contains(&name) || (FUNCTIONS.contains(&name) && arguments == 1),
         };
         if !is_known {
-            return Err(format!("{:?} is not part of the language", spelled(name)));
+            return Err(format!("{:?} is not supported in profiles", spelled(name)));
         }
         let target = call.target.as_deref();
         target
@@ -116,41 +120,42 @@ impl<'a> Walk<'a> {
             .try_for_each(|part| self.enter(part, depth))
     }
 
-    fn list_in_a_text(&mut self, call: &'a CallExpr, depth: usize) -> Result<(), String> {
+    fn separator_method(&mut self, call: &'a CallExpr, depth: usize) -> Result<(), String> {
         let name = &call.func_name;
         let is_one_character = |argument: &IdedExpr| match &argument.expr {
             Expr::Literal(LiteralValue::String(text)) => text.inner().chars().count() == 1,
             _ => false,
         };
         if !matches!(call.args.as_slice(), [argument] if is_one_character(argument)) {
-            return Err(format!("{name} needs one character, such as {name}(',')"));
-        }
-        if self.of_loop.is_some() {
             return Err(format!(
-                "{name} stands in a macro: the time would grow with the square of the answer"
+                "{name} requires a one-character separator, such as {name}(',')"
             ));
         }
-        if name == JOIN && self.purpose.is_proof {
+        if self.loop_variable.is_some() {
+            return Err(format!(
+                "{name} is not allowed inside a macro: evaluation would take quadratic time"
+            ));
+        }
+        if name == JOIN && self.options.is_proof {
             return Err(
-                "join makes a text of an empty list too, which proves nothing: test the list itself".to_owned(),
+                "join is not allowed in a safety condition, because it hides an empty list: test the list itself"
+                    .to_owned(),
             );
         }
         call.target.iter().try_for_each(|target| self.enter(target, depth))
     }
 
     fn comprehension(&mut self, loops: &'a ComprehensionExpr, depth: usize) -> Result<(), String> {
-        if self.of_loop.is_some() {
-            return Err("a macro stands in a macro: the time would grow with the square of the answer".to_owned());
+        if self.loop_variable.is_some() {
+            return Err("macros cannot be nested: evaluation would take quadratic time".to_owned());
         }
         self.enter(&loops.iter_range, depth)?;
         let name = loops.iter_var.as_str();
-        if self.purpose.variables.contains(&name) {
-            return Err(format!(
-                "a macro has a variable {name:?} of its own, but one of that name is there already"
-            ));
+        if self.options.variables.contains(&name) {
+            return Err(format!("the macro's variable {name:?} shadows an existing variable"));
         }
-        let written = macro_of(loops).ok_or("a macro is not part of the language")?;
-        self.of_loop = Some(name);
+        let written = macro_of(loops).ok_or("this macro is not supported in profiles")?;
+        self.loop_variable = Some(name);
         let body = match written {
             Macro::All(body) | Macro::Exists(body) | Macro::ExistsOne(body) => self.enter(body, depth),
             Macro::List { keep, element } => {
@@ -159,25 +164,25 @@ impl<'a> Walk<'a> {
                     .and_then(|()| is_part_of(element, name))
             }
         };
-        self.of_loop = None;
+        self.loop_variable = None;
         body
     }
 }
 
-/// A list may be made of the items of another, or of parts of them.
+/// Checks that the element of a `map` is the loop variable, or a field or index of it.
 fn is_part_of(element: &IdedExpr, variable: &str) -> Result<(), String> {
     match &element.expr {
         Expr::Ident(name) if name == variable => Ok(()),
         Expr::Select(select) if !select.test => is_part_of(&select.operand, variable),
         Expr::Call(call) if call.func_name == operators::INDEX => match call.args.as_slice() {
             [of, _] => is_part_of(of, variable),
-            _ => Err("an index has one place".to_owned()),
+            _ => Err("an index takes exactly one argument".to_owned()),
         },
-        _ => Err("map may only pick a part of each item, such as map(row, row.Node)".to_owned()),
+        _ => Err("map() can only select a field or index of each item, as in map(row, row.Node)".to_owned()),
     }
 }
 
-/// Which macro it was that the parser wrote out; only macros make loops.
+/// Returns the macro that the parser expanded to this comprehension (CEL's loop node). Only macros produce such nodes.
 pub(super) fn macro_of(loops: &ComprehensionExpr) -> Option<Macro<'_>> {
     let boolean = |value: bool| Expr::Literal(LiteralValue::Boolean(value.into()));
     let start = &loops.accu_init.expr;
@@ -203,7 +208,7 @@ pub(super) fn macro_of(loops: &ComprehensionExpr) -> Option<Macro<'_>> {
     })
 }
 
-/// `x` of `@result + [x]`.
+/// Returns `x` if the loop step is `@result + [x]`.
 fn appended(step: &IdedExpr) -> Option<&IdedExpr> {
     let [_, added] = arguments(step, operators::ADD)? else {
         return None;
@@ -219,7 +224,7 @@ fn arguments<'a>(expression: &'a IdedExpr, function: &str) -> Option<&'a [IdedEx
     }
 }
 
-/// `_+_` as people write it.
+/// Returns an operator as users write it: `+` for `_+_`.
 fn spelled(function: &str) -> &str {
     function.trim_start_matches('@').trim_matches('_')
 }

@@ -1,24 +1,23 @@
-//! A proof must not hold of nothing: `json.all(...)` of an empty list is true, and so is `!(name in json.names)`.
+//! Rejects safety conditions that are true merely because a list is empty. For example, both `json.all(...)` and
+//! `!(name in json.names)` are true for an empty list. The code calls such a result vacuous.
 //!
-//! For each list that an expression reads it is worked out, without any answer, whether the expression can be true only
-//! because that list is empty. Two worlds are compared that differ in nothing else: in one, what an empty list makes true is
-//! true, in the other it is not. Where they can differ in the outcome, the proof rests on nothing.
+//! The analysis is static. For each list that the expression reads, it assumes that the list is empty and evaluates the
+//! expression twice: once normally, and once without trusting any result that follows from the emptiness. If the first
+//! evaluation can be true while the second is false, the expression is rejected.
 
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
 
 use super::grammar::{Macro, macro_of};
 
-/// Refuses a proof that holds of an empty list.
+/// Returns an error if the expression can be true merely because a list is empty.
 pub(super) fn check(expression: &IdedExpr) -> Result<(), String> {
     let mut lists = Vec::new();
     collect(expression, &mut lists);
-    let hollow = lists
-        .into_iter()
-        .find(|list| outcomes(expression, list).rests_on_nothing());
-    match hollow {
+    let vacuous = lists.into_iter().find(|list| outcomes(expression, list).is_vacuous());
+    match vacuous {
         Some(_) => Err(
-            "it holds of an empty list, which proves nothing: say also that the list has a size() > 0, such as \
+            "the expression is true even if the response has an empty list: also require size() > 0, as in \
              json.table.size() > 0 && json.table.all(row, row.Running)"
                 .to_owned(),
         ),
@@ -26,22 +25,23 @@ pub(super) fn check(expression: &IdedExpr) -> Result<(), String> {
     }
 }
 
-/// Which pairs of truths are possible: in the world where the empty list counts, and in the one where it does not.
+/// The possible results of an expression, as a bit set over [`PAIRS`]. The first value of a pair is the normal result.
+/// The second is the result if nothing may be concluded from the list being empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Outcomes(u8);
 
 const PAIRS: [(bool, bool); 4] = [(true, true), (true, false), (false, true), (false, false)];
 
 impl Outcomes {
-    /// Anything that has nothing to do with the list.
+    /// An expression that does not depend on the list.
     const ANY: Self = Self(0b1001);
-    /// True because the list is empty.
-    const HOLLOW: Self = Self(0b0010);
-    /// False because the list is empty. Its opposite is then true for no better reason.
+    /// An expression that is true only because the list is empty.
+    const VACUOUS: Self = Self(0b0010);
+    /// An expression that is false because the list is empty. Its negation is true only for that reason.
     const FALSE: Self = Self(0b1100);
 
     fn certain(holds: bool) -> Self {
-        Self::of(std::iter::once((holds, holds)))
+        Self::from_pairs(std::iter::once((holds, holds)))
     }
 
     fn has(self, pair: usize) -> bool {
@@ -56,29 +56,29 @@ impl Outcomes {
             .map(|(_, pair)| pair)
     }
 
-    fn of(pairs: impl Iterator<Item = (bool, bool)>) -> Self {
+    fn from_pairs(pairs: impl Iterator<Item = (bool, bool)>) -> Self {
         let bit = |pair| PAIRS.iter().position(|other| *other == pair).map_or(0, |at| 1 << at);
         Self(pairs.fold(0, |bits, pair| bits | bit(pair)))
     }
 
     fn with(self, other: Self, join: impl Fn(bool, bool) -> bool) -> Self {
         let join = &join;
-        Self::of(
+        Self::from_pairs(
             self.pairs()
                 .flat_map(|one| other.pairs().map(move |two| (join(one.0, two.0), join(one.1, two.1)))),
         )
     }
 
     fn not(self) -> Self {
-        Self::of(self.pairs().map(|(one, two)| (!one, !two)))
+        Self::from_pairs(self.pairs().map(|(one, two)| (!one, !two)))
     }
 
-    fn rests_on_nothing(self) -> bool {
+    fn is_vacuous(self) -> bool {
         self.pairs().any(|pair| pair == (true, false))
     }
 }
 
-/// The outcomes of an expression if this list is empty.
+/// Returns the possible results of an expression if `list` is empty.
 fn outcomes(expression: &IdedExpr, list: &IdedExpr) -> Outcomes {
     let of = |part| outcomes(part, list);
     match &expression.expr {
@@ -95,7 +95,7 @@ fn outcomes(expression: &IdedExpr, list: &IdedExpr) -> Outcomes {
             (operators::IN, [_, within]) if is_same(within, list) => Outcomes::FALSE,
             (comparison, [one, two]) => match (compared(comparison, one, two, list), comparison) {
                 (Some(outcomes), _) => outcomes,
-                // Of truths, such as `json.exists(…) == false`. Whatever else is compared has nothing to do with the list.
+                // Booleans may be compared, as in `json.exists(…) == false`. Other operands do not depend on the list.
                 (None, operators::EQUALS) => of(one).with(of(two), |one, two| one == two),
                 (None, operators::NOT_EQUALS) => of(one).with(of(two), |one, two| one != two),
                 (None, _) => Outcomes::ANY,
@@ -103,7 +103,7 @@ fn outcomes(expression: &IdedExpr, list: &IdedExpr) -> Outcomes {
             _ => Outcomes::ANY,
         },
         Expr::Comprehension(loops) if is_same(&loops.iter_range, list) => match macro_of(loops) {
-            Some(Macro::All(_)) => Outcomes::HOLLOW,
+            Some(Macro::All(_)) => Outcomes::VACUOUS,
             Some(Macro::Exists(_) | Macro::ExistsOne(_)) => Outcomes::FALSE,
             Some(Macro::List { .. }) | None => Outcomes::ANY,
         },
@@ -111,7 +111,8 @@ fn outcomes(expression: &IdedExpr, list: &IdedExpr) -> Outcomes {
     }
 }
 
-/// `list.size() > 0` and its like: what 0 makes of it. `list == []` too.
+/// Evaluates a comparison such as `list.size() > 0` or `list == []` for an empty list. Returns `None` for other
+/// comparisons.
 fn compared(comparison: &str, one: &IdedExpr, two: &IdedExpr, list: &IdedExpr) -> Option<Outcomes> {
     let is_empty_literal = |side: &IdedExpr| matches!(&side.expr, Expr::List(literal) if literal.elements.is_empty());
     let holds = match (size_of(one), number(two), size_of(two), number(one)) {
@@ -120,7 +121,7 @@ fn compared(comparison: &str, one: &IdedExpr, two: &IdedExpr, list: &IdedExpr) -
         _ if is_same(one, list) && is_empty_literal(two) => holds(comparison, 0, 0),
         _ => None,
     };
-    holds.map(|holds| if holds { Outcomes::HOLLOW } else { Outcomes::FALSE })
+    holds.map(|holds| if holds { Outcomes::VACUOUS } else { Outcomes::FALSE })
 }
 
 fn holds(comparison: &str, one: i64, two: i64) -> Option<bool> {
@@ -135,7 +136,8 @@ fn holds(comparison: &str, one: i64, two: i64) -> Option<bool> {
     })
 }
 
-/// Every list whose emptiness may matter, but `members`, which is never empty: an empty answer is none.
+/// Collects every list whose emptiness may affect the result. Skips `members`, which is never empty: an empty member
+/// list is treated as a missing response.
 fn collect<'a>(expression: &'a IdedExpr, lists: &mut Vec<&'a IdedExpr>) {
     let mut note = |list: &'a IdedExpr| {
         if !matches!(&list.expr, Expr::Ident(name) if name == "members") {
@@ -172,7 +174,7 @@ fn parts(call: &CallExpr) -> impl Iterator<Item = &IdedExpr> {
     call.target.as_deref().into_iter().chain(&call.args)
 }
 
-/// `x` of `x.size()` and of `size(x)`.
+/// Returns `x` if the expression is `x.size()` or `size(x)`.
 fn size_of(expression: &IdedExpr) -> Option<&IdedExpr> {
     match &expression.expr {
         Expr::Call(call) if call.func_name == "size" => parts(call).next(),
@@ -188,7 +190,7 @@ fn number(expression: &IdedExpr) -> Option<i64> {
     }
 }
 
-/// The same text, wherever it stands: the parser gives each place a number of its own.
+/// Compares two expressions by structure, ignoring the node IDs that the parser assigns.
 fn is_same(one: &IdedExpr, two: &IdedExpr) -> bool {
     let all = |one: &[IdedExpr], two: &[IdedExpr]| {
         one.len() == two.len() && one.iter().zip(two).all(|(one, two)| is_same(one, two))

@@ -1,4 +1,5 @@
-//! What is part of the language, what a proof may be, and that no text and no answer makes it panic, abort or stall.
+//! Tests the allowed subset of CEL, and the rejection of safety conditions that are true for an empty list. Also tests
+//! that no input causes a panic, an abort or a hang.
 
 use std::time::{Duration, Instant};
 
@@ -6,36 +7,38 @@ use proptest::prelude::*;
 use rstest::rstest;
 use serde_json::json;
 
-use super::values::{MAX_ITEMS, as_bool, as_texts, of_json};
+use super::values::{MAX_ITEMS, as_bool, as_texts, from_json};
 use super::*;
 
 const VARIABLES: [&str; 4] = ["json", "status", "members", "leaving"];
 
 fn compile(text: &str) -> Result<Expression, String> {
-    let purpose = Use {
+    let options = Options {
         variables: &VARIABLES,
         is_proof: false,
     };
-    Expression::compile(text, purpose)
+    Expression::compile(text, options)
 }
 
 fn prove(text: &str) -> Result<Expression, String> {
-    let purpose = Use {
+    let options = Options {
         variables: &VARIABLES,
         is_proof: true,
     };
-    Expression::compile(text, purpose)
+    Expression::compile(text, options)
 }
 
 fn evaluate(text: &str, json: &serde_json::Value) -> Option<Value> {
-    compile(text).unwrap().evaluate(&vec![("json", of_json(json).unwrap())])
+    compile(text)
+        .unwrap()
+        .evaluate(&vec![("json", from_json(json).unwrap())])
 }
 
 #[rstest]
 #[case::a_row("json.table.all(row, row.Running)", true)]
-#[case::a_row_that_is_not("json.table.exists(row, !row.Running)", false)]
+#[case::no_matching_row("json.table.exists(row, !row.Running)", false)]
 #[case::one("json.table.exists_one(row, row.Node == 'b')", true)]
-#[case::of_several("json.table.exists(row, row.type in ['mqtt', 'mqtts'])", true)]
+#[case::in_a_literal("json.table.exists(row, row.type in ['mqtt', 'mqtts'])", true)]
 #[case::chained("json.table.filter(row, row.port > 1).size() == 1", true)]
 #[case::index("json.table[0].Node == 'a'", true)]
 #[case::by_name("json['table'].size() == 2", true)]
@@ -46,25 +49,25 @@ fn evaluate(text: &str, json: &serde_json::Value) -> Option<Value> {
 )]
 #[case::choice("json.text == 'Done' ? json.table.size() > 1 : false", true)]
 #[case::kinds_of_numbers("json.whole == 3.0 && int(json.half) == 0 && double(json.whole) == 3", true)]
-fn an_expression_reads_an_answer(#[case] text: &str, #[case] expected: bool) {
-    let answer = json!({
+fn expression_evaluates_against_a_response(#[case] text: &str, #[case] expected: bool) {
+    let response = json!({
         "table": [{"Node": "a", "Running": true, "type": "mqtt", "port": 1}, {"Node": "b", "Running": true, "type": "vmq", "port": 2}],
         "text": "Done", "whole": 3, "half": 0.5,
     });
-    assert_eq!(evaluate(text, &answer).as_ref().and_then(as_bool), Some(expected));
+    assert_eq!(evaluate(text, &response).as_ref().and_then(as_bool), Some(expected));
 }
 
 #[rstest]
-#[case::of_all("json.table.map(row, row.Node)", &["hot-0", "warm-0"])]
-#[case::of_some("json.table.map(row, row.Node.startsWith('hot-'), row.Node)", &["hot-0"])]
-fn a_list_is_made_of_parts_of_items(#[case] text: &str, #[case] expected: &[&str]) {
-    let answer = json!({"table": [{"Node": "hot-0"}, {"Node": "warm-0"}]});
-    let nodes = evaluate(text, &answer).as_ref().and_then(as_texts);
+#[case::all_items("json.table.map(row, row.Node)", &["hot-0", "warm-0"])]
+#[case::filtered_items("json.table.map(row, row.Node.startsWith('hot-'), row.Node)", &["hot-0"])]
+fn map_builds_a_list_from_item_fields(#[case] text: &str, #[case] expected: &[&str]) {
+    let response = json!({"table": [{"Node": "hot-0"}, {"Node": "warm-0"}]});
+    let nodes = evaluate(text, &response).as_ref().and_then(as_texts);
     assert_eq!(nodes.unwrap(), expected);
 }
 
 #[test]
-fn one_name_is_taken_off_a_list_that_is_one_text_and_the_others_stay() {
+fn split_filter_and_join_remove_one_name_from_a_comma_separated_list() {
     let others = "[json.names.split(',').filter(name, name != 'b').join(',')]";
     for (names, expected) in [("a,b,c", "a,c"), ("b", ""), ("bb,b,b", "bb"), ("", "")] {
         let left = evaluate(others, &json!({"names": names})).as_ref().and_then(as_texts);
@@ -74,46 +77,38 @@ fn one_name_is_taken_off_a_list_that_is_one_text_and_the_others_stay() {
 
 #[rstest]
 #[case::no_such_field("json.tables.size() > 0")]
-#[case::another_kind("json.table > 1")]
+#[case::wrong_type("json.table > 1")]
 #[case::no_value("status == 200")]
 #[case::no_index("json.table[7].Node == 'a'")]
-fn what_is_not_there_is_not_known(#[case] text: &str) {
+fn missing_or_mistyped_value_evaluates_to_unknown(#[case] text: &str) {
     assert_eq!(evaluate(text, &json!({"table": [1]})), None);
 }
 
-#[rstest]
-#[case::unknown_variable(
-    "jsno.table.size() > 0",
-    "there is no variable \"jsno\" here; there are json, status, members, leaving"
-)]
-#[case::arithmetic("json.a + json.b == 2", "\"+\" is not part of the language")]
-#[case::a_product("json.a * 2 == 2", "\"*\" is not part of the language")]
-#[case::an_unknown_function("json.text.matches('a*')", "\"matches\" is not part of the language")]
-#[case::a_loop_in_a_loop(
-    "json.a.all(x, json.b.exists(y, x == y))",
-    "a macro stands in a macro: the time would grow with the square of the answer"
-)]
-#[case::a_list_of_something_else(
-    "json.a.map(x, json)",
-    "map may only pick a part of each item, such as map(row, row.Node)"
-)]
-#[case::a_variable_twice(
-    "json.a.all(json, json == 1)",
-    "a macro has a variable \"json\" of its own, but one of that name is there already"
-)]
-#[case::an_object("{'a': json} == json", "it makes objects: an expression of a profile only reads")]
-#[case::several_characters("json.a.split(', ') == []", "split needs one character, such as split(',')")]
-#[case::by_what_is_read("json.a.join(json.b) == ''", "join needs one character, such as join(',')")]
-#[case::split_in_a_loop(
-    "json.a.exists(x, x in json.b.split(','))",
-    "split stands in a macro: the time would grow with the square of the answer"
-)]
-fn what_is_not_part_of_the_language_is_refused(#[case] text: &str, #[case] message: &str) {
-    assert_eq!(compile(text).unwrap_err(), message);
+#[test]
+fn unsupported_expression_is_rejected_with_its_cause() {
+    let unsupported = [
+        "jsno.table.size() > 0",
+        "json.a + json.b == 2",
+        "json.a * 2 == 2",
+        "json.text.matches('a*')",
+        "json.a.all(x, json.b.exists(y, x == y))",
+        "json.a.map(x, json)",
+        "json.a.all(json, json == 1)",
+        "{'a': json} == json",
+        "json.a.split(', ') == []",
+        "json.a.join(json.b) == ''",
+        "json.a.exists(x, x in json.b.split(','))",
+    ];
+    let vacuous = ["json.a.all(x, x.ok)", "json.names.join(',') == ''"];
+
+    let errors = unsupported.map(|text| format!("{text}\n  {}", compile(text).unwrap_err()));
+    let proof_errors = vacuous.map(|text| format!("{text} (as a proof)\n  {}", prove(text).unwrap_err()));
+
+    insta::assert_snapshot!([errors.join("\n"), proof_errors.join("\n")].join("\n"));
 }
 
 #[test]
-fn a_text_that_is_none_is_refused_with_its_place() {
+fn syntax_error_is_one_line_with_its_position() {
     let message = compile("json.a ==").unwrap_err();
     assert!(message.contains("1:"), "{message}");
     assert!(!message.contains('\n'), "{message}");
@@ -138,17 +133,23 @@ fn a_text_that_is_none_is_refused_with_its_place() {
 #[case::size_of_the_whole("json.table.size() > 0 && json.table.filter(row, row.a).all(row, row.Running)")]
 #[case::a_choice("json.done ? json.table.all(row, row.Running) : false")]
 #[case::or_true("true || json.table.size() > 0 ? json.table.all(row, row.Running) : true")]
-#[case::size_that_may_be_nothing("json.table.size() >= 0 && json.table.all(row, row.Running)")]
-fn a_proof_that_holds_of_nothing_is_refused(#[case] text: &str) {
-    assert!(compile(text).is_ok(), "it is part of the language");
+#[case::size_may_be_zero("json.table.size() >= 0 && json.table.all(row, row.Running)")]
+fn safety_condition_that_is_true_for_an_empty_list_is_rejected(#[case] text: &str) {
+    assert!(
+        compile(text).is_ok(),
+        "the expression must compile if it is not a safety condition"
+    );
     let message = prove(text).unwrap_err();
-    assert!(message.starts_with("it holds of an empty list"), "{message}");
+    assert!(message.contains("size() > 0"), "{message}");
 }
 
 #[test]
-fn a_text_of_an_empty_list_proves_nothing() {
+fn join_method_is_rejected_in_a_safety_condition() {
     let message = prove("json.names.join(',') == ''").unwrap_err();
-    assert!(message.starts_with("join makes a text of an empty list"), "{message}");
+    assert!(
+        message.starts_with("join") && message.contains("empty list"),
+        "{message}"
+    );
 }
 
 #[rstest]
@@ -157,22 +158,22 @@ fn a_text_of_an_empty_list_proves_nothing() {
 #[case::the_other_way_round("0 < json.table.size() && !(leaving.name in json.table)")]
 #[case::at_least("json.table.size() >= 1 && json.table.all(row, row.Running)")]
 #[case::not_none("json.table.size() != 0 && json.table.all(row, row.Running)")]
-#[case::somebody("json.table.exists(row, row.Running)")]
-#[case::somebody_in_other_words("json.table.exists(row, row.Running) == true")]
+#[case::exists("json.table.exists(row, row.Running)")]
+#[case::exists_equals_true("json.table.exists(row, row.Running) == true")]
 #[case::a_value_that_is_false("json.critical == false")]
-#[case::somebody_else("json.table.exists(row, row.me) && !json.table.exists(row, row.other)")]
-#[case::of_what_is_left(
+#[case::exists_and_not_exists("json.table.exists(row, row.me) && !json.table.exists(row, row.other)")]
+#[case::size_of_the_filtered_list(
     "json.table.filter(row, row.a).size() > 0 && json.table.filter(row, row.a).all(row, row.Running)"
 )]
 #[case::a_choice("json.table.size() > 0 ? json.table.all(row, row.Running) : false")]
 #[case::a_number("json.count == 0")]
-#[case::members_are_never_none("!(leaving.name in members)")]
+#[case::members_is_never_empty("!(leaving.name in members)")]
 #[case::within_a_literal("status in [200, 204]")]
-fn a_proof_that_needs_something_is_one(#[case] text: &str) {
+fn safety_condition_that_does_not_rely_on_an_empty_list_is_accepted(#[case] text: &str) {
     prove(text).unwrap();
 }
 
-/// `f` again and again inside of itself.
+/// Wraps `inner` in `open` and `close`, `times` times.
 fn nested(open: &str, inner: &str, close: &str, times: usize) -> String {
     format!("{}{inner}{}", open.repeat(times), close.repeat(times))
 }
@@ -196,10 +197,10 @@ fn nested(open: &str, inner: &str, close: &str, times: usize) -> String {
 #[case::text("'".repeat(512))]
 #[case::escapes("\"\\".repeat(256))]
 #[case::too_long("a".repeat(513))]
-fn no_text_is_too_deep(#[case] text: String) {
+fn deeply_nested_expression_does_not_overflow_the_stack(#[case] text: String) {
     let began = Instant::now();
     let _ = compile(&text);
-    // Only that it comes to an end: on a slow machine, many at once, it takes far less.
+    // The limit only detects a hang. Even a slow, busy machine needs far less time.
     assert!(began.elapsed() < Duration::from_mins(1));
 }
 
@@ -207,14 +208,14 @@ fn no_text_is_too_deep(#[case] text: String) {
 #[case::every_item_against_all("json.all(x, x in json)")]
 #[case::every_item_against_everything("json.all(x, json == json)")]
 #[case::many_times(&["json.all(x, x in json)"; 16].join(" && "))]
-fn the_dearest_expressions_come_to_an_end(#[case] text: &str) {
+fn most_expensive_expressions_terminate(#[case] text: &str) {
     let items: Vec<String> = (0..MAX_ITEMS).map(|at| format!("{at}{}", "a".repeat(100))).collect();
     let began = Instant::now();
     assert_eq!(evaluate(text, &json!(items)).as_ref().and_then(as_bool), Some(true));
     assert!(began.elapsed() < Duration::from_mins(1));
 }
 
-/// Texts that look like expressions.
+/// Generates random sequences of CEL tokens.
 fn expressions() -> impl Strategy<Value = String> {
     let words = [
         "json", ".table", ".all(", "row", ",", ")", "(", "!", "&&", "||", "==", "in", "[", "]", "'a'", "0", "1.5",
@@ -228,14 +229,14 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn no_text_makes_it_panic(text in prop_oneof![expressions(), "\\PC{0,80}"]) {
+    fn arbitrary_expression_text_does_not_cause_a_panic(text in prop_oneof![expressions(), "\\PC{0,80}"]) {
         for expression in [compile(&text), prove(&text)].into_iter().flatten() {
-            expression.evaluate(&vec![("json", of_json(&json!({"table": [{"a": 1}]})).unwrap())]);
+            expression.evaluate(&vec![("json", from_json(&json!({"table": [{"a": 1}]})).unwrap())]);
         }
     }
 }
 
-/// What `docs/reference/profiles.md` says of an expression, `variable` being what may be read there.
+/// Generates expressions from the grammar in `docs/reference/profiles.md`, using only `variables`.
 fn written(variables: &'static [&'static str], with_macros: bool) -> BoxedStrategy<String> {
     let operand = prop_oneof![
         prop::sample::select(variables).prop_map(str::to_owned),
@@ -285,17 +286,17 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn what_the_page_says_is_part_of_the_language(text in written(&VARIABLES, true)) {
+    fn documented_grammar_is_accepted(text in written(&VARIABLES, true)) {
         match compile(&text) {
             Ok(_) => {}
-            // Its bounds are the only reason against it.
-            Err(message) => prop_assert!(message.starts_with("it has ") || message.starts_with("it is too long"), "{text}: {message}"),
+            // Only the size limits may reject a documented expression.
+            Err(message) => prop_assert!(text.chars().count() > MAX_EXPRESSION || message.contains("too long"), "{text}: {message}"),
         }
     }
 }
 
 #[test]
-fn the_page_has_every_function_and_every_bound() {
+fn reference_page_lists_every_function_and_limit() {
     let page = include_str!("../../../../docs/reference/profiles.md");
     let functions = grammar::FUNCTIONS
         .iter()

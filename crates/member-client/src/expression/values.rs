@@ -1,4 +1,4 @@
-//! Between JSON and CEL: what an expression reads is bounded, whoever wrote it.
+//! Converts between JSON and CEL values, and limits the size of the untrusted input that an expression reads.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,20 +7,20 @@ use cel::Value;
 use cel::objects::{Key, Map};
 use serde_json::Value as Json;
 
-/// Most values in one answer, whatever their depth.
+/// The maximum number of values in a response, counted over all levels.
 pub(crate) const MAX_VALUES: usize = 4_000;
-/// Most items in one list.
+/// The maximum number of items in a list.
 pub(crate) const MAX_ITEMS: usize = 500;
-/// Longest text in bytes.
+/// The maximum length of a string, in bytes.
 pub(crate) const MAX_TEXT: usize = 4_096;
-/// Deepest nesting.
+/// The maximum nesting depth of a response.
 pub(crate) const MAX_DEPTH: usize = 16;
 
-/// An answer as an expression reads it; none if it is too large.
+/// Converts JSON to a CEL value. Returns `None` if the JSON exceeds a limit.
 ///
-/// Whole numbers become `int`, as in CEL's own literals: the crate would bind them as `uint`, to which nothing can be
-/// added.
-pub(crate) fn of_json(json: &Json) -> Option<Value> {
+/// Integers become `int`, like CEL's literals. The `cel` crate would convert them to `uint`, and CEL does not allow
+/// arithmetic between `uint` and `int`.
+pub(crate) fn from_json(json: &Json) -> Option<Value> {
     let mut left = MAX_VALUES;
     convert(json, MAX_DEPTH, &mut left)
 }
@@ -58,7 +58,7 @@ fn text_of(text: &str) -> Option<Value> {
     (text.len() <= MAX_TEXT).then(|| Value::String(Arc::new(text.to_owned())))
 }
 
-/// A map of texts and numbers.
+/// Builds a CEL map.
 pub(crate) fn map<const N: usize>(fields: [(&str, Value); N]) -> Value {
     let fields = fields.map(|(name, value)| (Key::String(Arc::new(name.to_owned())), value));
     Value::Map(Map {
@@ -66,17 +66,16 @@ pub(crate) fn map<const N: usize>(fields: [(&str, Value); N]) -> Value {
     })
 }
 
-/// A text.
+/// Builds a CEL string.
 pub(crate) fn text(text: &str) -> Value {
     Value::String(Arc::new(text.to_owned()))
 }
 
-/// A list of texts.
+/// Builds a CEL list of strings.
 pub(crate) fn texts(texts: &[String]) -> Value {
     Value::List(Arc::new(texts.iter().map(|one| text(one)).collect()))
 }
 
-/// A boolean, or nothing.
 pub(crate) fn as_bool(value: &Value) -> Option<bool> {
     if let Value::Bool(value) = value {
         Some(*value)
@@ -85,7 +84,7 @@ pub(crate) fn as_bool(value: &Value) -> Option<bool> {
     }
 }
 
-/// A list of texts, or nothing.
+/// Returns the strings of a list, or `None` if the value is not a list of strings.
 pub(crate) fn as_texts(value: &Value) -> Option<Vec<String>> {
     let Value::List(items) = value else { return None };
     items.iter().map(as_text).collect()
@@ -99,9 +98,9 @@ fn as_text(value: &Value) -> Option<String> {
     }
 }
 
-/// A number without its fraction, or nothing: not a number and infinities are none.
+/// Truncates a number to an integer. Returns `None` for NaN, infinities, numbers out of range and other types.
 pub(crate) fn as_whole(value: &Value) -> Option<i64> {
-    // Beyond this a float does not tell one whole number from the next.
+    // 2^53. Above it, an `f64` cannot represent every integer.
     const EXACT: f64 = 9_007_199_254_740_992.0;
     match value {
         Value::Int(whole) => Some(*whole),
@@ -111,7 +110,7 @@ pub(crate) fn as_whole(value: &Value) -> Option<i64> {
     }
 }
 
-/// What a template makes of a field of an item: texts and whole numbers.
+/// Formats a string or an integer for use in a template. Returns `None` for other types.
 pub(crate) fn as_field(value: &Value) -> Option<String> {
     match value {
         Value::Int(whole) => Some(whole.to_string()),
@@ -120,7 +119,7 @@ pub(crate) fn as_field(value: &Value) -> Option<String> {
     }
 }
 
-/// A field of an object.
+/// Returns the field `name` of a CEL map.
 pub(crate) fn field<'a>(value: &'a Value, name: &str) -> Option<&'a Value> {
     let Value::Map(map) = value else { return None };
     map.map.get(&Key::String(Arc::new(name.to_owned())))
@@ -133,26 +132,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whole_numbers_are_those_of_cel() {
-        assert_eq!(of_json(&json!(3)), Some(Value::Int(3)));
-        assert_eq!(of_json(&json!(-3)), Some(Value::Int(-3)));
-        assert_eq!(of_json(&json!(0.5)), Some(Value::Float(0.5)));
+    fn json_integers_become_cel_int() {
+        assert_eq!(from_json(&json!(3)), Some(Value::Int(3)));
+        assert_eq!(from_json(&json!(-3)), Some(Value::Int(-3)));
+        assert_eq!(from_json(&json!(0.5)), Some(Value::Float(0.5)));
     }
 
     #[test]
-    fn what_is_too_large_is_not_read() {
-        assert!(of_json(&json!(vec![0; MAX_ITEMS])).is_some());
-        assert!(of_json(&json!(vec![0; MAX_ITEMS + 1])).is_none());
-        assert!(of_json(&json!("a".repeat(MAX_TEXT))).is_some());
-        assert!(of_json(&json!("a".repeat(MAX_TEXT + 1))).is_none());
-        assert!(of_json(&json!(vec![vec![0; 499]; 8])).is_none(), "4,001 values");
+    fn json_above_a_limit_is_rejected() {
+        assert!(from_json(&json!(vec![0; MAX_ITEMS])).is_some());
+        assert!(from_json(&json!(vec![0; MAX_ITEMS + 1])).is_none());
+        assert!(from_json(&json!("a".repeat(MAX_TEXT))).is_some());
+        assert!(from_json(&json!("a".repeat(MAX_TEXT + 1))).is_none());
+        assert!(from_json(&json!(vec![vec![0; 499]; 8])).is_none(), "4,001 values");
         let deep = |levels: usize| (0..levels).fold(json!(0), |inner, _| json!([inner]));
-        assert!(of_json(&deep(MAX_DEPTH)).is_some());
-        assert!(of_json(&deep(MAX_DEPTH + 1)).is_none());
+        assert!(from_json(&deep(MAX_DEPTH)).is_some());
+        assert!(from_json(&deep(MAX_DEPTH + 1)).is_none());
     }
 
     #[test]
-    fn a_number_that_is_none_is_not_known() {
+    fn integer_conversion_truncates_fractions_and_rejects_out_of_range_numbers() {
         assert_eq!(as_whole(&Value::Float(2.9)), Some(2));
         assert_eq!(as_whole(&Value::Float(-0.4)), Some(0));
         assert_eq!(as_whole(&Value::Float(f64::NAN)), None);

@@ -1,17 +1,17 @@
-//! A cluster of members, its pods, and an operation on the last of them.
+//! A test fixture: mock members, their pods, and an operation in which the last member leaves.
 
 use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Operation, Reply};
 use autoscaler_member_client::{
-    ActRequest, Acted, Cluster, Compiled, Credential, Found, LookRequest, Members, built_in,
+    ActRequest, Acted, CheckRequest, Cluster, Compiled, Credential, Found, Members, built_in,
 };
 use serde_json::Value;
 use tokio_rustls::TlsAcceptor;
 
 use crate::member::{Member, members};
 use crate::operation::{operation, pod};
-use crate::prometheus::Says;
+use crate::prometheus::StubPrometheus;
 
 /// A `StatefulSet` `broker` in the namespace `shop`, whose last member leaves.
 pub(crate) struct TestCluster {
@@ -23,8 +23,8 @@ pub(crate) struct TestCluster {
 }
 
 impl TestCluster {
-    pub(crate) fn about<'a>(&'a self, about: Option<u32>, operation: Option<&'a Operation>) -> LookRequest<'a> {
-        LookRequest {
+    pub(crate) fn about<'a>(&'a self, about: Option<u32>, operation: Option<&'a Operation>) -> CheckRequest<'a> {
+        CheckRequest {
             profile: &self.profile,
             cluster: &self.cluster,
             about,
@@ -32,12 +32,13 @@ impl TestCluster {
         }
     }
 
-    /// So many members of a built-in profile, on the port that is free.
-    pub(crate) async fn of(profile: &str, count: u8) -> Self {
+    /// Starts `count` mock members on a free port, for a built-in profile.
+    pub(crate) async fn new(profile: &str, count: u8) -> Self {
         Self::serving(profile, count, None).await
     }
 
-    /// The same with TLS, if there is an acceptor. The profile does not know of it.
+    /// Starts mock members like `new`. They serve TLS if `acceptor` is set, and the caller must then add TLS to the
+    /// profile.
     pub(crate) async fn serving(profile: &str, count: u8, acceptor: Option<&TlsAcceptor>) -> Self {
         let mut spec = built_in(profile).unwrap().spec().clone();
         let (port, members) = members(count, acceptor).await;
@@ -67,12 +68,12 @@ impl TestCluster {
         }
     }
 
-    /// The member that leaves.
+    /// Returns the leaving member.
     pub(crate) fn leaver(&self) -> &Member {
         self.members.last().unwrap()
     }
 
-    /// What the cluster calls a member.
+    /// Returns the member name for an ordinal.
     pub(crate) fn name(&self, ordinal: u32) -> String {
         Members::name(&self.profile, &self.cluster, ordinal)
     }
@@ -81,10 +82,10 @@ impl TestCluster {
         ordinals.into_iter().map(|ordinal| self.name(ordinal)).collect()
     }
 
-    /// Every member says this.
-    pub(crate) fn all_say(&self, to: &str, what: &Value) {
+    /// Sets every member's JSON response to the request `to`.
+    pub(crate) fn all_respond(&self, to: &str, what: &Value) {
         for member in &self.members {
-            member.says_json(to, what.clone());
+            member.respond_json(to, what.clone());
         }
     }
 
@@ -95,13 +96,13 @@ impl TestCluster {
     pub(crate) async fn look_with(&self, prometheus: Option<f64>) -> Found {
         let about = Some(self.operation.member.ordinal);
         let members = Members::new().unwrap();
-        let request = LookRequest {
+        let request = CheckRequest {
             profile: &self.profile,
             cluster: &self.cluster,
             about,
             operation: Some(&self.operation),
         };
-        members.look(request, &Says(prometheus)).await
+        members.look(request, &StubPrometheus(prometheus)).await
     }
 
     pub(crate) async fn act(&self, effect: Effect) -> Reply {
@@ -123,9 +124,15 @@ impl TestCluster {
         members.act(request, may_send).await
     }
 
-    /// The secret of the namespace is there.
+    /// Sets the credential that is sent to the members.
     pub(crate) fn with_credential(mut self, secret: &str) -> Self {
         self.cluster.credential = Some(Credential::new(secret.as_bytes()).unwrap());
         self
     }
+}
+
+/// Returns whether a check reported an error about `pod` that contains `term`.
+pub(crate) fn has_error(found: &Found, pod: &str, term: &str) -> bool {
+    let mut errors = found.trouble.iter();
+    errors.any(|error| error.starts_with(pod) && error.contains(term))
 }

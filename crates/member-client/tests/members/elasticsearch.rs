@@ -1,31 +1,32 @@
-//! How the profile of Elasticsearch reads responses. `make test-elasticsearch` runs it on real servers.
+//! Tests how the Elasticsearch profile interprets responses. `make test-elasticsearch` runs the profile on real
+//! servers.
 
 use autoscaler_core::membership::{Effect, Fact, Reply};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::cluster::TestCluster;
-use crate::member::Says;
+use crate::member::MockResponse;
 
 const EXCLUDE: &str = "cluster.routing.allocation.exclude._name";
 const PUT: &str = "PUT /_cluster/settings";
 
-/// Three nodes, the last of which has no shard.
+/// Starts three mock Elasticsearch nodes. The last one has no shards.
 async fn three(status: &str, relocating: u32, excluded: &Value) -> TestCluster {
-    let fixture = TestCluster::of("elasticsearch", 3).await;
+    let fixture = TestCluster::new("elasticsearch", 3).await;
     let nodes = fixture.names(0..3).into_iter().map(|name| json!({"name": name}));
-    fixture.all_say("GET /_cat/nodes", &nodes.collect());
+    fixture.all_respond("GET /_cat/nodes", &nodes.collect());
     let health = json!({"status": status, "relocating_shards": relocating, "initializing_shards": 0});
-    fixture.all_say("GET /_cluster/health", &health);
+    fixture.all_respond("GET /_cluster/health", &health);
     let allocation = json!([{"node": "UNASSIGNED", "shards": "7"}, {"node": "broker-2", "shards": "0"}]);
-    fixture.all_say("GET /_cat/allocation/broker-2", &allocation);
+    fixture.all_respond("GET /_cat/allocation/broker-2", &allocation);
     let persistent = if excluded.is_null() {
         json!({})
     } else {
         json!({EXCLUDE: excluded})
     };
-    fixture.all_say("GET /_cluster/settings", &json!({"persistent": persistent}));
-    fixture.all_say(PUT, &json!({"acknowledged": true}));
+    fixture.all_respond("GET /_cluster/settings", &json!({"persistent": persistent}));
+    fixture.all_respond(PUT, &json!({"acknowledged": true}));
     fixture
 }
 
@@ -35,7 +36,7 @@ async fn three(status: &str, relocating: u32, excluded: &Value) -> TestCluster {
 #[case::yellow("yellow", 0, [true, false, true])]
 #[case::red("red", 0, [false, false, true])]
 #[tokio::test]
-async fn m2_health_decides_on_joins_on_leaves_and_on_the_proof(
+async fn m2_health_gate_and_idle_results_follow_the_elasticsearch_cluster_status(
     #[case] status: &str,
     #[case] relocating: u32,
     #[case] healthy_open_idle: [bool; 3],
@@ -54,7 +55,7 @@ async fn m2_health_decides_on_joins_on_leaves_and_on_the_proof(
 #[case::blanks(json!("a, broker-2 ,b"), Effect::Undo(0), "a,b")]
 #[case::in_an_array(json!(["broker-2", "a, b"]), Effect::Undo(0), "a,b")]
 #[tokio::test]
-async fn m21_only_the_leaving_name_is_added_or_removed(
+async fn m21_exclusion_list_update_changes_only_the_name_of_the_leaving_member(
     #[case] before: Value,
     #[case] effect: Effect,
     #[case] after: &str,
@@ -66,14 +67,14 @@ async fn m21_only_the_leaving_name_is_added_or_removed(
         (is_listed, is_listed.into())
     );
     assert_eq!(fixture.act(effect).await, Reply::Expected);
-    let sent: Value = serde_json::from_str(&fixture.members[0].heard().pop().unwrap().body).unwrap();
+    let sent: Value = serde_json::from_str(&fixture.members[0].received().pop().unwrap().body).unwrap();
     assert_eq!(sent, json!({"persistent": {EXCLUDE: after}}));
 }
 
 #[tokio::test]
-async fn a_credential_that_may_read_but_not_write_is_named() {
+async fn read_only_credential_is_reported_when_an_act_is_denied() {
     let fixture = three("green", 0, &Value::Null).await.with_credential("ApiKey monitor");
-    fixture.members[0].says(PUT, Says::Json(403, json!({})));
+    fixture.members[0].respond(PUT, MockResponse::Json(403, json!({})));
     let acted = fixture.acted(Effect::Drain(0), |_| true).await;
-    assert_eq!(acted.error.unwrap(), "broker-0 refuses the credential (HTTP 403)");
+    insta::assert_snapshot!(acted.error.unwrap());
 }

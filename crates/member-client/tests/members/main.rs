@@ -1,10 +1,9 @@
-//! What the shipped profiles make of members that answer over HTTP, and what they send them: each trap of VerneMQ and etcd
-//! that a profile can get right or wrong.
+//! Tests the built-in profiles over HTTP: the requests that they send, and how they interpret responses, including the
+//! known pitfalls of each system.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod cluster;
-mod double;
 mod elasticsearch;
 mod etcd;
 mod member;
@@ -13,6 +12,7 @@ mod program;
 mod prometheus;
 mod replay;
 mod safety;
+mod simulator;
 mod tls;
 mod vernemq;
 mod vernemq_acts;

@@ -1,4 +1,4 @@
-//! Members that answer what a test tells them to, each at an IP of its own, and keep what they were asked.
+//! Mock members. Each listens on its own loopback IP, returns configured responses and records its requests.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,54 +17,54 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// What a member says to a request, by its method and path.
+/// The configured response of a mock member.
 #[derive(Debug, Clone)]
-pub(crate) enum Says {
+pub(crate) enum MockResponse {
     Json(u16, Value),
     Text(u16, String),
-    /// To another place.
+    /// A redirect to this location.
     Redirect(String),
-    /// It takes the request and never answers.
+    /// No response: the request hangs.
     Nothing,
 }
 
-/// What a member was asked.
+/// A request that a mock member received.
 #[derive(Debug, Clone)]
-pub(crate) struct Heard {
-    /// `GET /path?query`.
+pub(crate) struct ReceivedRequest {
+    /// The method and target, such as `GET /path?query`.
     pub(crate) line: String,
     pub(crate) headers: HeaderMap,
     pub(crate) body: String,
 }
 
-/// One member.
+/// A mock member.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Member {
-    says: Arc<Mutex<BTreeMap<String, Says>>>,
-    heard: Arc<Mutex<Vec<Heard>>>,
+    responses: Arc<Mutex<BTreeMap<String, MockResponse>>>,
+    received: Arc<Mutex<Vec<ReceivedRequest>>>,
 }
 
 impl Member {
-    pub(crate) fn says(&self, to: &str, what: Says) {
-        self.says.lock().unwrap().insert(to.to_owned(), what);
+    pub(crate) fn respond(&self, to: &str, what: MockResponse) {
+        self.responses.lock().unwrap().insert(to.to_owned(), what);
     }
 
-    pub(crate) fn says_json(&self, to: &str, what: Value) {
-        self.says(to, Says::Json(200, what));
+    pub(crate) fn respond_json(&self, to: &str, what: Value) {
+        self.respond(to, MockResponse::Json(200, what));
     }
 
-    pub(crate) fn heard(&self) -> Vec<Heard> {
-        self.heard.lock().unwrap().clone()
+    pub(crate) fn received(&self) -> Vec<ReceivedRequest> {
+        self.received.lock().unwrap().clone()
     }
 
-    /// The requests of which a part is this.
-    pub(crate) fn heard_of(&self, part: &str) -> Vec<String> {
-        let heard = self.heard().into_iter().map(|heard| heard.line);
-        heard.filter(|line| line.contains(part)).collect()
+    /// Returns the request lines that contain `part`.
+    pub(crate) fn received_matching(&self, part: &str) -> Vec<String> {
+        let received = self.received().into_iter().map(|received| received.line);
+        received.filter(|line| line.contains(part)).collect()
     }
 }
 
-/// Takes connections once their handshake is done.
+/// A listener that yields only connections whose TLS handshake succeeded.
 struct Encrypted(TcpListener, TlsAcceptor);
 
 impl Listener for Encrypted {
@@ -85,7 +85,8 @@ impl Listener for Encrypted {
     }
 }
 
-/// Members on one port, at 127.x.0.1 and on: each test has an x of its own. With an acceptor they speak TLS.
+/// Starts `count` mock members on the same port, at 127.x.0.1, 127.x.0.2 and so on. Each call uses a different x. The
+/// members serve TLS if `acceptor` is set.
 pub(crate) async fn members(count: u8, acceptor: Option<&TlsAcceptor>) -> (u16, Vec<(IpAddr, Member)>) {
     static TEST: AtomicU8 = AtomicU8::new(1);
     let test = TEST.fetch_add(1, Ordering::Relaxed);
@@ -115,19 +116,19 @@ async fn answer(State(member): State<Member>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let body: Bytes = axum::body::to_bytes(body, 1 << 20).await.unwrap();
     let target = parts.uri.path_and_query().unwrap().as_str().to_owned();
-    member.heard.lock().unwrap().push(Heard {
+    member.received.lock().unwrap().push(ReceivedRequest {
         line: format!("{} {target}", parts.method),
         headers: parts.headers,
         body: String::from_utf8(body.to_vec()).unwrap(),
     });
     let path = format!("{} {}", parts.method, parts.uri.path());
-    let says = member.says.lock().unwrap().get(&path).cloned();
+    let response = member.responses.lock().unwrap().get(&path).cloned();
     let status = |code| StatusCode::from_u16(code).unwrap();
-    match says {
+    match response {
         None => StatusCode::NOT_FOUND.into_response(),
-        Some(Says::Json(code, what)) => (status(code), what.to_string()).into_response(),
-        Some(Says::Text(code, what)) => (status(code), what).into_response(),
-        Some(Says::Redirect(to)) => (StatusCode::TEMPORARY_REDIRECT, [("location", to)]).into_response(),
-        Some(Says::Nothing) => std::future::pending().await,
+        Some(MockResponse::Json(code, what)) => (status(code), what.to_string()).into_response(),
+        Some(MockResponse::Text(code, what)) => (status(code), what).into_response(),
+        Some(MockResponse::Redirect(to)) => (StatusCode::TEMPORARY_REDIRECT, [("location", to)]).into_response(),
+        Some(MockResponse::Nothing) => std::future::pending().await,
     }
 }

@@ -1,4 +1,4 @@
-//! A pod, and an operation about it.
+//! Builders for a test pod and a test operation.
 
 use std::net::IpAddr;
 
@@ -8,7 +8,7 @@ use autoscaler_core::membership::{Leave, Member, Operation, Plan, Work};
 use autoscaler_member_client::{Cluster, Compiled, Container, Members, Pod};
 use jiff::Timestamp;
 
-/// A pod that is well.
+/// Returns a running, Ready pod.
 pub(crate) fn pod(ordinal: u32, ip: IpAddr) -> Pod {
     Pod {
         name: format!("broker-{ordinal}"),
@@ -26,7 +26,7 @@ pub(crate) fn pod(ordinal: u32, ip: IpAddr) -> Pod {
     }
 }
 
-/// An operation that lets the member of this ordinal go.
+/// Returns an operation in which the member with the ordinal `leaving` leaves.
 pub(crate) fn operation(profile: &Compiled, cluster: &Cluster, leaving: u32) -> Operation {
     Operation {
         id: "1".to_owned(),

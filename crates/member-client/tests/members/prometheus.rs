@@ -1,13 +1,13 @@
-//! Prometheus, as far as a look needs it.
+//! A Prometheus stub for membership checks.
 
-use autoscaler_member_client::Questions;
+use autoscaler_member_client::PromQlSource;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
-/// Prometheus that has one answer to everything, and keeps nothing.
-pub(crate) struct Says(pub(crate) Option<f64>);
+/// A stub that returns the same result for every query.
+pub(crate) struct StubPrometheus(pub(crate) Option<f64>);
 
-impl Questions for Says {
+impl PromQlSource for StubPrometheus {
     fn ask<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Option<f64>> {
         std::future::ready(self.0).boxed()
     }

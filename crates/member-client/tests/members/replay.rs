@@ -1,13 +1,13 @@
-//! Traces of the model, carried out on real processes: is a cluster what the model takes it for?
+//! Replays traces of the model (`tests/model`) on real processes, to verify that the model describes them correctly.
 //!
-//! Everything that is proven of operations on members is proven of a cluster in memory (`tests/model`). Here the same list of
-//! happenings befalls that cluster and real members, which are asked and told to as the operator does it. After each happening
-//! they must tell what the model predicts, and on what they tell the machine must decide as it does in the model.
+//! The model check proves the membership rules only for an in-memory cluster. These tests apply the same actions to
+//! that cluster and to real members, using the operator's client. After each action, the members must report the state
+//! that the model predicts, and the state machine must make the same decision from both.
 
 mod brokers;
 mod etcds;
 mod real;
-mod story;
+mod scenario;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,54 +20,54 @@ use rstest::rstest;
 use brokers::Brokers;
 use etcds::Etcds;
 use real::Real;
-use story::Story;
+use scenario::Scenario;
 
 const DEADLINE: Duration = Duration::from_mins(2);
 
 #[rstest]
-#[case::a_member_leaves(story::a_member_leaves())]
-#[case::a_member_joins(story::a_member_joins())]
-#[case::load_comes_back_before_the_commit(story::load_comes_back_before_the_commit())]
-#[case::load_comes_back_after_the_commit(story::load_comes_back_after_the_commit())]
-#[case::the_member_crashes_in_mid_leave(story::the_member_crashes_in_mid_leave())]
-#[case::the_commit_arrives_late(story::the_commit_arrives_late())]
-#[case::the_commit_is_never_sent(story::the_commit_is_never_sent())]
-#[case::another_leader_takes_over_in_mid_leave(story::another_leader_takes_over_in_mid_leave())]
-#[case::the_pod_is_made_anew_while_it_is_drained(story::the_pod_is_made_anew_while_it_is_drained())]
-#[case::whoever_has_left_starts_again_and_serves_alone(story::whoever_has_left_starts_again_and_serves_alone())]
+#[case::a_member_leaves(scenario::a_member_leaves())]
+#[case::a_member_joins(scenario::a_member_joins())]
+#[case::load_comes_back_before_the_commit(scenario::load_comes_back_before_the_commit())]
+#[case::load_comes_back_after_the_commit(scenario::load_comes_back_after_the_commit())]
+#[case::the_member_crashes_in_mid_leave(scenario::the_member_crashes_in_mid_leave())]
+#[case::the_commit_arrives_late(scenario::the_commit_arrives_late())]
+#[case::the_commit_is_never_sent(scenario::the_commit_is_never_sent())]
+#[case::another_leader_takes_over_in_mid_leave(scenario::another_leader_takes_over_in_mid_leave())]
+#[case::the_pod_is_recreated_during_the_drain(scenario::the_pod_is_recreated_during_the_drain())]
+#[case::departed_member_restarts_and_serves_alone(scenario::departed_member_restarts_and_serves_alone())]
 #[tokio::test]
-async fn brokers_do_what_the_model_says(#[case] story: Story) {
-    replayed(&story, Brokers::open(&story.start).await).await;
+async fn vernemq_simulator_behaves_as_the_model_predicts(#[case] scenario: Scenario) {
+    replayed(&scenario, Brokers::open(&scenario.start).await).await;
 }
 
-/// What can befall members that leave in one step, and whose data is lost with their pod.
+/// Replays only the scenarios that apply to etcd, whose members leave in one step and lose their data with their pod.
 #[rstest]
-#[case::a_member_leaves(story::a_member_leaves())]
-#[case::a_member_joins(story::a_member_joins())]
-#[case::load_comes_back_after_the_commit(story::load_comes_back_after_the_commit())]
-#[case::the_commit_arrives_late(story::the_commit_arrives_late())]
-#[case::the_commit_is_never_sent(story::the_commit_is_never_sent())]
-#[case::another_leader_takes_over_in_mid_leave(story::another_leader_takes_over_in_mid_leave())]
+#[case::a_member_leaves(scenario::a_member_leaves())]
+#[case::a_member_joins(scenario::a_member_joins())]
+#[case::load_comes_back_after_the_commit(scenario::load_comes_back_after_the_commit())]
+#[case::the_commit_arrives_late(scenario::the_commit_arrives_late())]
+#[case::the_commit_is_never_sent(scenario::the_commit_is_never_sent())]
+#[case::another_leader_takes_over_in_mid_leave(scenario::another_leader_takes_over_in_mid_leave())]
 #[tokio::test]
-async fn real_etcd_does_what_the_model_says(#[case] story: Story) {
-    replayed(&story, Etcds::open(&story.start).await).await;
+async fn real_etcd_behaves_as_the_model_predicts(#[case] scenario: Scenario) {
+    replayed(&scenario, Etcds::open(&scenario.start).await).await;
 }
 
-async fn replayed<R: Real>(story: &Story, mut real: R) {
-    let mut model = story.start.clone();
-    for (number, action) in story.actions().into_iter().enumerate() {
+async fn replayed<R: Real>(scenario: &Scenario, mut real: R) {
+    let mut model = scenario.start.clone();
+    for (number, action) in scenario.actions().into_iter().enumerate() {
         let next = model.after(action, step);
         if action == Action::Look && !is_behind::<R>(&model) {
-            decides_alike(&real, &model).await;
+            assert_same_decision(&real, &model).await;
         }
         real.carry_out(&model, action).await;
         if !is_behind::<R>(&next) {
-            let predicted = Findings::of(&next.world());
+            let predicted = Findings::new(&next.world());
             eventually(&format!("{number}: {action:?} leads to {next}"), DEADLINE, || async {
-                let found = Findings::of(&real.look(&next).await);
+                let found = Findings::new(&real.look(&next).await);
                 (found == predicted)
                     .then_some(())
-                    .ok_or_else(|| format!("{found:?}, and not {predicted:?}"))
+                    .ok_or_else(|| format!("found {found:?}, expected {predicted:?}"))
             })
             .await;
         }
@@ -75,41 +75,42 @@ async fn replayed<R: Real>(story: &Story, mut real: R) {
     }
 }
 
-/// Whether the model has still to do what these members do by themselves at once: until then there is nothing to compare.
+/// Returns whether the model has yet to take an action that real members take immediately. Until the model has taken
+/// it, its state cannot be compared with the real members' state.
 fn is_behind<R: Real>(model: &Cluster) -> bool {
     model.actions().into_iter().any(R::does_by_itself)
 }
 
-/// On what the real members tell the machine must do what it does in the model; once they are well again, which the model's are at
-/// once.
-async fn decides_alike(real: &impl Real, model: &Cluster) {
+/// Asserts that the state machine makes the same decision for the real members as for the model. Retries, because real
+/// members need time to recover.
+async fn assert_same_decision(real: &impl Real, model: &Cluster) {
     let Some(stored) = &model.stored else { return };
     let decision = |world: &World| {
         let looked = Event::Looked(Box::new(world.clone()));
         step(stored, &looked, &profile(model.system, model.profile), now())
     };
     let predicted = decision(&model.world());
-    eventually(&format!("the same is decided of {model}"), DEADLINE, || async {
-        let told = real.look(model).await;
-        let decided = decision(&told);
+    eventually(&format!("the decisions match for {model}"), DEADLINE, || async {
+        let observed = real.look(model).await;
+        let decided = decision(&observed);
         (decided == predicted)
             .then_some(())
-            .ok_or_else(|| format!("{decided:?}, and not {predicted:?}, of {told:#?}"))
+            .ok_or_else(|| format!("decided {decided:?}, expected {predicted:?}, from {observed:#?}"))
     })
     .await;
 }
 
-/// Who lists whom, and what is known of the member that the operation is about.
+/// The part of a `World` that is compared with the model: the member lists, and the facts about the operation's member.
 #[derive(Debug, PartialEq, Eq)]
 struct Findings {
     lists: Vec<(u32, Option<BTreeSet<String>>)>,
-    /// Whether it is stopped, and whether it is leaving for good.
+    /// The facts `is_stopped` and `is_leaving` of the operation's member, if it has a pod.
     subject: Option<(Fact, Fact)>,
     drained: Fact,
 }
 
 impl Findings {
-    fn of(world: &World) -> Self {
+    fn new(world: &World) -> Self {
         let lists = |view: &View| (view.ordinal, view.lists.clone().map(BTreeSet::from_iter));
         let subject = &world.subject;
         Self {

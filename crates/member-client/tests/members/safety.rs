@@ -1,26 +1,27 @@
-//! Who is asked and who is not, what carries the secret, and that nothing is sent without leave.
+//! Tests the safety rules: which pods get requests, where the credential goes, and that no drain request is sent unless
+//! `may_send` allows it.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use autoscaler_core::membership::{AbortCause, Effect, Fact, Leave, Reply, Work};
-use autoscaler_member_client::{ActRequest, Compiled, Container, Found, Members, Questions};
+use autoscaler_member_client::{ActRequest, Compiled, Container, Found, Members, PromQlSource};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::cluster::TestCluster;
-use crate::member::{Member, Says};
-use crate::prometheus::Says as Prometheus;
+use crate::cluster::{TestCluster, has_error};
+use crate::member::{Member, MockResponse};
+use crate::prometheus::StubPrometheus;
 
 const SHOW: &str = "GET /api/v1/cluster/show";
 const LEAVE: &str = "GET /api/v1/cluster/leave";
 const HARD: Effect = Effect::Drain(1);
 const SECRET: &str = "hunter2-hunter2";
 
-/// An address of the same test at which nobody listens.
-pub(crate) fn next_to(ip: IpAddr) -> IpAddr {
+/// Returns an unused address in the same test's loopback range.
+pub(crate) fn unused_ip_near(ip: IpAddr) -> IpAddr {
     let IpAddr::V4(ip) = ip else {
         panic!("tests listen on loopback")
     };
@@ -34,28 +35,29 @@ pub(crate) fn next_to(ip: IpAddr) -> IpAddr {
 #[case::started_again(false, false, Fact::No)]
 #[case::running(true, false, Fact::No)]
 #[tokio::test]
-async fn a_member_is_stopped_if_the_kubelet_says_so_and_nobody_listens(
+async fn member_counts_as_stopped_only_if_kubelet_reports_it_and_its_port_is_closed(
     #[case] runs: bool,
     #[case] is_refused: bool,
     #[case] stopped: Fact,
 ) {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods[1].containers[0].is_running = runs;
     if is_refused {
-        fixture.cluster.pods[1].ip = fixture.cluster.pods[1].ip.map(next_to);
+        fixture.cluster.pods[1].ip = fixture.cluster.pods[1].ip.map(unused_ip_near);
     }
     assert_eq!(fixture.look().await.subject.is_stopped, stopped);
 }
 
-/// One that has no container of the profile's name is stopped when nothing of it runs.
+/// If no container has the name that the profile gives, the member counts as stopped only when all containers have
+/// stopped.
 #[rstest]
 #[case::the_member_has_ended("vernemq", Fact::Yes)]
 #[case::of_another_name("broker", Fact::Unknown)]
 #[tokio::test]
-async fn what_runs_beside_a_member_is_not_it(#[case] name: &str, #[case] stopped: Fact) {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+async fn member_counts_as_stopped_although_its_sidecar_is_running(#[case] name: &str, #[case] stopped: Fact) {
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     let pod = &mut fixture.cluster.pods[1];
-    pod.ip = pod.ip.map(next_to);
+    pod.ip = pod.ip.map(unused_ip_near);
     pod.containers = [(name, false), ("exporter", true)]
         .map(|(name, is_running)| Container {
             name: name.to_owned(),
@@ -68,8 +70,8 @@ async fn what_runs_beside_a_member_is_not_it(#[case] name: &str, #[case] stopped
 }
 
 #[tokio::test]
-async fn a_pod_that_is_not_there_is_not_known_to_be_stopped() {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+async fn member_without_a_pod_does_not_count_as_stopped() {
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods.pop();
     let found = fixture.look().await;
     assert_eq!(
@@ -79,79 +81,71 @@ async fn a_pod_that_is_not_there_is_not_known_to_be_stopped() {
 }
 
 #[tokio::test]
-async fn a_pod_that_never_ran_is_stopped() {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+async fn pod_that_never_ran_counts_as_stopped() {
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods[1].ip = None;
     fixture.cluster.pods[1].containers.clear();
     let found = fixture.look().await;
     assert_eq!(found.subject.is_stopped, Fact::Yes);
-    assert!(
-        found.trouble.contains(&"broker-1 has no IP".to_owned()),
-        "{:?}",
-        found.trouble
-    );
+    assert!(has_error(&found, "broker-1", "IP"), "{:?}", found.trouble);
 }
 
 #[tokio::test]
-async fn a_pod_on_the_network_of_its_node_gets_nothing() {
-    let mut fixture = TestCluster::of("vernemq", 2).await.with_credential(SECRET);
+async fn host_network_pod_gets_no_requests() {
+    let mut fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     fixture.cluster.pods[1].host_network = true;
     let found = fixture.look().await;
     assert_eq!(fixture.act(HARD).await, Reply::Unclear);
-    assert!(fixture.leaver().heard().is_empty());
+    assert!(fixture.leaver().received().is_empty());
     assert_eq!(found.subject.is_stopped, Fact::Unknown);
-    assert!(
-        found
-            .trouble
-            .contains(&"broker-1 is on the network of its node, so it is not asked".to_owned())
-    );
+    assert!(has_error(&found, "broker-1", "hostNetwork"), "{:?}", found.trouble);
 }
 
 #[tokio::test]
-async fn another_pod_in_its_place_gets_no_act() {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+async fn drain_request_is_not_sent_to_a_replacement_pod() {
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods[1].uid = "another".to_owned();
     assert_eq!(fixture.act(HARD).await, Reply::Unclear);
-    assert!(fixture.leaver().heard().is_empty());
+    assert!(fixture.leaver().received().is_empty());
 }
 
 #[tokio::test]
-async fn m15_nothing_is_sent_once_it_may_not_be() {
-    let fixture = TestCluster::of("vernemq", 2).await;
+async fn m15_drain_request_is_not_sent_if_the_permission_callback_denies_it() {
+    let fixture = TestCluster::new("vernemq", 2).await;
     assert_eq!(fixture.act_if(HARD, |_| false).await, Reply::Unclear);
-    assert!(fixture.leaver().heard().is_empty());
+    assert!(fixture.leaver().received().is_empty());
 }
 
 #[tokio::test]
-async fn m15_of_several_requests_each_is_asked_about() {
-    let fixture = TestCluster::of("vernemq", 2).await;
+async fn m15_permission_callback_is_called_before_each_request() {
+    let fixture = TestCluster::new("vernemq", 2).await;
     let row = |port| json!({"type": "mqtt", "status": "suspended", "address": "10.0.0.7", "port": port});
-    fixture.leaver().says_json(
+    fixture.leaver().respond_json(
         "GET /api/v1/listener/show",
         json!({"type": "table", "table": [row("1"), row("2"), row("3")]}),
     );
     fixture
         .leaver()
-        .says_json("GET /api/v1/listener/restart", json!({"type": "text", "text": "Done"}));
+        .respond_json("GET /api/v1/listener/restart", json!({"type": "text", "text": "Done"}));
     let sent = AtomicUsize::new(0);
     let reply = fixture
         .act_if(Effect::Undo(0), |_| sent.fetch_add(1, Ordering::Relaxed) < 2)
         .await;
     assert_eq!(reply, Reply::Unclear);
-    assert_eq!(fixture.leaver().heard_of("restart").len(), 2);
+    assert_eq!(fixture.leaver().received_matching("restart").len(), 2);
 }
 
 #[tokio::test]
-async fn the_secret_goes_in_its_header_with_questions_and_acts_and_nowhere_else() {
-    let fixture = TestCluster::of("vernemq", 2).await.with_credential(SECRET);
+async fn credential_appears_only_in_its_header() {
+    let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     fixture
         .leaver()
-        .says(LEAVE, Says::Json(200, json!({"type": "text", "text": "Done"})));
+        .respond(LEAVE, MockResponse::Json(200, json!({"type": "text", "text": "Done"})));
     let found = fixture.look().await;
     fixture.act(HARD).await;
-    for heard in fixture.members.iter().flat_map(Member::heard) {
-        assert_eq!(heard.headers["x-api-key"], SECRET);
-        assert!(!heard.line.contains(SECRET) && !heard.body.contains(SECRET));
+    for received in fixture.members.iter().flat_map(Member::received) {
+        assert_eq!(received.headers["x-api-key"], SECRET);
+        assert!(!received.line.contains(SECRET) && !received.body.contains(SECRET));
     }
     let shown = format!(
         "{found:?} {:?} {:?} {:?}",
@@ -163,74 +157,72 @@ async fn the_secret_goes_in_its_header_with_questions_and_acts_and_nowhere_else(
 }
 
 #[tokio::test]
-async fn nobody_is_followed_to_another_place() {
-    let fixture = TestCluster::of("vernemq", 2).await.with_credential(SECRET);
-    let elsewhere = TestCluster::of("vernemq", 1).await;
+async fn redirects_are_not_followed() {
+    let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
+    let elsewhere = TestCluster::new("vernemq", 1).await;
     let to = format!(
         "http://{}:{}/api/v1/cluster/show",
         elsewhere.cluster.pods[0].ip.unwrap(),
         elsewhere.port
     );
-    fixture.leaver().says(SHOW, Says::Redirect(to.clone()));
-    fixture.leaver().says(LEAVE, Says::Redirect(to));
+    fixture.leaver().respond(SHOW, MockResponse::Redirect(to.clone()));
+    fixture.leaver().respond(LEAVE, MockResponse::Redirect(to));
     assert_eq!(fixture.look().await.views[1].lists, None);
     assert_eq!(fixture.act(HARD).await, Reply::Unclear);
-    assert!(elsewhere.members[0].heard().is_empty());
+    assert!(elsewhere.members[0].received().is_empty());
 }
 
 #[rstest]
 #[case::optional(true, true)]
 #[case::needed(false, false)]
 #[tokio::test]
-async fn without_a_secret_that_is_needed_nobody_is_asked(#[case] optional: bool, #[case] asked: bool) {
-    let mut fixture = TestCluster::of("vernemq", 2).await;
+async fn missing_credential_blocks_requests_unless_it_is_optional(#[case] optional: bool, #[case] asked: bool) {
+    let mut fixture = TestCluster::new("vernemq", 2).await;
     let mut spec = fixture.profile.spec().clone();
     spec.member.credential.as_mut().unwrap().optional = Some(optional);
     fixture.profile = autoscaler_member_client::Compiled::compile(&spec).unwrap();
     let found = fixture.look().await;
     fixture.act(HARD).await;
-    assert_eq!(!fixture.leaver().heard().is_empty(), asked);
-    let trouble = "broker-0 is not asked, for the credential is missing".to_owned();
-    assert_eq!(found.trouble.contains(&trouble), !asked, "{:?}", found.trouble);
-}
-
-#[tokio::test]
-async fn a_secret_that_is_refused_is_told_without_it() {
-    let fixture = TestCluster::of("vernemq", 2).await.with_credential(SECRET);
-    fixture.members[0].says(SHOW, Says::Text(401, SECRET.to_owned()));
-    let found = fixture.look().await;
-    assert!(
-        found
-            .trouble
-            .contains(&"broker-0 refuses the credential (HTTP 401)".to_owned()),
+    assert_eq!(!fixture.leaver().received().is_empty(), asked);
+    assert_eq!(
+        has_error(&found, "broker-0", "credential"),
+        !asked,
         "{:?}",
         found.trouble
     );
+}
+
+#[tokio::test]
+async fn rejected_credential_is_reported_without_its_value() {
+    let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
+    fixture.members[0].respond(SHOW, MockResponse::Text(401, SECRET.to_owned()));
+    let found = fixture.look().await;
+    assert!(has_error(&found, "broker-0", "(HTTP 401)"), "{:?}", found.trouble);
     assert!(!format!("{found:?}").contains(SECRET));
 }
 
 #[rstest]
-#[case::too_long(Says::Text(200, format!("[\"{}\"]", "a".repeat(300 << 10))))]
-#[case::too_many(Says::Json(200, json!({"table": vec![json!({"Node": "a"}); 501]})))]
-#[case::too_deep(Says::Text(200, format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))))]
-#[case::too_late(Says::Nothing)]
+#[case::too_long(MockResponse::Text(200, format!("[\"{}\"]", "a".repeat(300 << 10))))]
+#[case::too_many(MockResponse::Json(200, json!({"table": vec![json!({"Node": "a"}); 501]})))]
+#[case::too_deep(MockResponse::Text(200, format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))))]
+#[case::too_late(MockResponse::Nothing)]
 #[tokio::test]
-async fn an_answer_that_is_too_much_or_too_late_is_none(#[case] says: Says) {
-    let fixture = TestCluster::of("vernemq", 1).await;
-    fixture.members[0].says(SHOW, says);
+async fn oversized_or_late_response_is_ignored(#[case] response: MockResponse) {
+    let fixture = TestCluster::new("vernemq", 1).await;
+    fixture.members[0].respond(SHOW, response);
     assert_eq!(fixture.look().await.views[0].lists, None);
 }
 
 #[tokio::test]
-async fn without_anybody_who_leaves_the_members_are_asked_all_the_same() {
-    let fixture = TestCluster::of("etcd", 2).await;
-    fixture.all_say(
+async fn members_are_queried_even_if_none_is_leaving_or_joining() {
+    let fixture = TestCluster::new("etcd", 2).await;
+    fixture.all_respond(
         "POST /v3/cluster/member/list",
         &json!({"members": [{"ID": "1", "name": "broker-0"}, {"ID": "2", "name": "broker-1"}]}),
     );
-    fixture.all_say("GET /health", &json!({"health": "true"}));
+    fixture.all_respond("GET /health", &json!({"health": "true"}));
     let members = Members::new().unwrap();
-    let found = members.look(fixture.about(None, None), &Prometheus(None)).await;
+    let found = members.look(fixture.about(None, None), &StubPrometheus(None)).await;
     assert!(
         found
             .views
@@ -244,24 +236,32 @@ async fn without_anybody_who_leaves_the_members_are_asked_all_the_same() {
 }
 
 #[tokio::test]
-async fn m13_residue_is_found_without_an_operation() {
-    let fixture = TestCluster::of("vernemq", 2).await;
+async fn m13_leftover_effect_of_a_drain_step_is_found_without_an_operation() {
+    let fixture = TestCluster::new("vernemq", 2).await;
     let row = json!({"type": "mqtt", "status": "suspended", "address": "10.0.0.7", "port": "1883"});
     fixture
         .leaver()
-        .says_json("GET /api/v1/listener/show", json!({"type": "table", "table": [row]}));
+        .respond_json("GET /api/v1/listener/show", json!({"type": "table", "table": [row]}));
     let members = Members::new().unwrap();
-    let found = members.look(fixture.about(Some(1), None), &Prometheus(Some(0.0))).await;
+    let found = members
+        .look(fixture.about(Some(1), None), &StubPrometheus(Some(0.0)))
+        .await;
     assert_eq!(found.residue, [Fact::Yes, Fact::No]);
-    let found = members.look(fixture.about(Some(0), None), &Prometheus(Some(0.0))).await;
-    assert_eq!(found.residue, [Fact::Unknown, Fact::No], "it does not tell");
+    let found = members
+        .look(fixture.about(Some(0), None), &StubPrometheus(Some(0.0)))
+        .await;
+    assert_eq!(
+        found.residue,
+        [Fact::Unknown, Fact::No],
+        "member 0 does not report its listeners"
+    );
 }
 
 #[tokio::test]
-async fn looks_and_acts_can_be_handed_to_another_thread() {
-    let fixture = TestCluster::of("vernemq", 2).await;
+async fn client_futures_implement_the_send_trait() {
+    let fixture = TestCluster::new("vernemq", 2).await;
     let members = Members::new().unwrap();
-    let (operation, prometheus) = (&fixture.operation, Prometheus(None));
+    let (operation, prometheus) = (&fixture.operation, StubPrometheus(None));
     let look: BoxFuture<'_, Found> = members
         .look(fixture.about(Some(1), Some(operation)), &prometheus)
         .boxed();
@@ -276,21 +276,21 @@ async fn looks_and_acts_can_be_handed_to_another_thread() {
     act.await;
 }
 
-/// Prometheus that takes every question and never answers.
+/// A Prometheus stub that never responds.
 struct Hangs;
 
-impl Questions for Hangs {
+impl PromQlSource for Hangs {
     fn ask<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Option<f64>> {
         std::future::pending().boxed()
     }
 }
 
-/// What is proven must not be older than two seconds when the replicas are lowered (M2), whoever else is slow.
+/// The proof must be at most two seconds old when the replicas are lowered (M2), even if Prometheus is slow.
 #[tokio::test(start_paused = true)]
-async fn m19_a_prometheus_that_hangs_does_not_make_a_proof_too_old() {
-    let mut fixture = TestCluster::of("vernemq", 1).await;
+async fn m19_hanging_prometheus_does_not_make_the_proof_stale() {
+    let mut fixture = TestCluster::new("vernemq", 1).await;
     fixture.cluster.pods.clear();
-    // Gates are not asked any more once nothing can be taken back: this is.
+    // Gates are not queried after the commit, but `progress` is. Make it a PromQL query.
     let mut spec = fixture.profile.spec().clone();
     let progress = spec.progress.as_mut().unwrap();
     progress.http = None;
@@ -331,8 +331,8 @@ async fn m19_a_prometheus_that_hangs_does_not_make_a_proof_too_old() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m19_gates_are_not_asked_once_nothing_can_be_taken_back() {
-    let mut fixture = TestCluster::of("vernemq", 1).await;
+async fn m19_gates_are_not_queried_after_the_commit() {
+    let mut fixture = TestCluster::new("vernemq", 1).await;
     fixture.cluster.pods.clear();
     fixture.operation.work = Work::Leave(Leave::Drained { committed: true });
     let began = tokio::time::Instant::now();
@@ -344,16 +344,17 @@ async fn m19_gates_are_not_asked_once_nothing_can_be_taken_back() {
     assert_eq!(
         found.trouble,
         Vec::<String>::new(),
-        "nobody has to look after a gate that is not asked"
+        "a gate that is not queried must not be reported as an error"
     );
 }
 
-/// Who would be too slow for the proof does not let anybody begin.
+/// Uses the proof's short timeout before the commit too, because a leave must not start if the members respond too
+/// slowly to finish it.
 #[tokio::test(start_paused = true)]
-async fn m19_members_must_be_as_quick_before_a_leave_as_after_its_commit() {
-    let mut fixture = TestCluster::of("vernemq", 1).await;
+async fn m19_member_timeout_is_equally_short_before_and_after_the_commit() {
+    let mut fixture = TestCluster::new("vernemq", 1).await;
     for to in [SHOW, "GET /api/v1/listener/show", "GET /status.json"] {
-        fixture.leaver().says(to, Says::Nothing);
+        fixture.leaver().respond(to, MockResponse::Nothing);
     }
     let soft = |committed| Leave::Draining { step: 0, committed };
     let back = Leave::Aborting {

@@ -1,4 +1,5 @@
-//! Members over TLS: who is believed, at which address they are asked, and what is told of whoever is not believed.
+//! Tests TLS to members: certificate verification, the address that requests go to, and the messages for failed
+//! handshakes.
 
 use std::sync::Arc;
 
@@ -15,13 +16,13 @@ use rustls::server::{ServerConfig, WebPkiClientVerifier};
 use serde_json::json;
 use tokio_rustls::TlsAcceptor;
 
-use crate::cluster::TestCluster;
+use crate::cluster::{TestCluster, has_error};
 
-/// What the pods of the stage are called, each of them.
+/// A wildcard name that matches every pod of the fixture.
 const MEMBERS: &str = "*.headless.shop.svc.cluster.local";
 const LIST: &str = "POST /v3/cluster/member/list";
 
-/// Shows a certificate, and wants one of this authority.
+/// Returns an acceptor that presents `serving`, and requires a client certificate from the CA `clients`.
 fn acceptor(serving: &Issued, clients: &Authority) -> TlsAcceptor {
     let provider = Arc::new(ring::default_provider());
     let certificate = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
@@ -42,7 +43,7 @@ fn tls(authority: &Authority, own: Option<&Issued>) -> Tls {
     Tls::new(authority.pem().as_bytes(), own).unwrap()
 }
 
-/// Two members of etcd of which the last leaves, and a profile that wants TLS.
+/// Starts two mock etcd members, with a profile that requires TLS. The last member leaves.
 async fn fixture(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: Option<&str>) -> TestCluster {
     let mut fixture = TestCluster::serving("etcd", 2, acceptor).await;
     let mut spec = fixture.profile.spec().clone();
@@ -52,17 +53,17 @@ async fn fixture(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: 
     });
     fixture.profile = Compiled::compile(&spec).unwrap();
     fixture.cluster.tls = tls;
-    fixture.all_say(
+    fixture.all_respond(
         LIST,
         &json!({"members": [{"ID": "1", "name": "broker-0"}, {"ID": "2", "name": "broker-1"}]}),
     );
-    fixture.all_say("POST /v3/cluster/member/remove", &json!({}));
-    fixture.all_say("GET /health", &json!({"health": "true"}));
+    fixture.all_respond("POST /v3/cluster/member/remove", &json!({}));
+    fixture.all_respond("GET /health", &json!({"health": "true"}));
     fixture
 }
 
 #[tokio::test]
-async fn a_member_that_proves_its_name_is_asked_at_its_ip_and_told_to() {
+async fn member_with_a_valid_certificate_receives_requests_at_its_pod_ip() {
     let authority = Authority::new().unwrap();
     let acceptor = acceptor(&authority.issue(&[MEMBERS]).unwrap(), &authority);
     let own = authority.issue(&[]).unwrap();
@@ -75,88 +76,87 @@ async fn a_member_that_proves_its_name_is_asked_at_its_ip_and_told_to() {
     assert!(!shown.contains("Key") && !shown.contains("Cert"), "{shown}");
 }
 
-/// What is wrong between a member and the operator.
+/// A TLS misconfiguration between a member and the operator.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Wrong {
+enum Misconfiguration {
     Authority,
     Name,
     Expired,
-    NoneOfOurs,
-    Ours,
+    NoClientCertificate,
+    UntrustedClient,
     Plain,
 }
 
 #[rstest]
-#[case::authority(
-    Wrong::Authority,
-    "has a certificate that is not trusted: an authority issued it that is not in ca.crt"
-)]
-#[case::name(
-    Wrong::Name,
-    "has a certificate that is not trusted: it is for another name than tls.serverName"
-)]
-#[case::expired(Wrong::Expired, "has a certificate that is not trusted: it has expired")]
-#[case::none_of_ours(Wrong::NoneOfOurs, "refuses the certificate of the operator, or misses one")]
-#[case::ours(Wrong::Ours, "refuses the certificate of the operator, or misses one")]
-#[case::plain(Wrong::Plain, "does not speak TLS 1.2 or 1.3")]
+#[case::untrusted_ca(Misconfiguration::Authority, "ca.crt")]
+#[case::wrong_name(Misconfiguration::Name, "tls.serverName")]
+#[case::expired(Misconfiguration::Expired, "expired")]
+#[case::no_client_certificate(Misconfiguration::NoClientCertificate, "client certificate")]
+#[case::untrusted_client_certificate(Misconfiguration::UntrustedClient, "client certificate")]
+#[case::plain_http(Misconfiguration::Plain, "TLS 1.2 or 1.3")]
 #[tokio::test]
-async fn without_trust_in_both_directions_nothing_is_asked_and_nobody_is_taken_for_stopped(
-    #[case] wrong: Wrong,
-    #[case] sentence: &str,
+async fn member_whose_handshake_fails_gets_no_request_and_does_not_count_as_stopped(
+    #[case] wrong: Misconfiguration,
+    #[case] term: &str,
 ) {
     let (authority, stranger) = (Authority::new().unwrap(), Authority::new().unwrap());
     let serving = match wrong {
-        Wrong::Authority => stranger.issue(&[MEMBERS]),
-        Wrong::Name => authority.issue(&["headless.shop.svc.cluster.local", "127.0.0.1"]),
-        Wrong::Expired => authority.issue_until(&[MEMBERS], 2020),
-        Wrong::NoneOfOurs | Wrong::Ours | Wrong::Plain => authority.issue(&[MEMBERS]),
+        Misconfiguration::Authority => stranger.issue(&[MEMBERS]),
+        Misconfiguration::Name => authority.issue(&["headless.shop.svc.cluster.local", "127.0.0.1"]),
+        Misconfiguration::Expired => authority.issue_until(&[MEMBERS], 2020),
+        Misconfiguration::NoClientCertificate | Misconfiguration::UntrustedClient | Misconfiguration::Plain => {
+            authority.issue(&[MEMBERS])
+        }
     };
     let own = match wrong {
-        Wrong::NoneOfOurs => None,
-        Wrong::Ours => Some(stranger.issue(&[]).unwrap()),
+        Misconfiguration::NoClientCertificate => None,
+        Misconfiguration::UntrustedClient => Some(stranger.issue(&[]).unwrap()),
         _ => Some(authority.issue(&[]).unwrap()),
     };
-    let acceptor = (wrong != Wrong::Plain).then(|| acceptor(&serving.unwrap(), &authority));
+    let acceptor = (wrong != Misconfiguration::Plain).then(|| acceptor(&serving.unwrap(), &authority));
     let mut fixture = fixture(acceptor.as_ref(), Some(tls(&authority, own.as_ref())), None).await;
     fixture.cluster.pods[1].containers[0].is_running = false;
     let found = fixture.look().await;
-    assert_eq!(
-        found.trouble,
-        [format!("broker-0 {sentence}"), format!("broker-1 {sentence}")]
+    assert_eq!(found.trouble.len(), 2, "{:?}", found.trouble);
+    assert!(
+        has_error(&found, "broker-0", term) && has_error(&found, "broker-1", term),
+        "{:?}",
+        found.trouble
     );
     assert!(found.views.iter().all(|view| view.lists.is_none()));
     assert_eq!(found.subject.is_stopped, Fact::Unknown);
     assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Unclear);
-    assert!(fixture.members.iter().all(|member| member.heard().is_empty()));
+    assert!(fixture.members.iter().all(|member| member.received().is_empty()));
 }
 
 #[tokio::test]
-async fn a_member_that_nobody_listens_for_is_stopped_with_tls_too() {
+async fn member_with_a_closed_port_counts_as_stopped_when_tls_is_used() {
     let authority = Authority::new().unwrap();
     let mut fixture = fixture(None, Some(tls(&authority, None)), None).await;
     fixture.cluster.pods[1].containers[0].is_running = false;
-    fixture.cluster.pods[1].ip = fixture.cluster.pods[1].ip.map(crate::safety::next_to);
+    fixture.cluster.pods[1].ip = fixture.cluster.pods[1].ip.map(crate::safety::unused_ip_near);
     assert_eq!(fixture.look().await.subject.is_stopped, Fact::Yes);
 }
 
 #[tokio::test]
-async fn without_certificates_nobody_is_asked() {
+async fn missing_certificates_block_all_requests() {
     let fixture = fixture(None, None, None).await;
-    let trouble = fixture.look().await.trouble;
-    assert_eq!(trouble[0], "broker-0 is not asked, for the credential is missing");
-    assert!(fixture.leaver().heard().is_empty());
+    let found = fixture.look().await;
+    assert!(has_error(&found, "broker-0", "credential"), "{:?}", found.trouble);
+    assert!(fixture.leaver().received().is_empty());
 }
 
-/// A URL may have an address in other words, and whoever writes a `StatefulSet` chooses what its `serviceName` is.
+/// The author of a `StatefulSet` controls `serviceName`, and could choose a value that a URL parser treats as an
+/// address.
 #[rstest]
 #[case::hexadecimal("0x7f000001")]
 #[case::nothing("")]
 #[case::another_port("etcd:80")]
 #[tokio::test]
-async fn a_server_name_that_is_none_leads_nowhere(#[case] service: &str) {
+async fn invalid_server_name_blocks_the_request(#[case] service: &str) {
     let authority = Authority::new().unwrap();
     let mut fixture = fixture(None, Some(tls(&authority, None)), Some("$(service)")).await;
     fixture.cluster.service = service.to_owned();
-    let sentence = "broker-0 is not asked, for what tls.serverName gives is no DNS name";
-    assert_eq!(fixture.look().await.trouble[0], sentence);
+    let found = fixture.look().await;
+    assert!(has_error(&found, "broker-0", "DNS name"), "{:?}", found.trouble);
 }

@@ -1,11 +1,12 @@
-//! The profile of VerneMQ, trap by trap (`docs/reference/profiles.md` and the head of `config/profiles/vernemq.yaml`).
+//! Tests the VerneMQ profile against each pitfall listed in `docs/reference/profiles.md` and at the top of
+//! `config/profiles/vernemq.yaml`.
 
 use autoscaler_core::membership::{Effect, Fact, GateTime, Reply};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::cluster::TestCluster;
-use crate::member::Says;
+use crate::member::MockResponse;
 
 pub(crate) const SHOW: &str = "GET /api/v1/cluster/show";
 pub(crate) const LISTENERS: &str = "GET /api/v1/listener/show";
@@ -24,7 +25,7 @@ pub(crate) fn show(nodes: &[String]) -> Value {
     json!({"type": "table", "table": rows})
 }
 
-/// Each with a client.
+/// Returns a `listener show` table in which each listener has one client.
 fn listeners(rows: &[(&str, &str, &str)]) -> Value {
     let row = |(kind, port, status): &(&str, &str, &str)| json!({"type": kind, "status": status, "address": "10.0.0.7", "port": port, "all_conns": 1});
     json!({"type": "table", "table": rows.iter().map(row).collect::<Vec<_>>()})
@@ -47,7 +48,7 @@ pub(crate) fn suspended() -> Value {
     ])
 }
 
-/// After a leave with teardown.
+/// Returns the listeners that remain after a leave with teardown.
 fn deleted() -> Value {
     listeners(&[("http", "8888", "running"), ("vmq", "44053", "running")])
 }
@@ -56,19 +57,19 @@ pub(crate) fn text(text: &str) -> Value {
     json!({"type": "text", "text": text})
 }
 
-/// Three members that agree, serve, and are well.
+/// Starts three healthy members that list each other and serve clients.
 pub(crate) async fn three() -> TestCluster {
-    let fixture = TestCluster::of("vernemq", 3).await;
-    fixture.all_say(SHOW, &show(&fixture.names(0..3)));
-    fixture.all_say(LISTENERS, &running());
+    let fixture = TestCluster::new("vernemq", 3).await;
+    fixture.all_respond(SHOW, &show(&fixture.names(0..3)));
+    fixture.all_respond(LISTENERS, &running());
     let status = |name: &str| (name.to_owned(), json!({"num_online": 7, "num_offline": 40}));
     let of_all: serde_json::Map<String, Value> = fixture.names(0..3).iter().map(|name| status(name)).collect();
-    fixture.all_say(STATUS, &json!([of_all]));
+    fixture.all_respond(STATUS, &json!([of_all]));
     fixture
 }
 
 #[tokio::test]
-async fn three_members_that_are_well_say_so() {
+async fn healthy_cluster_reports_three_healthy_members() {
     let fixture = three().await;
     let found = fixture.look().await;
     assert_eq!(found.trouble, Vec::<String>::new());
@@ -103,12 +104,13 @@ async fn three_members_that_are_well_say_so() {
     );
 }
 
-/// Its listeners could not be started again, for which their address is needed: `vmq_listener_cli.erl` at 1.12.6.2.
+/// Before 1.13, the listener table has no `address` (`vmq_listener_cli.erl` at 1.12.6.2). The undo needs that field to
+/// restart the listeners.
 #[tokio::test]
-async fn m6_one_that_could_not_be_taken_back_is_not_made_to_leave() {
+async fn m6_gate_blocks_a_leave_on_vernemq_versions_that_cannot_undo_it() {
     let fixture = three().await;
     let row = |port: &str| json!({"type": "mqtt", "status": "running", "ip": "10.0.0.7", "port": port, "mountpoint": "", "max_conns": 10000});
-    fixture.all_say(
+    fixture.all_respond(
         LISTENERS,
         &json!({"type": "table", "table": [row("1883"), row("1884")]}),
     );
@@ -118,39 +120,40 @@ async fn m6_one_that_could_not_be_taken_back_is_not_made_to_leave() {
 }
 
 #[tokio::test]
-async fn a_question_that_several_facts_need_is_asked_once() {
+async fn request_shared_by_several_questions_is_sent_once() {
     let fixture = three().await;
     fixture.look().await;
-    assert_eq!(fixture.leaver().heard_of("cluster/show").len(), 1);
-    assert_eq!(fixture.leaver().heard_of("listener/show").len(), 1);
+    assert_eq!(fixture.leaver().received_matching("cluster/show").len(), 1);
+    assert_eq!(fixture.leaver().received_matching("listener/show").len(), 1);
 }
 
 #[tokio::test]
-async fn each_member_is_asked_itself_so_one_that_is_isolated_shows() {
+async fn isolated_member_is_detected_because_it_lists_only_itself() {
     let fixture = three().await;
-    fixture.leaver().says_json(SHOW, show(&fixture.names(2..3)));
+    fixture.leaver().respond_json(SHOW, show(&fixture.names(2..3)));
     let found = fixture.look().await;
     assert_eq!(found.views[2].lists.as_deref(), Some(fixture.names(2..3).as_slice()));
     assert_eq!(found.views[0].lists.as_deref(), Some(fixture.names(0..3).as_slice()));
-    // By /health/ping, by which the chart judges, it is as well as the others; and it lists itself as running.
+    // The isolated member still counts as healthy, because it lists itself as running. The chart's probe, /health/ping,
+    // would pass too.
     assert_eq!(found.views[2].is_healthy, Fact::Yes);
 }
 
 #[rstest]
-#[case::an_empty_table(Says::Json(200, json!({"type": "table", "table": []})))]
-#[case::an_alert_with_status_200(Says::Json(200, json!({"type": "alert", "alert": [{"type": "text", "text": "down"}]})))]
-#[case::a_text_with_status_200(Says::Json(200, json!({"type": "text", "text": "error"})))]
-#[case::an_empty_list(Says::Json(200, json!([])))]
-#[case::a_wrong_key(Says::Json(401, json!({"type": "table", "table": [{"Node": "x", "Running": true}]})))]
-#[case::an_unknown_command(Says::Json(400, json!({})))]
-#[case::a_crash(Says::Text(500, "crash".to_owned()))]
-#[case::no_json(Says::Text(200, "<html>".to_owned()))]
-#[case::another_place(Says::Redirect("/api/v1/cluster/show".to_owned()))]
+#[case::an_empty_table(MockResponse::Json(200, json!({"type": "table", "table": []})))]
+#[case::an_alert_with_status_200(MockResponse::Json(200, json!({"type": "alert", "alert": [{"type": "text", "text": "down"}]})))]
+#[case::a_text_with_status_200(MockResponse::Json(200, json!({"type": "text", "text": "error"})))]
+#[case::an_empty_list(MockResponse::Json(200, json!([])))]
+#[case::a_wrong_key(MockResponse::Json(401, json!({"type": "table", "table": [{"Node": "x", "Running": true}]})))]
+#[case::an_unknown_command(MockResponse::Json(400, json!({})))]
+#[case::a_crash(MockResponse::Text(500, "crash".to_owned()))]
+#[case::no_json(MockResponse::Text(200, "<html>".to_owned()))]
+#[case::a_redirect(MockResponse::Redirect("/api/v1/cluster/show".to_owned()))]
 #[tokio::test]
-async fn what_a_survivor_does_not_say_is_not_known(#[case] says: Says) {
+async fn unusable_response_from_a_remaining_member_makes_the_proof_unknown(#[case] response: MockResponse) {
     let fixture = three().await;
-    fixture.members[0].says_json(SHOW, show(&fixture.names(0..2)));
-    fixture.members[1].says(SHOW, says);
+    fixture.members[0].respond_json(SHOW, show(&fixture.names(0..2)));
+    fixture.members[1].respond(SHOW, response);
     let found = fixture.look().await;
     assert_eq!(found.views[1].lists, None);
     assert!(!found.views[1].is_healthy.is_yes());
@@ -160,22 +163,26 @@ async fn what_a_survivor_does_not_say_is_not_known(#[case] says: Says) {
 }
 
 #[tokio::test]
-async fn the_member_is_drained_only_if_every_survivor_says_so() {
+async fn member_counts_as_drained_only_if_all_other_members_confirm_it() {
     let fixture = three().await;
     let without = show(&fixture.names(0..2));
-    fixture.members[0].says_json(SHOW, without.clone());
-    assert_eq!(fixture.look().await.drained, Fact::No, "gossip has not come round");
-    fixture.members[1].says_json(SHOW, without);
+    fixture.members[0].respond_json(SHOW, without.clone());
+    assert_eq!(
+        fixture.look().await.drained,
+        Fact::No,
+        "one survivor still lists the member"
+    );
+    fixture.members[1].respond_json(SHOW, without);
     let found = fixture.look().await;
     assert_eq!((found.drained, found.done[1]), (Fact::Yes, Fact::Yes));
 }
 
 #[tokio::test]
-async fn a_survivor_that_does_not_run_for_the_others_is_not_well() {
+async fn member_that_sees_a_peer_down_is_unhealthy() {
     let fixture = three().await;
     let mut table = show(&fixture.names(0..3));
     table["table"][1]["Running"] = json!(false);
-    fixture.members[0].says_json(SHOW, table);
+    fixture.members[0].respond_json(SHOW, table);
     assert_eq!(fixture.look().await.views[0].is_healthy, Fact::No);
 }
 
@@ -187,81 +194,83 @@ async fn a_survivor_that_does_not_run_for_the_others_is_not_well() {
 #[case::nothing(json!({"type": "table", "table": []}), Fact::No, Fact::No)]
 #[case::an_alert(json!({"type": "alert", "alert": []}), Fact::Unknown, Fact::Unknown)]
 #[tokio::test]
-async fn a_soft_leave_is_done_when_no_mqtt_listener_runs(
-    #[case] says: Value,
+async fn first_drain_step_is_done_when_no_mqtt_listener_runs(
+    #[case] response: Value,
     #[case] done: Fact,
     #[case] residue: Fact,
 ) {
     let fixture = three().await;
-    fixture.leaver().says_json(LISTENERS, says);
+    fixture.leaver().respond_json(LISTENERS, response);
     let found = fixture.look().await;
     assert_eq!((found.done[0], found.residue[0]), (done, residue));
-    assert_eq!(found.residue[1], Fact::No, "nothing takes a hard leave back");
+    assert_eq!(found.residue[1], Fact::No, "the commit step has no undo");
 }
 
 #[rstest]
 #[case::running(running(), true, Fact::No)]
 #[case::suspended_by_a_soft_leave(suspended(), true, Fact::No)]
 #[case::deleted_by_a_hard_one(deleted(), true, Fact::Yes)]
-#[case::waiting_for_somebody_to_be_ready(suspended(), false, Fact::Yes)]
+#[case::suspended_while_a_peer_is_down(suspended(), false, Fact::Yes)]
 #[tokio::test]
-async fn a_hard_leave_shows_in_deleted_listeners_and_may_hide_while_anybody_is_down(
+async fn member_counts_as_leaving_if_its_listeners_are_deleted_or_a_peer_is_down(
     #[case] listeners: Value,
     #[case] all_run: bool,
     #[case] leaving: Fact,
 ) {
     let fixture = three().await;
-    fixture.leaver().says_json(LISTENERS, listeners);
+    fixture.leaver().respond_json(LISTENERS, listeners);
     let mut table = show(&fixture.names(0..3));
     table["table"][0]["Running"] = json!(all_run);
-    fixture.leaver().says_json(SHOW, table);
+    fixture.leaver().respond_json(SHOW, table);
     assert_eq!(fixture.look().await.subject.is_leaving, leaving);
 }
 
 #[tokio::test]
-async fn a_member_that_does_not_tell_is_not_known_to_be_back() {
+async fn leaving_state_is_unknown_if_the_request_for_listeners_fails() {
     let fixture = three().await;
-    fixture.leaver().says(LISTENERS, Says::Text(500, String::new()));
+    fixture
+        .leaver()
+        .respond(LISTENERS, MockResponse::Text(500, String::new()));
     assert_eq!(fixture.look().await.subject.is_leaving, Fact::Unknown);
 }
 
 #[tokio::test]
-async fn a_node_that_has_left_and_is_started_again_is_not_stopped_but_may_be_idle() {
+async fn node_that_restarts_after_leaving_is_idle_only_while_it_has_no_clients() {
     let mut fixture = three().await;
     let without = show(&fixture.names(0..2));
     fixture.members[..2]
         .iter()
-        .for_each(|survivor| survivor.says_json(SHOW, without.clone()));
-    // The same pod UID; its process serves alone, and tells only of itself.
+        .for_each(|survivor| survivor.respond_json(SHOW, without.clone()));
+    // The pod keeps its UID. Its restarted process serves clients outside the cluster, and lists only itself.
     fixture.cluster.pods[2].is_ready = false;
-    fixture.leaver().says_json(SHOW, show(&fixture.names(2..3)));
+    fixture.leaver().respond_json(SHOW, show(&fixture.names(2..3)));
     let serving = |clients: Value| {
         let mut listeners = running();
         listeners["table"][1]["all_conns"] = json!(0);
         listeners["table"][2]["all_conns"] = clients;
         listeners
     };
-    fixture.leaver().says_json(LISTENERS, serving(json!(0)));
+    fixture.leaver().respond_json(LISTENERS, serving(json!(0)));
     let found = fixture.look().await;
     assert_eq!(found.drained, Fact::Yes);
     assert_eq!((found.subject.is_stopped, found.subject.is_idle), (Fact::No, Fact::Yes));
-    // By WebSocket; and before VerneMQ 1.13, which does not tell.
+    // WebSocket clients count too. Before 1.13, VerneMQ does not report the number of connections.
     for (clients, is_idle) in [(json!(3), Fact::No), (Value::Null, Fact::Unknown)] {
-        fixture.leaver().says_json(LISTENERS, serving(clients));
+        fixture.leaver().respond_json(LISTENERS, serving(clients));
         assert_eq!(fixture.look().await.subject.is_idle, is_idle);
     }
 }
 
 #[tokio::test]
-async fn status_that_fails_or_tells_of_others_only_tells_nothing_of_the_member() {
+async fn drain_progress_is_unknown_if_the_status_response_is_invalid() {
     let fixture = three().await;
-    for says in [
-        Says::Text(500, String::new()),
-        Says::Json(200, json!([{fixture.name(0): {"num_offline": 0}}])),
-        Says::Json(200, json!([])),
-        Says::Json(200, json!([{fixture.name(2): {"num_offline": "many"}}])),
+    for response in [
+        MockResponse::Text(500, String::new()),
+        MockResponse::Json(200, json!([{fixture.name(0): {"num_offline": 0}}])),
+        MockResponse::Json(200, json!([])),
+        MockResponse::Json(200, json!([{fixture.name(2): {"num_offline": "many"}}])),
     ] {
-        fixture.leaver().says(STATUS, says);
+        fixture.leaver().respond(STATUS, response);
         assert_eq!(fixture.look().await.progress, None);
     }
 }
@@ -274,7 +283,7 @@ async fn status_that_fails_or_tells_of_others_only_tells_nothing_of_the_member()
 #[case::not_a_number(Some(f64::NAN), Fact::Unknown)]
 #[case::infinite(Some(f64::INFINITY), Fact::Unknown)]
 #[tokio::test]
-async fn the_netsplit_gate_is_open_only_if_it_is_known_to_be_calm(#[case] value: Option<f64>, #[case] open: Fact) {
+async fn netsplit_gate_opens_only_if_the_query_returns_zero(#[case] value: Option<f64>, #[case] open: Fact) {
     let fixture = three().await;
     let found = fixture.look_with(value).await;
     assert_eq!(found.gates[0].is_open, open);
@@ -282,7 +291,7 @@ async fn the_netsplit_gate_is_open_only_if_it_is_known_to_be_calm(#[case] value:
 }
 
 #[tokio::test]
-async fn a_profile_that_has_no_such_step_any_more_knows_nothing_of_it() {
+async fn drain_step_that_was_removed_from_the_profile_is_unknown_and_is_not_undone() {
     let mut fixture = three().await;
     fixture.operation.plan.steps[0].name = "older".to_owned();
     let found = fixture.look().await;
@@ -294,10 +303,10 @@ async fn a_profile_that_has_no_such_step_any_more_knows_nothing_of_it() {
 }
 
 #[tokio::test]
-async fn the_member_keeps_the_name_that_its_operation_gave_it() {
+async fn requests_use_the_member_name_stored_in_the_operation() {
     let mut fixture = three().await;
     fixture.operation.member.name = "VerneMQ@older".to_owned();
-    fixture.leaver().says_json(LEAVE, text("Done"));
+    fixture.leaver().respond_json(LEAVE, text("Done"));
     fixture.act(HARD).await;
-    assert!(fixture.leaver().heard_of("leave")[0].contains("?node=VerneMQ@older&"));
+    assert!(fixture.leaver().received_matching("leave")[0].contains("?node=VerneMQ@older&"));
 }

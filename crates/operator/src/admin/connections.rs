@@ -1,5 +1,5 @@
-//! Answers: how much can whoever reaches our port take of us? So many connections at a time, so long each, one request on each
-//! and so much of its head. What is asked is not looked at here.
+//! Limits the resources that clients of the admin port can use: the number of connections, their lifetime, and the size
+//! of the request head. Each connection serves one request.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,62 +13,63 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 
-/// The most that is held for whoever connects.
+/// The resource limits for clients of the admin port.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Bounds {
-    /// Connections at a time. One more ends the oldest, rather than wait: whoever holds connections open and says nothing
-    /// would else keep the kubelet's probes out.
+pub(super) struct Limits {
+    /// The maximum number of open connections. At this limit, the server closes the oldest connection to admit a new
+    /// one. Idle clients therefore cannot block the kubelet's probes.
     pub(super) connections: usize,
-    /// From a connection to the last byte of its answer: longer than the kubelet and, unless told otherwise, Prometheus wait.
+    /// The maximum lifetime of a connection. It exceeds the kubelet's probe timeout and Prometheus's default scrape
+    /// timeout.
     pub(super) deadline: Duration,
-    /// Of a request's head.
+    /// The maximum size of the request line and headers.
     pub(super) head_bytes: usize,
 }
 
-impl Bounds {
-    /// Two replicas of Prometheus and the kubelet's two probes are four.
-    pub(super) const USUAL: Self = Self {
+impl Limits {
+    /// The default limits. Normal use needs four connections: two Prometheus replicas and the kubelet's two probes.
+    pub(super) const DEFAULT: Self = Self {
         connections: 32,
         deadline: Duration::from_secs(20),
         head_bytes: 16 << 10,
     };
 }
 
-/// Serves until dropped.
-pub(super) async fn serve(mut listener: TcpListener, router: Router, bounds: Bounds) {
-    let mut open = Open::default();
+/// Accepts and serves connections until the future is dropped.
+pub(super) async fn serve(mut listener: TcpListener, router: Router, limits: Limits) {
+    let mut open = OpenConnections::default();
     loop {
-        // Not `TcpListener::accept`: this one waits where there are no file descriptors left.
+        // Unlike `TcpListener::accept`, axum's `Listener::accept` waits and retries if file descriptors run out.
         let (stream, _) = Listener::accept(&mut listener).await;
-        open.make_room(bounds.connections);
-        let answered = answer(stream, router.clone(), bounds);
-        open.0.push_back(tokio::spawn(answered).abort_handle());
+        open.make_room(limits.connections);
+        let served = serve_one_request(stream, router.clone(), limits);
+        open.0.push_back(tokio::spawn(served).abort_handle());
     }
 }
 
-/// One request. That it failed is the other side's own affair.
-async fn answer(stream: TcpStream, router: Router, bounds: Bounds) {
+/// Serves a single request. Connection errors are ignored, because they concern only the client.
+async fn serve_one_request(stream: TcpStream, router: Router, limits: Limits) {
     let mut server = Builder::new(TokioExecutor::new()).http1_only();
-    server.http1().keep_alive(false).max_buf_size(bounds.head_bytes);
+    server.http1().keep_alive(false).max_buf_size(limits.head_bytes);
     let connection = server.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
-    let _ = timeout(bounds.deadline, connection).await;
+    let _ = timeout(limits.deadline, connection).await;
 }
 
-/// Connections, the oldest first. They end with it.
+/// The tasks of the open connections, oldest first. Dropping this value aborts them.
 #[derive(Debug, Default)]
-struct Open(VecDeque<AbortHandle>);
+struct OpenConnections(VecDeque<AbortHandle>);
 
-impl Open {
-    fn make_room(&mut self, most: usize) {
+impl OpenConnections {
+    fn make_room(&mut self, max_connections: usize) {
         self.0.retain(|connection| !connection.is_finished());
-        while self.0.len() >= most {
+        while self.0.len() >= max_connections {
             let Some(oldest) = self.0.pop_front() else { return };
             oldest.abort();
         }
     }
 }
 
-impl Drop for Open {
+impl Drop for OpenConnections {
     fn drop(&mut self) {
         for connection in &self.0 {
             connection.abort();
@@ -86,89 +87,99 @@ mod tests {
 
     use super::*;
 
-    /// For what must happen, however slow the machine is.
-    const PATIENCE: Duration = Duration::from_mins(1);
+    /// How long a test waits for something that must happen. It is long, so that the tests also pass on slow machines.
+    const TIMEOUT: Duration = Duration::from_mins(1);
 
-    /// Longer than any test.
+    /// A deadline that no test reaches.
     const NEVER: Duration = Duration::from_hours(1);
 
-    async fn server(bounds: Bounds) -> (SocketAddr, AbortOnDropHandle<()>) {
+    async fn server(limits: Limits) -> (SocketAddr, AbortOnDropHandle<()>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route("/healthz", get(async || "ok\n"));
         (
             address,
-            AbortOnDropHandle::new(tokio::spawn(serve(listener, router, bounds))),
+            AbortOnDropHandle::new(tokio::spawn(serve(listener, router, limits))),
         )
     }
 
-    /// All that the server sends until it hangs up.
-    async fn heard(mut stream: TcpStream) -> String {
+    /// Returns everything that the server sends until it closes the connection.
+    async fn read_until_closed(mut stream: TcpStream) -> String {
         let mut bytes = Vec::new();
-        // A reset is an end too.
-        let _ = timeout(PATIENCE, stream.read_to_end(&mut bytes))
+        // A connection reset also counts as closed.
+        let _ = timeout(TIMEOUT, stream.read_to_end(&mut bytes))
             .await
-            .expect("the server hangs up");
+            .expect("the server closes the connection");
         String::from_utf8(bytes).unwrap()
     }
 
-    async fn told(address: SocketAddr, words: &str) -> TcpStream {
+    async fn connect_and_send(address: SocketAddr, request: &str) -> TcpStream {
         let mut stream = TcpStream::connect(address).await.unwrap();
-        stream.write_all(words.as_bytes()).await.unwrap();
+        stream.write_all(request.as_bytes()).await.unwrap();
         stream
     }
 
     const PROBE: &str = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n";
 
     #[tokio::test]
-    async fn whoever_holds_connections_open_keeps_nobody_out_and_loses_the_oldest() {
-        let bounds = Bounds {
+    async fn oldest_connection_is_closed_to_admit_a_new_one_at_the_limit() {
+        let limits = Limits {
             connections: 2,
             deadline: NEVER,
-            ..Bounds::USUAL
+            ..Limits::DEFAULT
         };
-        let (address, _server) = server(bounds).await;
-        let oldest = told(address, "").await;
-        let _older = told(address, "GET /heal").await;
+        let (address, _server) = server(limits).await;
+        let oldest = connect_and_send(address, "").await;
+        let _older = connect_and_send(address, "GET /heal").await;
         for _ in 0..3 {
-            let said = heard(told(address, PROBE).await).await;
-            assert!(said.starts_with("HTTP/1.1 200 ") && said.ends_with("ok\n"), "{said}");
+            let response = read_until_closed(connect_and_send(address, PROBE).await).await;
+            assert!(
+                response.starts_with("HTTP/1.1 200 ") && response.ends_with("ok\n"),
+                "{response}"
+            );
         }
-        assert_eq!(heard(oldest).await, "");
+        assert_eq!(read_until_closed(oldest).await, "");
     }
 
     #[tokio::test]
-    async fn whoever_does_not_come_to_an_end_is_hung_up_on() {
-        let bounds = Bounds {
+    async fn connection_with_an_incomplete_request_is_closed_at_the_deadline() {
+        let limits = Limits {
             deadline: Duration::from_millis(50),
-            ..Bounds::USUAL
+            ..Limits::DEFAULT
         };
-        let (address, _server) = server(bounds).await;
-        for words in ["", "GET /healthz HTTP/1.1\r\nHost"] {
-            assert_eq!(heard(told(address, words).await).await, "", "{words}");
+        let (address, _server) = server(limits).await;
+        for request in ["", "GET /healthz HTTP/1.1\r\nHost"] {
+            assert_eq!(
+                read_until_closed(connect_and_send(address, request).await).await,
+                "",
+                "{request}"
+            );
         }
     }
 
     #[tokio::test]
-    async fn a_connection_is_for_one_request() {
-        let (address, _server) = server(Bounds {
+    async fn connection_serves_only_one_request() {
+        let (address, _server) = server(Limits {
             deadline: NEVER,
-            ..Bounds::USUAL
+            ..Limits::DEFAULT
         })
         .await;
-        let said = heard(told(address, &PROBE.repeat(2)).await).await;
-        assert_eq!(said.matches("HTTP/1.1 200 ").count(), 1, "{said}");
+        let response = read_until_closed(connect_and_send(address, &PROBE.repeat(2)).await).await;
+        assert_eq!(response.matches("HTTP/1.1 200 ").count(), 1, "{response}");
     }
 
     #[tokio::test]
-    async fn a_head_without_an_end_is_refused() {
-        let (address, _server) = server(Bounds {
+    async fn oversized_request_head_is_rejected() {
+        let (address, _server) = server(Limits {
             deadline: NEVER,
-            ..Bounds::USUAL
+            ..Limits::DEFAULT
         })
         .await;
-        let endless = format!("GET /healthz HTTP/1.1\r\nX: {}", "x".repeat(Bounds::USUAL.head_bytes));
-        let said = heard(told(address, &endless).await).await;
-        assert!(said.is_empty() || said.starts_with("HTTP/1.1 431 "), "{said}");
+        let endless = format!("GET /healthz HTTP/1.1\r\nX: {}", "x".repeat(Limits::DEFAULT.head_bytes));
+        let response = read_until_closed(connect_and_send(address, &endless).await).await;
+        assert!(
+            response.is_empty() || response.starts_with("HTTP/1.1 431 "),
+            "{response}"
+        );
     }
 }

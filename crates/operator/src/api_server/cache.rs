@@ -1,4 +1,4 @@
-//! A local copy of what some kind of object says, kept current by a watch and reduced to what is needed of it.
+//! A watch-backed cache of one resource kind. It stores only the fields that the operator needs from each object.
 
 mod failure;
 
@@ -15,38 +15,39 @@ use tokio::time::Instant;
 
 pub(crate) use failure::WatchFailure;
 
-use crate::api_server::guard::{answer, said};
+use crate::api_server::guard::{describe_error, describe_status};
 use crate::api_server::watcher::ResilientWatcher;
 
 type ByNamespace<V> = HashMap<String, HashMap<String, V>>;
 type Projection<V> = Box<dyn Fn(&DynamicObject) -> Option<V> + Send + Sync>;
 
-/// Where a watch stands.
+/// The sync state of a cache.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Listing {
-    /// The first list has not arrived, and why, if that is known.
+    /// The initial list of objects has not arrived yet. Contains the current watch failure, if any.
     Pending(Option<WatchFailure>),
-    /// The copy can be relied on.
+    /// The cache is in sync.
     Done,
-    /// The watch has been failing for so long that the copy may be old.
+    /// The watch has been failing for so long that the cache may be stale.
     Stale(WatchFailure),
-    /// The API server has denied the list or the watch for longer than it does while it starts.
+    /// The API server keeps denying the list or watch request. The denials have lasted too long to come from a server
+    /// that is still starting.
     Forbidden,
 }
 
-/// What the first list came to.
+/// The outcome of the initial list request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum First {
+enum InitialList {
     Pending,
     Done,
     Forbidden,
 }
 
-/// See the module.
+/// A cache of one resource kind, keyed by namespace and name. `V` holds the fields that are kept from each object.
 pub(crate) struct Cache<V> {
     project: Projection<V>,
-    first: watch::Sender<First>,
-    trouble: Mutex<Option<WatchFailure>>,
+    first: watch::Sender<InitialList>,
+    failure: Mutex<Option<WatchFailure>>,
     objects: RwLock<ByNamespace<V>>,
 }
 
@@ -60,53 +61,54 @@ impl<V> fmt::Debug for Cache<V> {
 }
 
 impl<V: Clone> Cache<V> {
-    /// An empty copy; `project` says what is kept of an object, if anything.
+    /// Creates an empty cache. `project` returns the value to store for an object, or `None` to skip the object.
     pub(crate) fn new(project: impl Fn(&DynamicObject) -> Option<V> + Send + Sync + 'static) -> Self {
         Self {
             project: Box::new(project),
-            first: watch::Sender::new(First::Pending),
-            trouble: Mutex::default(),
+            first: watch::Sender::new(InitialList::Pending),
+            failure: Mutex::default(),
             objects: RwLock::default(),
         }
     }
 
-    /// Where the watch stands. One that was refused after its first list goes on without a word once it may.
+    /// Returns the sync state. If the watch is denied after the initial list, the state is `Forbidden` only until RBAC
+    /// allows the watch again.
     pub(crate) fn listing(&self) -> Listing {
-        let (first, trouble) = (*self.first.borrow(), self.trouble());
-        match (first, trouble) {
-            (First::Pending, trouble) => Listing::Pending(trouble),
-            (First::Forbidden, _) => Listing::Forbidden,
-            (First::Done, Some(trouble)) if trouble.lacks_right() => Listing::Forbidden,
-            (First::Done, Some(trouble)) if trouble.is_lasting() => Listing::Stale(trouble),
-            (First::Done, _) => Listing::Done,
+        let (first, failure) = (*self.first.borrow(), self.failure());
+        match (first, failure) {
+            (InitialList::Pending, failure) => Listing::Pending(failure),
+            (InitialList::Forbidden, _) => Listing::Forbidden,
+            (InitialList::Done, Some(failure)) if failure.lacks_permission() => Listing::Forbidden,
+            (InitialList::Done, Some(failure)) if failure.is_stale() => Listing::Stale(failure),
+            (InitialList::Done, _) => Listing::Done,
         }
     }
 
-    /// What the watch has been failing with, unless it works.
-    pub(crate) fn trouble(&self) -> Option<WatchFailure> {
+    /// Returns the current watch failure, or `None` if the watch is healthy.
+    pub(crate) fn failure(&self) -> Option<WatchFailure> {
         let now = Instant::now();
-        self.latest_trouble().clone().filter(|trouble| !trouble.is_over(now))
+        self.latest_failure().clone().filter(|failure| !failure.is_over(now))
     }
 
-    /// What is kept is all there is for now, although no watch has said so.
+    /// Marks the cache as synced without waiting for a watch.
     pub(crate) fn complete(&self) {
-        self.first.send_replace(First::Done);
+        self.first.send_replace(InitialList::Done);
     }
 
-    /// Waits until the first list has arrived or was refused, but not longer than `limit`.
+    /// Waits up to `limit` until the initial list has arrived or was denied, and returns the sync state.
     pub(crate) async fn settled(&self, limit: Duration) -> Listing {
         let mut first = self.first.subscribe();
-        let settled = first.wait_for(|first| *first != First::Pending);
+        let settled = first.wait_for(|first| *first != InitialList::Pending);
         let _ = tokio::time::timeout(limit, settled).await;
         self.listing()
     }
 
-    /// What is kept of one object; what is in no namespace has an empty one.
+    /// Returns the cached value of an object. Cluster-scoped objects have the empty namespace.
     pub(crate) fn get(&self, namespace: &str, name: &str) -> Option<V> {
         self.read().get(namespace)?.get(name).cloned()
     }
 
-    /// The names of all objects of a namespace.
+    /// Returns the names of all cached objects in a namespace.
     pub(crate) fn names(&self, namespace: &str) -> Vec<String> {
         let objects = self.read();
         objects
@@ -117,7 +119,7 @@ impl<V: Clone> Cache<V> {
             .collect()
     }
 
-    /// The first object of a namespace, by name, that fits.
+    /// Returns the alphabetically first name among the objects in `namespace` that match the predicate.
     pub(crate) fn find(&self, namespace: &str, fits: impl Fn(&V) -> bool) -> Option<String> {
         let objects = self.read();
         objects
@@ -128,7 +130,7 @@ impl<V: Clone> Cache<V> {
             .min()
     }
 
-    /// Keeps what no watch tells.
+    /// Inserts a value that does not come from a watch.
     pub(crate) fn put(&self, namespace: &str, name: &str, value: V) {
         self.write()
             .entry(namespace.to_owned())
@@ -136,8 +138,8 @@ impl<V: Clone> Cache<V> {
             .insert(name.to_owned(), value);
     }
 
-    /// Overrides what the watch has said of an object, if that is older. What the watch does not know is not kept: it may
-    /// have been deleted since it was asked for.
+    /// Replaces the cached value of an object if `is_older` returns true for it. Does not insert a missing object,
+    /// because the object may have been deleted since the caller fetched it.
     pub(crate) fn update(&self, namespace: &str, name: &str, value: &V, is_older: impl FnOnce(&V) -> bool) {
         let mut objects = self.write();
         let known = objects.get_mut(namespace).and_then(|names| names.get_mut(name));
@@ -146,31 +148,31 @@ impl<V: Clone> Cache<V> {
         }
     }
 
-    /// Forgets one object.
+    /// Removes an object from the cache.
     pub(crate) fn remove(&self, namespace: &str, name: &str) {
         remove(&mut self.write(), namespace, name);
     }
 
-    /// All objects of a namespace that fit.
+    /// Returns all values in `namespace` that match the predicate.
     pub(crate) fn select(&self, namespace: &str, fits: impl Fn(&V) -> bool) -> Vec<V> {
         let objects = self.read();
         let values = objects.get(namespace).into_iter().flat_map(HashMap::values);
         values.filter(|value| fits(value)).cloned().collect()
     }
 
-    /// There is no such kind, and so there are no objects.
+    /// Empties the cache and marks it as synced. Used when the API server does not serve the kind.
     pub(crate) fn clear(&self) {
         self.write().clear();
-        self.works();
+        self.clear_failure();
         self.complete();
     }
 
-    /// Follows the watch for ever.
+    /// Applies watch events to the cache. Never returns.
     pub(crate) async fn follow(&self, resource: &ApiResource, api: Api<DynamicObject>, config: watcher::Config) {
         self.follow_until(resource, api, config, |_| false).await;
     }
 
-    /// Follows the watch until the API server does not know the kind any more, and keeps what was seen of it.
+    /// Applies watch events until the API server no longer serves the kind (HTTP 404). The cached objects are kept.
     pub(crate) async fn follow_while_served(
         &self,
         resource: &ApiResource,
@@ -186,35 +188,35 @@ impl<V: Clone> Cache<V> {
         resource: &ApiResource,
         api: Api<DynamicObject>,
         config: watcher::Config,
-        is_last: impl Fn(&watcher::Error) -> bool,
+        is_fatal: impl Fn(&watcher::Error) -> bool,
     ) {
         let mut events = ResilientWatcher::new(resource, api, config);
         let mut listed = ByNamespace::new();
         loop {
             match events.next().await {
-                Ok(None) => self.works(),
+                Ok(None) => self.clear_failure(),
                 Ok(Some(Event::Init)) => listed.clear(),
-                Ok(Some(Event::InitApply(object))) => self.keep(&mut listed, &object),
+                Ok(Some(Event::InitApply(object))) => self.store(&mut listed, &object),
                 Ok(Some(Event::InitDone)) => {
-                    if events.is_well() {
-                        self.works();
+                    if events.is_healthy() {
+                        self.clear_failure();
                     }
                     *self.write() = std::mem::take(&mut listed);
                     self.complete();
                 }
                 Ok(Some(Event::Apply(object))) => {
-                    self.works();
-                    self.keep(&mut self.write(), &object);
+                    self.clear_failure();
+                    self.store(&mut self.write(), &object);
                 }
                 Ok(Some(Event::Delete(object))) => {
-                    self.works();
+                    self.clear_failure();
                     if let Some((namespace, name)) = key(&object) {
                         self.remove(&namespace, &name);
                     }
                 }
                 Err(error) => {
-                    self.note_error(&resource.plural, &error);
-                    if is_last(&error) {
+                    self.record_error(&resource.plural, &error);
+                    if is_fatal(&error) {
                         return;
                     }
                 }
@@ -222,22 +224,22 @@ impl<V: Clone> Cache<V> {
         }
     }
 
-    /// Nothing can be watched for now, and why.
-    pub(crate) fn note(&self, words: String) {
-        self.note_trouble(words, false);
+    /// Records that the watch cannot be started, with a message that explains why.
+    pub(crate) fn record_unavailable(&self, message: String) {
+        self.record_failure(message, false);
     }
 
-    fn note_trouble(&self, words: String, is_forbidden: bool) {
-        let mut trouble = self.latest_trouble();
-        *trouble = Some(WatchFailure::after(
-            trouble.as_ref(),
-            words,
+    fn record_failure(&self, message: String, is_forbidden: bool) {
+        let mut failure = self.latest_failure();
+        *failure = Some(WatchFailure::after(
+            failure.as_ref(),
+            message,
             is_forbidden,
             Instant::now(),
         ));
     }
 
-    fn keep(&self, objects: &mut ByNamespace<V>, object: &DynamicObject) {
+    fn store(&self, objects: &mut ByNamespace<V>, object: &DynamicObject) {
         let Some((namespace, name)) = key(object) else {
             return;
         };
@@ -247,26 +249,27 @@ impl<V: Clone> Cache<V> {
         }
     }
 
-    fn works(&self) {
-        *self.latest_trouble() = None;
+    fn clear_failure(&self) {
+        *self.latest_failure() = None;
     }
 
-    fn note_error(&self, what: &str, error: &watcher::Error) {
+    fn record_error(&self, what: &str, error: &watcher::Error) {
         let forbidden = code(error) == Some(403);
         tracing::warn!(what, forbidden, %error, "failed to watch");
         if let watcher::Error::WatchFailed(_) = error {
-            // It had begun, so it has told all there was: something on the way may cut what is silent for long.
-            self.works();
+            // The watch had started successfully, so it missed no event and earlier failures are over. This error might
+            // only mean that a proxy closed an idle connection.
+            self.clear_failure();
         }
-        self.note_trouble(words(error), forbidden);
-        let lacks_right = self.trouble().is_some_and(|trouble| trouble.lacks_right());
-        if lacks_right && *self.first.borrow() == First::Pending {
-            self.first.send_replace(First::Forbidden);
+        self.record_failure(error_message(error), forbidden);
+        let lacks_permission = self.failure().is_some_and(|failure| failure.lacks_permission());
+        if lacks_permission && *self.first.borrow() == InitialList::Pending {
+            self.first.send_replace(InitialList::Forbidden);
         }
     }
 
-    fn latest_trouble(&self) -> MutexGuard<'_, Option<WatchFailure>> {
-        self.trouble.lock().unwrap_or_else(PoisonError::into_inner)
+    fn latest_failure(&self) -> MutexGuard<'_, Option<WatchFailure>> {
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn read(&self) -> RwLockReadGuard<'_, ByNamespace<V>> {
@@ -292,7 +295,7 @@ fn remove<V>(objects: &mut ByNamespace<V>, namespace: &str, name: &str) {
     }
 }
 
-/// The HTTP status that a watch failed with.
+/// Returns the HTTP status code of a watch error, if it has one.
 fn code(error: &watcher::Error) -> Option<u16> {
     let (watcher::Error::InitialListFailed(kube::Error::Api(status))
     | watcher::Error::WatchStartFailed(kube::Error::Api(status))
@@ -304,13 +307,13 @@ fn code(error: &watcher::Error) -> Option<u16> {
     Some(status.code)
 }
 
-/// What a watch failed with, for people.
-fn words(error: &watcher::Error) -> String {
+/// Returns a user-facing description of a watch error.
+fn error_message(error: &watcher::Error) -> String {
     match error {
         watcher::Error::InitialListFailed(error)
         | watcher::Error::WatchStartFailed(error)
-        | watcher::Error::WatchFailed(error) => answer(error),
-        watcher::Error::WatchError(status) => said(status),
+        | watcher::Error::WatchFailed(error) => describe_error(error),
+        watcher::Error::WatchError(status) => describe_status(status),
         watcher::Error::NoResourceVersion => error.to_string(),
     }
 }

@@ -1,9 +1,11 @@
-//! Answers: how do we talk to the API server? Makes clients; knows nothing of what is asked through them.
+//! Builds clients for the API server.
 //!
-//! The stack is built by hand from kube's own layers, because the default one has no keep-alive (a connection that a
-//! firewall forgot would hang until a deadline), retries by itself for minutes (a queued write could land after the
-//! lease was lost), and logs every failure at error level. Proxies from the environment are not used: the operator talks
-//! to the API server of its own cluster.
+//! The client is assembled from kube's middleware layers, because kube's default client has three problems:
+//! - It has no TCP keep-alive, so a connection that a firewall has dropped hangs until a timeout.
+//! - It retries for minutes, so a delayed write could arrive after the Lease was lost.
+//! - It logs every failure at error level.
+//!
+//! Proxy environment variables are ignored, because the operator only talks to the API server of its own cluster.
 
 mod observe;
 mod request;
@@ -25,39 +27,39 @@ use super::queue::Queue;
 use crate::clock::Clock;
 use crate::own_metrics::Metrics;
 
-/// How we name ourselves in the audit log.
+/// The `User-Agent` header, which identifies the operator in the audit log.
 const AGENT: &str = concat!("metric-autoscaler/", env!("CARGO_PKG_VERSION"));
 
-/// How long a connection may take to be made.
-const CONNECT: Duration = Duration::from_secs(5);
+/// The timeout for establishing a TCP connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The longest time to the head of an answer. Calls have shorter deadlines of their own; this one is for the lists and
-/// watches that kube starts by itself and would await for ever.
-pub(crate) const HEAD_OF_ANSWER: Duration = Duration::from_secs(30);
+/// The timeout for receiving the response headers. It protects the lists and watches that kube starts itself, which
+/// would otherwise wait forever. All other calls have shorter timeouts.
+pub(crate) const RESPONSE_HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A silent connection is probed after 15 s, and given up after 3 probes 5 s apart: 30 s in all.
+/// The idle time before TCP keep-alive probes start. With 3 probes 5 s apart, a dead connection is closed after 30 s.
 const KEEP_ALIVE_AFTER: Duration = Duration::from_secs(15);
 const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_PROBES: u32 = 3;
 
-/// Bytes that the other side does not confirm for so long end the connection.
-const UNCONFIRMED: Duration = Duration::from_secs(30);
+/// The `TCP_USER_TIMEOUT`: the connection is closed if sent data stays unacknowledged for this long.
+const TCP_USER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Why there is no client.
+/// An error in creating the API server client.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// The file that a flag names.
+    /// The file given with `--kubeconfig` cannot be read or is invalid.
     #[error("failed to read the kubeconfig")]
     Kubeconfig(#[source] Box<KubeconfigError>),
-    /// No flag, and not in a pod.
-    #[error("failed to find the API server: give --kubeconfig, or run in a pod with a service account")]
+    /// `--kubeconfig` is not set, and the in-cluster configuration is unavailable.
+    #[error("failed to find the API server: set --kubeconfig, or run in a pod with a service account")]
     InCluster(#[source] InClusterError),
-    /// Certificates or credentials that cannot be used.
-    #[error("failed to make a client for the API server")]
+    /// The certificates or credentials are unusable.
+    #[error("failed to create a client for the API server")]
     Build(#[source] Box<kube::Error>),
 }
 
-/// Where the API server is and who we are: from a file, or as a pod.
+/// Loads the API server's address and the credentials from a kubeconfig file, or else from the pod's service account.
 pub(crate) async fn config(kubeconfig: Option<&Path>) -> Result<Config, ClientError> {
     let mut config = match kubeconfig {
         Some(path) => from_file(path)
@@ -74,7 +76,7 @@ async fn from_file(path: &Path) -> Result<Config, KubeconfigError> {
     Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await
 }
 
-/// A client with connections of its own.
+/// Creates a client with its own connection pool.
 pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: &Queue) -> Result<Client, ClientError> {
     let build = |error| ClientError::Build(Box::new(error));
     let connector = config.rustls_https_connector_with_connector(tcp()).map_err(build)?;
@@ -84,7 +86,7 @@ pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: 
     let service = ServiceBuilder::new()
         .layer(ObserveLayer::new(clock.clone(), metrics.clone(), queue.clone()))
         .map_err(BoxError::from)
-        .timeout(HEAD_OF_ANSWER)
+        .timeout(RESPONSE_HEADER_TIMEOUT)
         .layer(config.base_uri_layer())
         .option_layer(config.auth_layer().map_err(build)?)
         .layer(config.extra_headers_layer().map_err(build)?)
@@ -93,7 +95,7 @@ pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: 
     Ok(Client::new(service, config.default_namespace.clone()))
 }
 
-/// Whether no connection could be made, so that the request itself is not to blame.
+/// Returns whether the error is a failure to connect, which means that the request itself is not the cause.
 pub(super) fn is_unreachable(error: &kube::Error) -> bool {
     let is_connect = hyper_util::client::legacy::Error::is_connect;
     matches!(error, kube::Error::Service(cause) if cause.downcast_ref().is_some_and(is_connect))
@@ -103,11 +105,11 @@ fn tcp() -> HttpConnector {
     let mut connector = HttpConnector::new();
     connector.enforce_http(false);
     connector.set_nodelay(true);
-    connector.set_connect_timeout(Some(CONNECT));
+    connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
     connector.set_keepalive(Some(KEEP_ALIVE_AFTER));
     connector.set_keepalive_interval(Some(KEEP_ALIVE_EVERY));
     connector.set_keepalive_retries(Some(KEEP_ALIVE_PROBES));
     #[cfg(target_os = "linux")]
-    connector.set_tcp_user_timeout(Some(UNCONFIRMED));
+    connector.set_tcp_user_timeout(Some(TCP_USER_TIMEOUT));
     connector
 }

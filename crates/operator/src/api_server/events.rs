@@ -1,10 +1,15 @@
-//! Kubernetes events, written directly: kube's recorder shows the first note of a reason for minutes, so four changes of
-//! size would read as one. And they are of the core API, as those of Kubernetes' own controllers: `kubectl describe` sorts by
-//! `lastTimestamp`, which the newer one refuses (`ValidateEventCreate` in `pkg/apis/core/validation/events.go`).
+//! Creates Kubernetes events.
 //!
-//! Per object at most a burst, then one every five minutes, as client-go's spam filter has it
-//! (`k8s.io/client-go/tools/events`). An operation on a member that begins fills the burst up again, so that how it ends is told after the
-//! fifth of them too.
+//! kube's recorder is not used. For minutes, it reuses the first message for all events with the same reason, so four
+//! scale changes would look like one.
+//!
+//! Events are created through the core API, as the built-in controllers do. `kubectl describe` sorts events by
+//! `lastTimestamp`, and the `events.k8s.io` API rejects that field (`ValidateEventCreate` in
+//! `pkg/apis/core/validation/events.go`).
+//!
+//! Each object has an event budget, as in client-go's spam filter (`k8s.io/client-go/tools/events`): a burst of events,
+//! and then one every five minutes. The start of a membership operation refills the budget, so that the outcome of
+//! every operation in a long series is still reported.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -24,22 +29,22 @@ use crate::api_server::snapshot::Snapshot;
 use crate::clock::{BootTime, Clock};
 use crate::own_metrics::{EventOutcome, Metrics};
 
-/// Events an object may have at once.
+/// The number of events that one object may send in a burst.
 pub(crate) const BURST: u32 = 25;
 
-/// Then one more in this time.
+/// An object may send one more event each time this interval passes.
 const REFILL: Duration = Duration::from_mins(5);
 
-/// Longest note that the API server takes, in bytes.
+/// The maximum length of an event message that the API server accepts, in bytes.
 const MAX_NOTE: usize = 1024;
 
-/// Longest name that the API server takes.
+/// The maximum length of an object name that the API server accepts.
 const MAX_NAME: usize = 253;
 
-/// Our name in events.
+/// The `reportingComponent` of the operator's events.
 const CONTROLLER: &str = "metricautoscaler.dev/operator";
 
-/// What happened.
+/// The content of an event: its type, reason, action and message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct EventNote {
     kind: &'static str,
@@ -49,7 +54,7 @@ pub(crate) struct EventNote {
 }
 
 impl EventNote {
-    /// The size was changed.
+    /// Creates the event for a change of the replica count.
     pub(crate) fn rescaled(from: Replicas, to: Replicas, why: &str) -> Self {
         Self {
             kind: "Normal",
@@ -59,7 +64,7 @@ impl EventNote {
         }
     }
 
-    /// Something about an operation on a member.
+    /// Creates an event about a membership operation.
     pub(crate) fn operation(reason: &str, is_warning: bool, note: String) -> Self {
         Self {
             kind: if is_warning { "Warning" } else { "Normal" },
@@ -69,12 +74,12 @@ impl EventNote {
         }
     }
 
-    /// What it says.
+    /// Returns the event's message.
     pub(crate) fn note(&self) -> &str {
         &self.note
     }
 
-    /// A condition changed, for the better or not.
+    /// Creates the event for a changed condition: `Normal` if `good` is true, otherwise `Warning`.
     pub(crate) fn condition(good: bool, reason: String, message: String) -> Self {
         Self {
             kind: if good { "Normal" } else { "Warning" },
@@ -85,13 +90,13 @@ impl EventNote {
     }
 }
 
-/// Sends events, and forgets what cannot be sent: an event is news, not memory.
+/// The event sender. An event that cannot be sent is dropped, because events are notifications and not stored state.
 pub(crate) struct Events {
     client: Client,
     metrics: Metrics,
     clock: Clock,
     instance: String,
-    /// The number in the newest name.
+    /// The numeric suffix of the most recent event name.
     newest: Mutex<i64>,
     budgets: Mutex<HashMap<String, Budget>>,
 }
@@ -130,7 +135,7 @@ impl Budget {
 }
 
 impl Events {
-    /// `instance` is the name of this replica.
+    /// Creates the sender. `instance` is the name of this operator replica.
     pub(crate) fn new(client: Client, metrics: Metrics, clock: Clock, instance: String) -> Self {
         Self {
             client,
@@ -142,7 +147,7 @@ impl Events {
         }
     }
 
-    /// Sends one event about an autoscaler, related to its target.
+    /// Sends an event on an autoscaler, with its scale target as the related object.
     pub(crate) async fn send(&self, guard: &ApiGuard, about: &Snapshot, event_note: EventNote, now: Timestamp) {
         if !self.spend(&about.uid, event_note.reason == reason::OPERATION_BEGUN) {
             self.metrics.event(EventOutcome::Dropped);
@@ -153,7 +158,8 @@ impl Events {
         self.create(guard, &about.namespace, &event).await;
     }
 
-    /// Sends one event about the target of an autoscaler that will not be there to be asked.
+    /// Sends an event that is attached to the target instead of the autoscaler. Used when the autoscaler is about to be
+    /// deleted.
     pub(crate) async fn send_on_target(
         &self,
         guard: &ApiGuard,
@@ -181,26 +187,27 @@ impl Events {
         }
     }
 
-    /// Forgets the budget of an object that is gone.
+    /// Removes the event budget of a deleted object.
     pub(crate) fn forget(&self, uid: &str) {
         self.budgets.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
     }
 
-    fn spend(&self, uid: &str, begins: bool) -> bool {
+    fn spend(&self, uid: &str, starts_operation: bool) -> bool {
         let now = self.clock.boot();
         let mut budgets = self.budgets.lock().unwrap_or_else(PoisonError::into_inner);
         let budget = budgets.entry(uid.to_owned()).or_insert(Budget {
             left: BURST,
             refilled: now,
         });
-        if begins {
+        if starts_operation {
             budget.renew();
         }
         budget.spend(now)
     }
 
-    /// The time in nanoseconds, or more if that was given away. It is told in milliseconds, so the rest is this process's own:
-    /// another leader may have named an event in the same one.
+    /// Returns a strictly increasing suffix for event names, based on the time in nanoseconds. `now` has millisecond
+    /// precision, so the lower digits come from the process's start time. This avoids a name collision with an event
+    /// that another leader created in the same millisecond.
     fn number(&self, now: Timestamp) -> i64 {
         let own = self.clock.started().as_nanosecond() % 1_000_000;
         let number = i64::try_from(now.as_nanosecond() + own).unwrap_or_default();
@@ -260,11 +267,12 @@ impl Events {
     }
 }
 
-/// As client-go names events: those of one second, which `lastTimestamp` cannot tell apart, are listed in their order.
+/// Returns an event name in client-go's format. Events from the same second have the same `lastTimestamp`, so the
+/// numeric suffix determines their order.
 fn name(about: &str, number: i64) -> String {
     let end = format!(".{number:x}");
     let about: String = about.chars().take(MAX_NAME - end.len()).collect();
-    // What is cut must not end in what may not stand before a dot.
+    // In a valid name, neither `.` nor `-` may precede a dot, so trim them from the truncated prefix.
     format!("{}{end}", about.trim_end_matches(['.', '-']))
 }
 
@@ -273,7 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_object_has_a_burst_of_events_and_then_one_every_five_minutes() {
+    fn budget_allows_a_burst_and_then_one_event_every_five_minutes() {
         let at = |minutes| BootTime::default().plus(Duration::from_mins(minutes));
         let mut budget = Budget {
             left: BURST,
@@ -282,16 +290,16 @@ mod tests {
         let sent = |minutes| budget.spend(at(minutes));
         let burst = [0; BURST as usize + 1].map(sent);
         assert_eq!(burst.iter().filter(|sent| **sent).count(), BURST as usize);
-        // What is left of a period counts for the next.
+        // The unused part of a refill interval counts towards the next refill.
         let sent = |minutes| budget.spend(at(minutes));
         assert_eq!([4, 9, 9, 10, 14, 15].map(sent), [false, true, false, true, false, true]);
-        // An operation that begins fills it up.
+        // The start of a membership operation refills the budget.
         budget.renew();
         assert!(budget.spend(at(15)));
     }
 
     #[test]
-    fn names_of_events_are_what_the_api_server_takes() {
+    fn long_event_names_are_truncated_to_valid_names() {
         assert_eq!(name("web", 255), "web.ff");
         let (long, cut) = ("a".repeat(MAX_NAME), "a".repeat(MAX_NAME - 3));
         assert_eq!(name(&long, 255), format!("{cut}.ff"));

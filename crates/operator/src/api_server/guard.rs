@@ -1,8 +1,9 @@
-//! The guard that calls to the API server pass: a place in the queue, then a deadline, and for writes a valid lease. All but the watches,
-//! and those about the lease, which has deadlines of its own.
+//! Wraps calls to the API server. The request queue limits how many calls run at once. A call first waits for a
+//! concurrency permit (a *slot*), and then runs with a timeout. A write also requires that this replica holds the
+//! Lease. Watches and Lease requests do not use this wrapper. Lease requests have their own timeouts.
 //!
-//! kube has no read deadline of its own and retries for minutes, so without this a black-holed request would hang an
-//! autoscaler, and a queued write could land after leadership is lost.
+//! kube has no read timeout and retries for minutes. Without this wrapper, a request that gets no response would block
+//! an autoscaler, and a delayed write could arrive after leadership is lost.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -13,57 +14,59 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
 use super::client::is_unreachable;
-use super::queue::{PLACES, Place, Priority, Queue};
+use super::queue::{Priority, Queue, SLOTS, Slot};
 use crate::clock::{BootTime, Clock};
 
-/// How long a call waits in the queue if its caller has no place yet. Evaluations that wait longer count as overdue.
+/// The longest time that a call waits for a permit from the request queue. Does not apply if the caller already holds a
+/// permit. An evaluation that waits longer counts as overdue.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
-/// How long the queue pauses when no connection can be made. A refused connection fails at once, and so would all that wait.
+/// The time for which the queue pauses after a connection failure. A refused connection fails immediately, so without a
+/// pause all queued calls would fail too.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Why a call did not succeed.
+/// The failure of a call to the API server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CallError {
-    /// No answer in time. A write may have happened all the same.
+    /// The call timed out. A write may still have been applied.
     #[error("failed to {what} within {seconds} s", seconds = .limit.as_secs_f32())]
     Timeout {
-        /// What was tried.
+        /// The attempted action, such as "create an event".
         what: &'static str,
-        /// The deadline.
+        /// The timeout that expired.
         limit: Duration,
     },
-    /// Not sent: the lease may have passed to another replica.
+    /// The write was not sent, because another replica may hold the Lease.
     #[error("failed to {what}: this replica may no longer be the leader")]
     NotLeader {
-        /// What was not tried.
+        /// The action that was skipped.
         what: &'static str,
     },
-    /// Not sent: no place became free.
+    /// The call was not sent, because it waited too long in the request queue.
     #[error("failed to {what}: too many requests are waiting for the API server")]
     Overloaded {
-        /// What was not tried.
+        /// The action that was skipped.
         what: &'static str,
     },
-    /// Not sent: it waited for too long.
-    #[error("failed to {what}: what it rests on had become too old")]
+    /// The write was not sent, because its deadline passed while it was waiting in the request queue.
+    #[error("failed to {what}: the data that the request was based on had become stale")]
     TooLate {
-        /// What was not tried.
+        /// The action that was skipped.
         what: &'static str,
     },
-    /// The API server answered with an error, or could not be reached.
-    #[error("failed to {what}: {}", answer(.source))]
+    /// The API server returned an error, or could not be reached.
+    #[error("failed to {what}: {}", describe_error(.source))]
     Api {
-        /// What was tried.
+        /// The attempted action, such as "create an event".
         what: &'static str,
-        /// What came back.
+        /// The error from kube.
         #[source]
         source: Box<kube::Error>,
     },
 }
 
 impl CallError {
-    /// The HTTP status, if the API server answered.
+    /// Returns the HTTP status code, if the API server responded.
     pub(crate) fn code(&self) -> Option<u16> {
         match self {
             Self::Api { source, .. } => match &**source {
@@ -74,7 +77,7 @@ impl CallError {
         }
     }
 
-    /// A short stable name for labels and messages: never a body.
+    /// Returns a short, stable category for metric labels and messages. It never contains the response body.
     pub(crate) fn category(&self) -> &'static str {
         match self {
             Self::Timeout { .. } => "timeout",
@@ -95,8 +98,8 @@ impl CallError {
         }
     }
 
-    /// Whether a kind that was to be discovered is not served: of an unknown group the API server says 404, of an unknown
-    /// kind in a known group kube does.
+    /// Returns whether discovery failed because the kind is not served. The API server returns 404 for an unknown
+    /// group, and kube returns a discovery error for an unknown kind in a known group.
     pub(crate) fn is_unknown_kind(&self) -> bool {
         match self {
             Self::Api { source, .. } => matches!(&**source, kube::Error::Discovery(_)) || self.is_not_found(),
@@ -104,7 +107,7 @@ impl CallError {
         }
     }
 
-    /// Whether a write may have been carried out all the same.
+    /// Returns whether the outcome is unknown, so that a write may have been applied despite the error.
     pub(crate) fn is_unknown(&self) -> bool {
         match self {
             Self::Timeout { .. } | Self::Api { .. } => self.code().is_none_or(|code| code >= 500),
@@ -112,7 +115,8 @@ impl CallError {
         }
     }
 
-    /// Who was refused, by namespace and name, in the authorizer's words: `User "system:serviceaccount:NAMESPACE:NAME" cannot …`
+    /// Returns the namespace and name of the service account whose request was denied. They are parsed from the
+    /// authorizer's message, `User "system:serviceaccount:NAMESPACE:NAME" cannot …`
     /// (`k8s.io/apiserver/pkg/endpoints/handlers/responsewriters/errors.go`).
     pub(crate) fn service_account(&self) -> Option<(String, String)> {
         let Self::Api { source, .. } = self else {
@@ -127,9 +131,10 @@ impl CallError {
         Some((namespace.to_owned(), name.to_owned()))
     }
 
-    /// Whether we lack the right to `verb`. An admission policy answers 403 as well, but in other words than the
-    /// authorizer (`k8s.io/apiserver/pkg/endpoints/handlers/responsewriters/errors.go`, `forbiddenMessage`).
-    pub(crate) fn lacks_right(&self, verb: &str) -> bool {
+    /// Returns whether the operator lacks the RBAC permission for `verb`. Admission policies also return 403, so this
+    /// checks for the authorizer's wording (`forbiddenMessage` in
+    /// `k8s.io/apiserver/pkg/endpoints/handlers/responsewriters/errors.go`).
+    pub(crate) fn lacks_permission(&self, verb: &str) -> bool {
         match self {
             Self::Api { source, .. } => match &**source {
                 kube::Error::Api(status) => {
@@ -141,34 +146,35 @@ impl CallError {
         }
     }
 
-    /// Whether the object asked for does not exist.
+    /// Returns whether the requested object does not exist.
     pub(crate) fn is_not_found(&self) -> bool {
         self.code() == Some(404)
     }
 }
 
-/// Longest part of an answer, or of another's text, that is shown.
-const MAX_SHOWN: usize = 256;
+/// The maximum number of characters quoted from a response or from other external text.
+const MAX_QUOTED_CHARS: usize = 256;
 
-/// What the API server said: why an admission policy or a quota refuses a write is what the person on call needs.
-pub(crate) fn answer(error: &kube::Error) -> String {
+/// Describes an error for the user. Quotes the API server's message, because it explains why an admission policy or a
+/// quota rejected a write.
+pub(crate) fn describe_error(error: &kube::Error) -> String {
     match error {
-        kube::Error::Api(status) => said(status),
+        kube::Error::Api(status) => describe_status(status),
         _ => "the API server could not be reached".to_owned(),
     }
 }
 
-/// The same of an error within an answer.
-pub(crate) fn said(status: &Status) -> String {
-    format!("HTTP {}: {}", status.code, shown(&status.message))
+/// Formats the code and the truncated message of a `Status` response.
+pub(crate) fn describe_status(status: &Status) -> String {
+    format!("HTTP {}: {}", status.code, truncated(&status.message))
 }
 
-/// So much of a text of others as is shown.
-pub(crate) fn shown(text: &str) -> String {
-    text.chars().take(MAX_SHOWN).collect()
+/// Truncates external text to `MAX_QUOTED_CHARS` characters.
+pub(crate) fn truncated(text: &str) -> String {
+    text.chars().take(MAX_QUOTED_CHARS).collect()
 }
 
-/// Until when this replica may write. Shared between the lease keeper, which extends it, and everybody who writes.
+/// The deadline until which this replica may start writes. Leader election extends it, and every write checks it.
 #[derive(Debug, Clone)]
 pub(crate) struct Fence {
     clock: Clock,
@@ -176,7 +182,7 @@ pub(crate) struct Fence {
 }
 
 impl Fence {
-    /// A closed fence: nobody writes before a lease is held.
+    /// Creates a closed fence, which allows no writes until the Lease is acquired.
     pub(crate) fn closed(clock: Clock) -> Self {
         Self {
             clock,
@@ -184,17 +190,17 @@ impl Fence {
         }
     }
 
-    /// Writes may start until then.
+    /// Allows writes to start until the given time.
     pub(crate) fn open_until(&self, until: BootTime) {
         self.until.send_replace(Some(until));
     }
 
-    /// No more writes.
+    /// Blocks all further writes.
     pub(crate) fn close(&self) {
         self.until.send_replace(None);
     }
 
-    /// How long writes may still start; none if they may not.
+    /// Returns how much longer writes may start, or `None` if the fence is closed or has expired.
     pub(crate) fn remaining(&self) -> Option<Duration> {
         let until = (*self.until.borrow())?;
         let remaining = until.since(self.clock.boot());
@@ -202,36 +208,37 @@ impl Fence {
     }
 }
 
-/// See the module.
+/// A wrapper for API server calls that applies the request queue, a timeout and, for writes, the fence.
 #[derive(Debug, Clone)]
 pub(crate) struct ApiGuard {
     limit: Duration,
     fence: Fence,
     queue: Queue,
-    of_members: Arc<Semaphore>,
-    places: Places,
+    member_slots: Arc<Semaphore>,
+    slots: Slots,
 }
 
-/// Where the calls of a guard get their place.
+/// Where the calls of an `ApiGuard` get their concurrency permits.
 #[derive(Debug, Clone)]
-enum Places {
-    /// In the queue, each by itself.
+enum Slots {
+    /// Each call waits for its own permit from the shared request queue.
     Queued,
-    /// They have one there, and take it one after the other.
-    Held { _place: Arc<Place> },
-    /// Beside the queue. To wait for one of these counts towards the deadline.
+    /// The guard already holds one permit from the shared request queue. Its calls use that permit one after another.
+    Held { _slot: Arc<Slot> },
+    /// Calls take permits from a separate pool and bypass the request queue. The wait for a permit counts towards the
+    /// call's timeout.
     Own(Arc<Semaphore>),
 }
 
 impl ApiGuard {
-    /// A guard with a deadline per call.
+    /// Creates a guard that applies the timeout `limit` to each call.
     pub(crate) fn new(limit: Duration, fence: Fence) -> Self {
         Self {
             limit,
             fence,
             queue: Queue::default(),
-            of_members: Arc::new(Semaphore::new(PLACES)),
-            places: Places::Queued,
+            member_slots: Arc::new(Semaphore::new(SLOTS)),
+            slots: Slots::Queued,
         }
     }
 
@@ -239,25 +246,27 @@ impl ApiGuard {
         &self.queue
     }
 
-    /// The same guard once it has a place in the queue. One that needs none has it at once.
-    pub(crate) async fn with_place(&self, priority: Priority, since: Instant) -> Self {
-        let Places::Queued = self.places else {
+    /// Waits for a permit from the request queue, and returns a guard that holds it. Returns immediately if this guard
+    /// already holds a permit or bypasses the queue.
+    pub(crate) async fn with_slot(&self, priority: Priority, since: Instant) -> Self {
+        let Slots::Queued = self.slots else {
             return self.clone();
         };
-        let place = Arc::new(self.queue.enter(priority, since).await);
-        self.with(Places::Held { _place: place })
+        let slot = Arc::new(self.queue.enter(priority, since).await);
+        self.with(Slots::Held { _slot: slot })
     }
 
-    /// The same guard for clusters: a member that has left must not wait behind a thousand changes of size (M2).
+    /// Returns a guard for membership operations. Its calls bypass the request queue, because the removal of a departed
+    /// member's pod must not wait behind a thousand scale writes (M2).
     #[must_use]
-    pub(crate) fn of_members(&self) -> Self {
-        self.with(Places::Own(self.of_members.clone()))
+    pub(crate) fn for_members(&self) -> Self {
+        self.with(Slots::Own(self.member_slots.clone()))
     }
 
-    /// The same guard with places of its own: what waits there takes no place from anybody else.
+    /// Returns a guard with its own pool of concurrency permits, so that its calls cannot delay other callers.
     #[must_use]
-    pub(crate) fn with_own_places(&self, places: usize) -> Self {
-        self.with(Places::Own(Arc::new(Semaphore::new(places))))
+    pub(crate) fn with_own_slots(&self, slots: usize) -> Self {
+        self.with(Slots::Own(Arc::new(Semaphore::new(slots))))
     }
 
     /// Returns the same guard with another timeout for each call.
@@ -266,16 +275,17 @@ impl ApiGuard {
         Self { limit, ..self }
     }
 
-    fn with(&self, places: Places) -> Self {
-        Self { places, ..self.clone() }
+    fn with(&self, slots: Slots) -> Self {
+        Self { slots, ..self.clone() }
     }
 
-    /// Whether a write may be started now: for what goes past the API server, to the members of a cluster (M15).
+    /// Returns whether the fence allows a write now. Code that sends requests to members must call this itself, because
+    /// those requests do not pass through `ApiGuard` (M15).
     pub(crate) fn may_write(&self) -> bool {
         self.fence.remaining().is_some()
     }
 
-    /// A call that changes nothing.
+    /// Runs a read-only call.
     pub(crate) async fn read<T>(
         &self,
         what: &'static str,
@@ -284,7 +294,7 @@ impl ApiGuard {
         self.within(what, call, || Ok(())).await
     }
 
-    /// A call that changes something: not sent unless the lease is held at that moment.
+    /// Runs a write. The write is sent only if this replica holds the Lease at that moment.
     pub(crate) async fn write<T>(
         &self,
         what: &'static str,
@@ -293,7 +303,7 @@ impl ApiGuard {
         self.within(what, call, || self.is_held(what)).await
     }
 
-    /// The same, and not sent after an instant either.
+    /// Runs a write like [`Self::write`], but does not send it after the deadline `last`.
     pub(crate) async fn write_until<T>(
         &self,
         what: &'static str,
@@ -318,20 +328,21 @@ impl ApiGuard {
         call: impl Future<Output = Result<T, kube::Error>>,
         allowed: impl FnOnce() -> Result<(), CallError>,
     ) -> Result<T, CallError> {
-        let guard = timeout(LONGEST_WAIT, self.with_place(Priority::Read, Instant::now())).await;
+        let guard = timeout(LONGEST_WAIT, self.with_slot(Priority::Read, Instant::now())).await;
         let guard = guard.map_err(|_| CallError::Overloaded { what })?;
         let limited = timeout(self.limit, async {
-            let _own = match &guard.places {
-                Places::Own(places) => places.acquire().await.ok(),
-                Places::Queued | Places::Held { .. } => None,
+            let _own = match &guard.slots {
+                Slots::Own(slots) => slots.acquire().await.ok(),
+                Slots::Queued | Slots::Held { .. } => None,
             };
             allowed()?;
-            let answer = call.await;
-            // Who does not wait in the queue must not keep it paused.
-            if answer.as_ref().is_err_and(is_unreachable) && !matches!(self.places, Places::Own(_)) {
+            let result = call.await;
+            // Pause the queue if the API server is unreachable. Calls that bypass the queue are exempt, because they
+            // continue during a pause and would keep extending it.
+            if result.as_ref().is_err_and(is_unreachable) && !matches!(self.slots, Slots::Own(_)) {
                 self.queue.pause(OUTAGE_PAUSE);
             }
-            answer.map_err(|source| CallError::Api {
+            result.map_err(|source| CallError::Api {
                 what,
                 source: Box::new(source),
             })
@@ -357,9 +368,10 @@ mod tests {
         std::future::pending().await
     }
 
-    /// Two seconds are what the replicas of a cluster may be lowered on.
+    /// The replica count of a StatefulSet with members may be lowered only within two seconds after its membership was
+    /// checked.
     #[tokio::test(start_paused = true)]
-    async fn m2_a_write_on_what_has_become_too_old_is_not_sent() {
+    async fn m2_write_is_not_sent_after_its_deadline() {
         const LIMIT: Duration = Duration::from_secs(5);
         let clock = Clock::simulated(0);
         let fence = Fence::closed(clock.clone());
@@ -369,38 +381,39 @@ mod tests {
             .map(|seconds| clock.boot().plus(Duration::from_secs(seconds)))
             .into();
         let busy = Duration::from_secs(3);
-        let all_places = (0..PLACES).map(|_| {
+        let all_slots = (0..SLOTS).map(|_| {
             guard.read("wait", async {
                 tokio::time::sleep(busy).await;
                 Ok(())
             })
         });
         let sent = |last| guard.write_until("write", last, std::future::ready(Ok(())));
-        let (_, too_late, in_time) = tokio::join!(join_all(all_places), sent(soon), sent(later));
+        let (_, too_late, in_time) = tokio::join!(join_all(all_slots), sent(soon), sent(later));
         assert!(matches!(too_late, Err(CallError::TooLate { .. })), "{too_late:?}");
         assert!(in_time.is_ok(), "{in_time:?}");
-        // The process stood still just before.
-        let asleep = sent(clock.boot().plus(Duration::from_secs(2)));
+        // The process is suspended between preparing the write and sending it.
+        let suspended = sent(clock.boot().plus(Duration::from_secs(2)));
         tokio::time::advance(Duration::from_mins(5)).await;
-        assert!(matches!(asleep.await, Err(CallError::TooLate { .. })));
+        assert!(matches!(suspended.await, Err(CallError::TooLate { .. })));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r28_the_deadline_begins_and_the_fence_is_asked_when_the_place_is_won() {
+    async fn r28_timeout_and_fence_apply_only_after_a_call_leaves_the_queue() {
         let clock = Clock::simulated(0);
         let fence = Fence::closed(clock.clone());
         fence.open_until(clock.boot().plus(Duration::from_secs(10)));
         let guard = ApiGuard::new(Duration::from_secs(5), fence);
         let slow = async || tokio::time::sleep(Duration::from_secs(4)).map(Ok).await;
-        // Sent after 0, 4 and 8 s; the last would be after 12 s.
-        let writes = join_all((0..=3 * PLACES).map(|_| guard.write("write", slow()))).await;
-        let refused: Vec<_> = writes.into_iter().filter_map(Result::err).collect();
-        assert!(matches!(refused[..], [CallError::NotLeader { .. }]), "{refused:?}");
+        // The writes are sent in batches after 0, 4 and 8 s. The last write would be sent after 12 s, but the fence
+        // expires after 10 s.
+        let writes = join_all((0..=3 * SLOTS).map(|_| guard.write("write", slow()))).await;
+        let errors: Vec<_> = writes.into_iter().filter_map(Result::err).collect();
+        assert!(matches!(errors[..], [CallError::NotLeader { .. }]), "{errors:?}");
     }
 
     #[tokio::test(start_paused = true)]
     async fn r28_a_refused_connection_pauses_the_queue() {
-        // Bound, and not listening.
+        // The socket is bound but does not listen, so connections are refused.
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let config = kube::Config::new(format!("http://{}", socket.local_addr().unwrap()).parse().unwrap());
@@ -409,26 +422,26 @@ mod tests {
         let client = client::connect(&config, &clock, &Metrics::new(&clock).0, guard.queue()).unwrap();
         guard.read("read", client.apiserver_version()).await.unwrap_err();
         let began = Instant::now();
-        // An answer that is cut short may be that of one request alone.
+        // A truncated response may affect only one request, so it does not pause the queue.
         let cut = std::future::ready(Err::<(), _>(kube::Error::Service("unexpected end".into())));
         guard.read("read", cut).await.unwrap_err();
         assert_eq!(began.elapsed(), OUTAGE_PAUSE);
         guard
-            .of_members()
+            .for_members()
             .read("read", client.apiserver_version())
             .await
             .unwrap_err();
         let next = guard.read("read", std::future::ready(Ok(())));
-        assert!(next.now_or_never().is_some(), "neither has paused it");
+        assert!(next.now_or_never().is_some(), "neither call may pause the queue");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r28_members_do_not_wait_in_the_queue_and_nobody_waits_there_for_ever() {
+    async fn r28_only_membership_calls_bypass_a_full_request_queue() {
         let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(Clock::simulated(0)));
-        let _all = join_all((0..PLACES).map(|_| guard.with_place(Priority::Restore, Instant::now()))).await;
+        let _all = join_all((0..SLOTS).map(|_| guard.with_slot(Priority::Restore, Instant::now()))).await;
         let at_once = || std::future::ready(Ok(()));
         assert!(matches!(
-            guard.of_members().read("read", at_once()).now_or_never(),
+            guard.for_members().read("read", at_once()).now_or_never(),
             Some(Ok(()))
         ));
         let unsent = guard.read("read", at_once()).await.unwrap_err();
@@ -436,12 +449,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_waits_in_a_line_of_its_own_takes_no_place_from_others() {
+    async fn calls_with_a_separate_concurrency_limit_do_not_delay_other_calls() {
         const LIMIT: Duration = Duration::from_secs(5);
         let guard = ApiGuard::new(LIMIT, Fence::closed(Clock::simulated(0)));
-        let apart = guard.with_own_places(1);
+        let apart = guard.with_own_slots(1);
         let began = tokio::time::Instant::now();
-        let hanging = (0..2 * PLACES).map(|_| apart.read("wait", never()));
+        let hanging = (0..2 * SLOTS).map(|_| apart.read("wait", never()));
         let (_, read) = tokio::join!(join_all(hanging), async {
             let read = guard.read("read", std::future::ready(Ok(()))).await;
             (read.is_ok(), began.elapsed())

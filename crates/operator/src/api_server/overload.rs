@@ -1,4 +1,5 @@
-//! Tells that requests wait for the API server: always in metrics, and in the log once for each overload (R28).
+//! Reports the backlog of the API server request queue: continuously in metrics, and in the log at the start and end of
+//! each overload (R28).
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -8,27 +9,28 @@ use tokio::time::Instant;
 use super::queue::{Backlog, Priority, Queue};
 use crate::own_metrics::Metrics;
 
-const PACE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A request that has waited so long is a sign of an overload.
-const LONG: Duration = Duration::from_secs(5);
+/// The queue wait time that indicates an overload.
+const OVERLOAD_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// An overload is over after so long without that sign: autoscalers leave the queue for a moment to evaluate.
-const CALM: Duration = Duration::from_secs(30);
+/// An overload has ended once no request has had a long wait for this period. A single short backlog does not end it,
+/// because autoscalers briefly leave the queue while they evaluate.
+const RECOVERY_PERIOD: Duration = Duration::from_secs(30);
 
-/// Looks at the queue for ever.
+/// Polls the queue's backlog once a second and reports it. Never returns.
 pub(crate) async fn watch(queue: Queue, metrics: Metrics) -> Infallible {
     let mut overload = None;
     loop {
         let backlog = queue.backlog();
         metrics.backlog(Priority::NAMES.into_iter().zip(backlog.waiting), backlog.longest);
-        match note(&mut overload, backlog, Instant::now()) {
-            Some(News::Begun) => {
+        match update_overload(&mut overload, backlog, Instant::now()) {
+            Some(Transition::Started) => {
                 let [restore, read, scale_up, scale_down, status, event] = backlog.waiting;
-                let message = "requests wait for the API server; the most urgent are sent first";
+                let message = "requests are waiting for the API server; the most urgent are sent first";
                 tracing::warn!(restore, read, scale_up, scale_down, status, event, "{message}");
             }
-            Some(News::Over(past)) => {
+            Some(Transition::Ended(past)) => {
                 let (seconds, longest_wait_seconds) = ((past.last - past.first).as_secs(), past.longest.as_secs());
                 let (most_waiting, sent) = (past.most, backlog.given - past.given);
                 tracing::info!(
@@ -36,19 +38,19 @@ pub(crate) async fn watch(queue: Queue, metrics: Metrics) -> Infallible {
                     most_waiting,
                     longest_wait_seconds,
                     sent,
-                    "requests are sent in time again"
+                    "the backlog of API server requests has cleared"
                 );
             }
             None => {}
         }
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum News {
-    Begun,
-    Over(Overload),
+enum Transition {
+    Started,
+    Ended(Overload),
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -57,15 +59,17 @@ struct Overload {
     last: Instant,
     most: usize,
     longest: Duration,
-    /// Places given before it.
+    /// The total number of permits that the request queue had granted when the overload started.
     given: u64,
 }
 
-fn note(overload: &mut Option<Overload>, backlog: Backlog, now: Instant) -> Option<News> {
-    if backlog.longest < LONG {
-        return overload.take_if(|it| now - it.last >= CALM).map(News::Over);
+fn update_overload(overload: &mut Option<Overload>, backlog: Backlog, now: Instant) -> Option<Transition> {
+    if backlog.longest < OVERLOAD_THRESHOLD {
+        return overload
+            .take_if(|it| now - it.last >= RECOVERY_PERIOD)
+            .map(Transition::Ended);
     }
-    let news = overload.is_none().then_some(News::Begun);
+    let transition = overload.is_none().then_some(Transition::Started);
     let overload = overload.get_or_insert(Overload {
         first: now,
         last: now,
@@ -76,7 +80,7 @@ fn note(overload: &mut Option<Overload>, backlog: Backlog, now: Instant) -> Opti
     overload.last = now;
     overload.most = overload.most.max(backlog.waiting.iter().sum());
     overload.longest = overload.longest.max(backlog.longest);
-    news
+    transition
 }
 
 #[cfg(test)]
@@ -84,10 +88,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn r28_an_overload_is_told_once_with_its_counts() {
+    fn r28_overload_is_reported_once_with_its_statistics() {
         let (began, mut overload) = (Instant::now(), None);
         let at = |second| began + Duration::from_secs(second);
-        let look = |second| {
+        let poll = |second| {
             // Every 15 s the queue is empty for a moment.
             let waited = if second < 100 && second % 15 > 0 { second } else { 0 };
             let backlog = Backlog {
@@ -95,7 +99,7 @@ mod tests {
                 longest: Duration::from_secs(waited),
                 given: second * 100,
             };
-            Some((second, note(&mut overload, backlog, at(second))?))
+            Some((second, update_overload(&mut overload, backlog, at(second))?))
         };
         let over = Overload {
             first: at(5),
@@ -104,7 +108,7 @@ mod tests {
             longest: Duration::from_secs(99),
             given: 500,
         };
-        let told: Vec<_> = (0..300).filter_map(look).collect();
-        assert_eq!(told, [(5, News::Begun), (129, News::Over(over))]);
+        let transitions: Vec<_> = (0..300).filter_map(poll).collect();
+        assert_eq!(transitions, [(5, Transition::Started), (129, Transition::Ended(over))]);
     }
 }

@@ -1,6 +1,9 @@
-//! Who may send to the API server next (R28): a fixed number of places, given by priority, and every tenth by age.
+//! The priority queue for API server requests (R28). A request needs one of a fixed number of concurrency permits,
+//! called *slots*. Nine of every ten permits go to the most urgent request, and the tenth goes to the oldest request.
+//! [`crate::queueing`] explains how autoscalers use the queue.
 //!
-//! Knows nothing of requests or deadlines. Whoever stops waiting drops the future, and has left the queue.
+//! The queue only hands out permits. It does not send requests or apply timeouts. A caller leaves the queue by dropping
+//! its future.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -10,33 +13,38 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-/// Requests in flight at once, each on a connection of its own. A thousand at once take longer than 16 at a time.
-pub(crate) const PLACES: usize = 16;
+/// The maximum number of concurrent requests, each on its own connection. Sending 1,000 requests at once takes longer
+/// than sending them 16 at a time.
+pub(crate) const SLOTS: usize = 16;
 
-/// Events take so many at most: if they hang, they leave the others to what changes sizes.
-const PLACES_FOR_EVENTS: usize = 4;
+/// The maximum number of concurrent requests that create events. The limit keeps hanging event requests from blocking
+/// scale writes.
+const EVENT_SLOTS: usize = 4;
 
-/// One place of so many goes to whoever has waited longest, so that nobody waits for ever.
+/// One in this many permits goes to the oldest waiting request, regardless of its priority. This prevents starvation.
 const BY_AGE: u64 = 10;
 
-/// So many changes of size within so long are a surge. A status costs the API server several times as much as one of them, so statuses
-/// and events wait for its end.
+/// A surge is this many scale writes within this duration. Status writes and events wait until the surge ends, because
+/// a status write costs the API server several times as much as a scale write.
 const SURGE: (usize, Duration) = (100, Duration::from_secs(2));
 
-/// One that lasts longer is the normal state, and nobody waits for its end.
+/// The longest time for which a surge of scale writes delays status writes and events. A longer surge counts as normal
+/// load.
 const LONGEST_SURGE: Duration = Duration::from_mins(1);
 
-/// The longest `Retry-After` of API Priority and Fairness (`k8s.io/apiserver/pkg/util/flowcontrol/dropped_requests_tracker.go`).
+/// The longest pause of the queue, which equals the longest `Retry-After` of API Priority and Fairness
+/// (`k8s.io/apiserver/pkg/util/flowcontrol/dropped_requests_tracker.go`).
 const LONGEST_PAUSE: Duration = Duration::from_secs(32);
 
-/// What is to be sent, the most urgent first.
+/// The priority of a request, most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Priority {
-    /// A target wakes, or has fewer replicas than its minimum.
+    /// A scale-up from zero, or from below `minReplicas`.
     Restore,
-    /// What a decision waits for, which may be any of the following.
+    /// A read that a scaling decision depends on. It has a high priority, because it can lead to a write of any lower
+    /// priority.
     Read,
-    /// By this factor, in thousandths.
+    /// A scale-up, with the factor by which the replica count grows, in thousandths. Larger factors go first.
     ScaleUp(Reverse<u64>),
     ScaleDown,
     Status,
@@ -44,14 +52,14 @@ pub(crate) enum Priority {
 }
 
 impl Priority {
-    /// Of each, in their order.
+    /// The metric label of each priority, most urgent first.
     pub(crate) const NAMES: [&str; 6] = ["restore", "read", "scale_up", "scale_down", "status", "event"];
 
-    const fn changes_a_size(self) -> bool {
+    const fn is_scale_write(self) -> bool {
         matches!(self, Self::Restore | Self::ScaleUp(_) | Self::ScaleDown)
     }
 
-    const fn yields(self) -> bool {
+    const fn yields_to_surge(self) -> bool {
         matches!(self, Self::Status | Self::Event)
     }
 
@@ -67,26 +75,26 @@ impl Priority {
     }
 }
 
-/// What waits at one moment.
+/// A snapshot of the requests that are waiting in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Backlog {
-    /// How many, in the order of [`Priority::NAMES`].
+    /// The number of waiting requests per priority, in the order of [`Priority::NAMES`].
     pub waiting: [usize; 6],
-    /// For how long the oldest has.
+    /// The wait time of the oldest request.
     pub longest: Duration,
-    /// Places given since the start.
+    /// The total number of permits granted since the queue was created.
     pub given: u64,
 }
 
-/// See the module. Clones are the same queue.
+/// The priority queue for API server requests. Clones share the same queue.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Queue {
     state: Arc<Mutex<State>>,
-    /// Held by the one who looks for the end of a surge.
-    lookout: Arc<tokio::sync::Mutex<()>>,
+    /// The lock that lets only one waiting request at a time poll for the end of a surge of scale writes.
+    surge_poller: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// Since when somebody waits, and a number that nobody else has.
+/// The time at which an entry started waiting, and a unique sequence number that breaks ties.
 type Age = (Instant, u64);
 
 #[derive(Debug, Default)]
@@ -103,43 +111,45 @@ struct State {
 
 #[derive(Debug, Default)]
 struct Surge {
-    /// When the last changes of size were given their places, the newest first.
+    /// The times at which the latest scale writes got their permits, newest first.
     changes: VecDeque<Instant>,
-    /// When there last began to be so many.
+    /// The time at which the latest surge of scale writes began.
     began: Option<Instant>,
 }
 
 impl Surge {
     fn note_change(&mut self) {
-        if !self.are_many() {
+        if !self.exceeds_threshold() {
             self.began = Some(Instant::now());
         }
         self.changes.push_front(Instant::now());
         self.changes.truncate(SURGE.0);
     }
 
-    fn are_many(&self) -> bool {
+    fn exceeds_threshold(&self) -> bool {
         self.changes.get(SURGE.0 - 1).is_some_and(|at| at.elapsed() < SURGE.1)
     }
 
-    fn lasts(&self) -> bool {
-        self.are_many() && self.began.is_some_and(|at| at.elapsed() < LONGEST_SURGE)
+    fn is_active(&self) -> bool {
+        self.exceeds_threshold() && self.began.is_some_and(|at| at.elapsed() < LONGEST_SURGE)
     }
 }
 
-/// The right to have one request in flight; until it is given, the entry that waits for it.
+/// A concurrency permit for one request. Before the permit is granted, this value holds the request's place in the
+/// queue.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct Slot {
     queue: Queue,
     priority: Priority,
     age: Age,
 }
 
 impl Queue {
-    /// Waits for a place. `since` is earlier than now for whoever comes back with a newer decision.
-    pub(crate) async fn enter(&self, priority: Priority, since: Instant) -> Place {
+    /// Waits for a concurrency permit. `since` is the time at which the caller began to wait. A caller that queues
+    /// again with a newer decision passes the original time, so that it keeps its place.
+    pub(crate) async fn enter(&self, priority: Priority, since: Instant) -> Slot {
         let (give, given) = oneshot::channel();
-        let place = Place {
+        let slot = Slot {
             age: self.lock().enter(priority, since, give),
             queue: self.clone(),
             priority,
@@ -147,24 +157,26 @@ impl Queue {
         tokio::select! {
             biased;
             _ = given => {}
-            () = self.look_out(), if priority.yields() => {}
+            () = self.poll_for_surge_end(), if priority.yields_to_surge() => {}
         }
         while let Some(until) = self.paused_until() {
             tokio::time::sleep_until(until).await;
         }
-        place
+        slot
     }
 
-    /// The end of a surge is no event, so one of those who yield looks for it, for all. Never returns.
-    async fn look_out(&self) {
-        let _alone = self.lookout.lock().await;
+    /// Periodically tries to grant permits to waiting status writes and events, because nothing else wakes them when a
+    /// surge of scale writes ends. Only one waiting request polls at a time. Never returns.
+    async fn poll_for_surge_end(&self) {
+        let _alone = self.surge_poller.lock().await;
         loop {
-            self.lock().give_places();
+            self.lock().grant_slots();
             sleep(SURGE.1).await;
         }
     }
 
-    /// Nothing is sent for so long. The API server sees one client, so everybody waits.
+    /// Delays all queued requests for `duration`. The pause applies to every autoscaler, because the API server
+    /// throttles the operator as one client.
     pub(crate) fn pause(&self, duration: Duration) {
         let mut state = self.lock();
         let until = Instant::now() + duration.min(LONGEST_PAUSE);
@@ -200,7 +212,7 @@ impl State {
         let age = (since, self.entered);
         self.by_priority.insert((priority, age), give);
         self.by_age.insert(age, priority);
-        self.give_places();
+        self.grant_slots();
         age
     }
 
@@ -209,29 +221,29 @@ impl State {
         self.by_priority.remove(&(priority, age))
     }
 
-    fn give_places(&mut self) {
+    fn grant_slots(&mut self) {
         while let Some((priority, age)) = self.next()
             && let Some(give) = self.remove(priority, age)
         {
             (self.taken, self.given) = (self.taken + 1, self.given + 1);
             self.taken_by_events += usize::from(priority == Priority::Event);
-            if priority.changes_a_size() {
+            if priority.is_scale_write() {
                 self.surge.note_change();
             }
-            // Whoever has just stopped waiting gives it back.
+            // Sending fails if the request has just stopped waiting. Dropping its `Slot` then releases the permit.
             let _ = give.send(());
         }
     }
 
-    /// Whose turn it is, if a place is free.
+    /// Returns the waiting request that gets the next permit, or `None` if no request may start now.
     fn next(&self) -> Option<(Priority, Age)> {
         let is_by_age = (self.given + 1).is_multiple_of(BY_AGE);
         let oldest = self.by_age.first_key_value().filter(|_| is_by_age);
         let oldest = oldest.map(|(age, priority)| (*priority, *age));
         let may_go = |(priority, _): &(Priority, Age)| {
-            self.taken < PLACES
-                && (*priority != Priority::Event || self.taken_by_events < PLACES_FOR_EVENTS)
-                && !(priority.yields() && self.surge.lasts())
+            self.taken < SLOTS
+                && (*priority != Priority::Event || self.taken_by_events < EVENT_SLOTS)
+                && !(priority.yields_to_surge() && self.surge.is_active())
         };
         oldest
             .into_iter()
@@ -240,13 +252,13 @@ impl State {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         let mut state = self.queue.lock();
         if state.remove(self.priority, self.age).is_none() {
             state.taken -= 1;
             state.taken_by_events -= usize::from(self.priority == Priority::Event);
-            state.give_places();
+            state.grant_slots();
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A right that the operator lacks, with the role or the binding that gives it.
+//! Describes a missing RBAC permission, with the manifest of the role or binding that grants it.
 
 use std::fmt;
 
@@ -7,36 +7,38 @@ use serde_json::{Value, json};
 
 use super::guard::CallError;
 
-/// A right to a resource, told in the API server's own words.
+/// A missing RBAC permission on a resource. Its message uses the wording of the API server's authorizer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct MissingRight {
+pub(crate) struct MissingPermission {
     verb: &'static str,
     group: String,
     plural: String,
     subresource: &'static str,
-    /// Whether all that is wanted of the resource is to see it.
+    /// Whether the operator needs only to list and watch the resource, and not to scale it.
     only_to_read: bool,
-    /// Where the operator looks after one namespace only: nothing is aggregated to its role there.
-    place: Option<Box<Place>>,
+    /// The watched namespace, if the operator watches only one. Such an installation has a Role, so it cannot gain
+    /// permissions through `ClusterRole` aggregation.
+    scope: Option<Box<NamespaceScope>>,
 }
 
-/// The one namespace that the operator looks after.
+/// The scope of an operator that watches a single namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Place {
+struct NamespaceScope {
     namespace: String,
     /// Namespace and name of the operator's `ServiceAccount`.
     operator: (String, String),
 }
 
-impl MissingRight {
-    /// To do this with a resource, or with `/scale` of it.
+impl MissingPermission {
+    /// Describes the missing permission for `verb` on a resource or its `/scale` subresource. `namespace` is set if the
+    /// operator watches a single namespace.
     pub(crate) fn new(
         verb: &'static str,
         resource: &ApiResource,
         subresource: &'static str,
         namespace: Option<&str>,
     ) -> Self {
-        let place = |namespace: &str| Place {
+        let scope = |namespace: &str| NamespaceScope {
             namespace: namespace.to_owned(),
             operator: (namespace.to_owned(), "metric-autoscaler".to_owned()),
         };
@@ -46,19 +48,20 @@ impl MissingRight {
             plural: resource.plural.clone(),
             subresource,
             only_to_read: false,
-            place: namespace.map(place).map(Box::new),
+            scope: namespace.map(scope).map(Box::new),
         }
     }
 
-    /// Of this `ServiceAccount`, by namespace and name, if a refusal has told it.
-    pub(crate) fn of(mut self, service_account: Option<(String, String)>) -> Self {
-        if let (Some(place), Some(operator)) = (&mut self.place, service_account) {
-            place.operator = operator;
+    /// Sets the namespace and name of the operator's `ServiceAccount`, if the API server's HTTP 403 response contained
+    /// them.
+    pub(crate) fn with_service_account(mut self, service_account: Option<(String, String)>) -> Self {
+        if let (Some(scope), Some(operator)) = (&mut self.scope, service_account) {
+            scope.operator = operator;
         }
         self
     }
 
-    /// To list and watch a resource that is no target.
+    /// Describes the missing permission to list and watch a resource that is not a scale target.
     pub(crate) fn to_read(resource: &ApiResource) -> Self {
         Self {
             only_to_read: true,
@@ -66,13 +69,13 @@ impl MissingRight {
         }
     }
 
-    /// All that the operator needs for targets of this kind, on one line that `kubectl apply` takes.
+    /// Returns a manifest for `kubectl apply` that grants all permissions that the operator needs on this resource.
     fn role(&self) -> Value {
         let Self {
             group,
             plural,
             only_to_read,
-            place,
+            scope,
             ..
         } = self;
         let name = format!("metric-autoscaler-{plural}.{group}");
@@ -88,27 +91,27 @@ impl MissingRight {
             ])
         };
         let version = "rbac.authorization.k8s.io/v1";
-        let Some(place) = place else {
+        let Some(scope) = scope else {
             let labels = json!({"metricautoscaler.dev/aggregate-to-operator": "true"});
             let metadata = json!({"name": name, "labels": labels});
             return json!({"apiVersion": version, "kind": "ClusterRole", "metadata": metadata, "rules": rules});
         };
-        let Place {
+        let NamespaceScope {
             namespace,
             operator: (home, account),
-        } = &**place;
+        } = &**scope;
         let metadata = json!({"name": name, "namespace": namespace});
         let operator = json!({"kind": "ServiceAccount", "name": account, "namespace": home});
-        let of = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+        let role_ref = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
         json!({"apiVersion": "v1", "kind": "List", "items": [
             {"apiVersion": version, "kind": "Role", "metadata": metadata, "rules": rules},
-            {"apiVersion": version, "kind": "RoleBinding", "metadata": metadata, "roleRef": of, "subjects": [operator]},
+            {"apiVersion": version, "kind": "RoleBinding", "metadata": metadata, "roleRef": role_ref, "subjects": [operator]},
         ]})
     }
 }
 
-/// As a sentence for the condition.
-impl fmt::Display for MissingRight {
+/// Formats the message for the status condition.
+impl fmt::Display for MissingPermission {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             verb,
@@ -120,36 +123,39 @@ impl fmt::Display for MissingRight {
         let role = self.role();
         write!(
             formatter,
-            "the operator cannot {verb} resource \"{plural}{subresource}\" in API group \"{group}\"; this role gives it \
-             the right, by kubectl apply -f -: {role}"
+            "the operator cannot {verb} resource \"{plural}{subresource}\" in API group \"{group}\"; to grant the \
+             permission, apply this role with kubectl apply -f -: {role}"
         )
     }
 }
 
-/// The role of `config/rbac/membership_role.yaml`.
+/// The name of the role in `config/rbac/membership_role.yaml`.
 const ROLE: &str = "metric-autoscaler-membership";
-/// The role for what is in no namespace.
+/// The name of the `ClusterRole` for cluster-scoped resources, such as nodes.
 const CLUSTER_ROLE: &str = "metric-autoscaler-membership-cluster";
 
-/// A right that operations on members need. A binding in the namespace gives it, so that it reaches no further than they do.
+/// A missing RBAC permission for membership operations. The user grants it with a role binding in the autoscaler's
+/// namespace, so that the operator has the permission only where it is needed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MissingBinding {
     what: &'static str,
     namespace: Option<String>,
-    /// The roles are Roles where the operator is installed for one namespace.
+    /// Whether the operator is installed for a single namespace. The binding then refers to a Role, not a
+    /// `ClusterRole`.
     is_namespaced: bool,
     service_account: Option<(String, String)>,
 }
 
 impl MissingBinding {
-    /// To do this in a namespace, if that is what an error says.
-    pub(crate) fn of(
+    /// Returns the role binding that the operator lacks, if `error` says that RBAC denied `verb`. `what` describes the
+    /// denied action for the user.
+    pub(crate) fn from_error(
         error: &CallError,
         (verb, what): (&str, &'static str),
         namespace: &str,
         is_namespaced: bool,
     ) -> Option<Self> {
-        error.lacks_right(verb).then(|| Self {
+        error.lacks_permission(verb).then(|| Self {
             what,
             namespace: Some(namespace.to_owned()),
             is_namespaced,
@@ -157,9 +163,9 @@ impl MissingBinding {
         })
     }
 
-    /// To list nodes.
+    /// Returns the role binding that the operator lacks, if `error` says that RBAC denied listing nodes.
     pub(crate) fn to_nodes(error: &CallError) -> Option<Self> {
-        error.lacks_right("list").then(|| Self {
+        error.lacks_permission("list").then(|| Self {
             what: "list nodes",
             namespace: None,
             is_namespaced: false,
@@ -167,7 +173,7 @@ impl MissingBinding {
         })
     }
 
-    /// The binding, on one line that `kubectl apply` takes.
+    /// Returns the binding as a manifest for `kubectl apply`.
     fn binding(&self) -> Value {
         let (kind, role) = match &self.namespace {
             Some(_) => ("RoleBinding", ROLE),
@@ -192,16 +198,16 @@ impl MissingBinding {
     }
 }
 
-/// As a sentence for the condition.
+/// Formats the message for the status condition.
 impl fmt::Display for MissingBinding {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let place = match &self.namespace {
+        let scope = match &self.namespace {
             Some(namespace) => format!(" in namespace {namespace}"),
             None => String::new(),
         };
         write!(
             formatter,
-            "the operator cannot {}{place}; this binding gives it the right, by kubectl apply -f -: {}",
+            "the operator cannot {}{scope}; to grant the permission, apply this binding with kubectl apply -f -: {}",
             self.what,
             self.binding()
         )
@@ -214,11 +220,12 @@ mod tests {
 
     use super::*;
 
-    /// What `config/namespaced` installs has a Role, and a person who may write one there, and nothing for the whole cluster.
+    /// An operator installed from `config/namespaced` has only a Role, and its user might not be allowed to create a
+    /// `ClusterRole`.
     #[test]
-    fn in_one_namespace_the_right_is_given_by_a_role_and_its_binding() {
+    fn operator_that_watches_one_namespace_suggests_a_role_instead_of_a_cluster_role() {
         let rollouts = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
-        let given = |namespace: Option<&str>| MissingRight::new("patch", &rollouts, "/scale", namespace).role();
+        let given = |namespace: Option<&str>| MissingPermission::new("patch", &rollouts, "/scale", namespace).role();
         let everywhere = given(None);
         assert_eq!(everywhere["kind"], "ClusterRole");
         let here = given(Some("shop"));

@@ -1,10 +1,10 @@
-//! How kinds are asked for: always by name and version, always as untyped objects, in one namespace or in all.
+//! Builds untyped API handles for a resource kind, in one namespace or in all namespaces.
 
 use autoscaler_api::{GROUP, KIND, VERSION};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 
-/// The API of one kind, in one namespace or all.
+/// Returns the untyped API of a kind in one namespace, or in all namespaces if `namespace` is `None`.
 pub(crate) fn dynamic(client: &Client, resource: &ApiResource, namespace: Option<&str>) -> Api<DynamicObject> {
     match namespace {
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
@@ -12,13 +12,14 @@ pub(crate) fn dynamic(client: &Client, resource: &ApiResource, namespace: Option
     }
 }
 
-/// Our own API, to read from: in the version that is stored, which every definition has and which leaves nothing out. Untyped, so
-/// that an object that this operator cannot read is still an object (R23).
+/// Returns the API for reading autoscalers. It uses the storage version, because every release of the CRD serves that
+/// version and it has all fields. Objects are untyped, so that the watch also delivers an autoscaler that cannot be
+/// parsed (R23).
 pub(crate) fn autoscalers(client: &Client, namespace: Option<&str>) -> Api<DynamicObject> {
     in_version(client, VERSION, namespace)
 }
 
-/// The same in another version, to write to.
+/// Returns the API for autoscalers in the given version. Used for writes.
 pub(crate) fn in_version(client: &Client, version: &str, namespace: Option<&str>) -> Api<DynamicObject> {
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, version, KIND));
     dynamic(client, &resource, namespace)

@@ -1,4 +1,5 @@
-//! For tests: an API server that answers what it is told to, and goes on with everything else while a watch breaks.
+//! An in-process fake API server for unit tests. Tests script its responses per path, and can break a watch while other
+//! requests keep working.
 
 mod faults;
 pub(crate) mod lease;
@@ -23,38 +24,39 @@ pub(crate) use self::writes::{pods, stateful_set};
 use crate::api_server::guard::{ApiGuard, Fence};
 use crate::clock::Clock;
 
-/// What becomes of a watch.
+/// The scripted behavior of a watch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Watch {
-    /// It stays open, and nothing happens but what the test tells.
+    /// The watch stays open and delivers only the events that the test sends.
     Silent,
-    /// It is refused with this status.
+    /// The watch is rejected with this HTTP status.
     Refused(u16),
-    /// It is cut after so long.
+    /// The connection breaks after this duration.
     Cut(Duration),
 }
 
-/// See the module. Clones are the same server.
+/// A fake API server with scripted responses. Clones share the same state.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ScriptedServer(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// What is answered, by path: 404 if nothing is.
-    answers: BTreeMap<String, Result<Value, u16>>,
-    /// What becomes of watches, by path: silence if nothing is said.
+    /// The response for each path: an object or an HTTP error status. Other paths return 404.
+    responses: BTreeMap<String, Result<Value, u16>>,
+    /// The watch behavior for each path. The default is [`Watch::Silent`].
     watches: BTreeMap<String, Watch>,
-    /// Who listens to watches that are open, with the path.
+    /// The path and event channel of each open watch.
     listeners: Vec<(String, UnboundedSender<Bytes>)>,
-    /// All that watches were told, with the path. A version is a number of these.
+    /// The path and line of every watch event so far. A `resourceVersion` is an index into this log.
     changes: Vec<(String, Bytes)>,
-    /// Verb and path of each request.
-    asked: Vec<String>,
-    /// As many as there are open watches, and one.
+    /// The verb and path of each request.
+    requests: Vec<String>,
+    /// Counts the open watches. Each watch holds a clone of this `Arc`, so its strong count is the number of watches
+    /// plus one.
     open: Arc<()>,
     statuses: Vec<Value>,
     events: Vec<Value>,
-    /// What was written, or done to members, in order.
+    /// The log of API writes and of actions sent to members, in order.
     done: Vec<String>,
     faults: Faults,
     clock: Option<Clock>,
@@ -62,59 +64,63 @@ struct State {
 
 impl State {
     fn object(&mut self, path: &str) -> Option<&mut Value> {
-        self.answers.get_mut(path)?.as_mut().ok()
+        self.responses.get_mut(path)?.as_mut().ok()
     }
 }
 
 impl ScriptedServer {
-    /// Answers with an object.
+    /// Serves an object at `path`.
     pub(crate) fn serve(&self, path: &str, object: Value) {
-        self.state().answers.insert(path.to_owned(), Ok(object));
+        self.state().responses.insert(path.to_owned(), Ok(object));
     }
 
-    /// Answers with nothing any more.
+    /// Removes the response for `path`, which then returns 404.
     pub(crate) fn unserve(&self, path: &str) {
-        self.state().answers.remove(path);
+        self.state().responses.remove(path);
     }
 
-    /// What is answered.
+    /// Returns the object served at `path`.
     pub(crate) fn found(&self, path: &str) -> Option<Value> {
         self.state().object(path).cloned()
     }
 
-    /// Answers with a list.
+    /// Serves a list of objects at `path`.
     pub(crate) fn serve_list(&self, path: &str, items: &[Value]) {
         self.serve(path, json!({"metadata": {"resourceVersion": "7"}, "items": items}));
     }
 
-    /// Answers that these kinds, by plural and name, are served; with a scale each.
+    /// Serves a discovery document with these `(plural, kind)` pairs, each with a `scale` subresource.
     pub(crate) fn serve_kinds(&self, group_version: &str, kinds: &[(&str, &str)]) {
-        let of = |name: String, kind: &str| json!({"name": name, "singularName": "", "namespaced": true, "kind": kind, "verbs": []});
-        let both =
-            |&(plural, kind): &(&str, &str)| [of(plural.to_owned(), kind), of(format!("{plural}/scale"), "Scale")];
+        let resource = |name: String, kind: &str| json!({"name": name, "singularName": "", "namespaced": true, "kind": kind, "verbs": []});
+        let both = |&(plural, kind): &(&str, &str)| {
+            [
+                resource(plural.to_owned(), kind),
+                resource(format!("{plural}/scale"), "Scale"),
+            ]
+        };
         let resources: Vec<Value> = kinds.iter().flat_map(both).collect();
         let list = json!({"kind": "APIResourceList", "groupVersion": group_version, "resources": resources});
         self.serve(&format!("/apis/{group_version}"), list);
     }
 
-    /// Answers with an error.
+    /// Makes reads of `path` fail with the given HTTP status.
     pub(crate) fn refuse(&self, path: &str, status: u16) {
-        self.state().answers.insert(path.to_owned(), Err(status));
+        self.state().responses.insert(path.to_owned(), Err(status));
     }
 
-    /// Says what becomes of watches that begin from now on.
-    pub(crate) fn let_watch(&self, path: &str, watch: Watch) {
+    /// Sets the behavior of future watches on `path`.
+    pub(crate) fn set_watch(&self, path: &str, watch: Watch) {
         self.state().watches.insert(path.to_owned(), watch);
     }
 
-    /// Tells the open watches of an object: `ADDED`, `MODIFIED` or `DELETED`.
+    /// Sends an `ADDED`, `MODIFIED` or `DELETED` event to the open watches on `path`.
     pub(crate) fn tell(&self, path: &str, event: &str, object: &Value) {
         let line = Bytes::from(format!("{}\n", json!({"type": event, "object": object})));
         let mut state = self.state();
         state.changes.push((path.to_owned(), line.clone()));
         let listeners = state.listeners.iter().filter(|(listened, _)| listened == path);
         for (_, listener) in listeners {
-            // One that has ended hears nothing.
+            // Sending fails if the watch has ended, which is harmless.
             let _ = listener.send(line.clone());
         }
     }
@@ -124,36 +130,36 @@ impl ScriptedServer {
         self.state().listeners.clear();
     }
 
-    /// The watches of this moment stay open, but nothing comes.
+    /// Stops delivering events to the currently open watches, without closing them.
     pub(crate) fn silence_watches(&self) {
         self.state().listeners.iter_mut().for_each(|(path, _)| path.clear());
     }
 
-    /// How often this has been asked: `get` or `watch`, and a path.
-    pub(crate) fn asked(&self, what: &str) -> usize {
-        self.state().asked.iter().filter(|asked| *asked == what).count()
+    /// Returns how many requests matched `what`, which has the form `get PATH` or `watch PATH`.
+    pub(crate) fn request_count(&self, what: &str) -> usize {
+        self.state().requests.iter().filter(|request| *request == what).count()
     }
 
-    /// How many watches are open.
+    /// Returns the number of open watches.
     pub(crate) fn open_watches(&self) -> usize {
         Arc::strong_count(&self.state().open) - 1
     }
 
-    /// A client for it.
+    /// Returns a client for this server.
     pub(crate) fn client(&self) -> Client {
         let server = self.clone();
-        let service = service_fn(move |request: Request<kube::client::Body>| server.clone().answer(request));
+        let service = service_fn(move |request: Request<kube::client::Body>| server.clone().handle(request));
         Client::new(service, "default")
     }
 
-    /// A clock that goes by the timers of the test, and a guard for reads.
+    /// Returns a clock that follows tokio's test time, and an `ApiGuard` that allows only reads.
     pub(crate) fn clock_and_guard() -> (Clock, ApiGuard) {
         let clock = Clock::simulated(0);
         let guard = ApiGuard::new(Duration::from_secs(5), Fence::closed(clock.clone()));
         (clock, guard)
     }
 
-    /// One clock, whoever leads.
+    /// Returns the simulated clock that all leaders in a test share.
     pub(crate) fn clock(&self) -> Clock {
         let mut state = self.state();
         state.clock.get_or_insert_with(|| Clock::simulated(0)).clone()
@@ -163,11 +169,11 @@ impl ScriptedServer {
         self.0.lock().unwrap()
     }
 
-    async fn answer(self, request: Request<kube::client::Body>) -> Result<Response<Body>, BoxError> {
+    async fn handle(self, request: Request<kube::client::Body>) -> Result<Response<Body>, BoxError> {
         let (Parts { method, uri, .. }, body) = request.into_parts();
         let body = body.collect_bytes().await?;
         Ok(match self.fault(method.as_str(), uri.path()) {
-            Some(refused) => refused,
+            Some(rejection) => rejection,
             None if method == "GET" => self.read(uri.path(), uri.query().unwrap_or_default()),
             None if uri.path().starts_with(lease::LEASES) => {
                 self.write_lease(method.as_str(), serde_json::from_slice(&body)?)
@@ -179,16 +185,16 @@ impl ScriptedServer {
     fn read(&self, path: &str, query: &str) -> Response<Body> {
         let (mut state, path, is_watch) = (self.state(), path.to_owned(), query.contains("watch=true"));
         let verb = if is_watch { "watch" } else { "get" };
-        state.asked.push(format!("{verb} {path}"));
+        state.requests.push(format!("{verb} {path}"));
         if !is_watch {
-            return match state.answers.get(&path) {
+            return match state.responses.get(&path) {
                 Some(Ok(object)) => respond(200, object),
-                Some(Err(status)) => refusal(*status),
-                None => refusal(404),
+                Some(Err(status)) => error_response(*status),
+                None => error_response(404),
             };
         }
         match state.watches.get(&path).copied().unwrap_or(Watch::Silent) {
-            Watch::Refused(status) => refusal(status),
+            Watch::Refused(status) => error_response(status),
             Watch::Silent => {
                 let (listener, events) = tokio::sync::mpsc::unbounded_channel();
                 let version = query.split('&').find_map(|part| part.strip_prefix("resourceVersion="));
@@ -197,15 +203,15 @@ impl ScriptedServer {
                     listener.send(line.clone()).unwrap();
                 }
                 state.listeners.push((path, listener));
-                listening(state.open.clone(), events)
+                event_stream(state.open.clone(), events)
             }
-            Watch::Cut(after) => silence(state.open.clone(), tokio::time::sleep(after)),
+            Watch::Cut(after) => breaking_stream(state.open.clone(), tokio::time::sleep(after)),
         }
     }
 }
 
-/// An answer that says what the test tells.
-fn listening(open: Arc<()>, events: UnboundedReceiver<Bytes>) -> Response<Body> {
+/// Returns a watch response that streams the events sent by the test.
+fn event_stream(open: Arc<()>, events: UnboundedReceiver<Bytes>) -> Response<Body> {
     let lines = futures::stream::unfold((events, open), |(mut events, open)| async move {
         let line = events.recv().await?;
         Some((Ok::<_, BoxError>(line), (events, open)))
@@ -213,8 +219,8 @@ fn listening(open: Arc<()>, events: UnboundedReceiver<Bytes>) -> Response<Body> 
     Response::new(Body::from_stream(lines))
 }
 
-/// An answer that says nothing until it breaks.
-fn silence(open: Arc<()>, end: impl Future<Output = ()> + Send + 'static) -> Response<Body> {
+/// Returns a watch response that sends nothing and breaks when `end` completes.
+fn breaking_stream(open: Arc<()>, end: impl Future<Output = ()> + Send + 'static) -> Response<Body> {
     let broken = futures::stream::once(async move {
         end.await;
         drop(open);
@@ -223,14 +229,14 @@ fn silence(open: Arc<()>, end: impl Future<Output = ()> + Send + 'static) -> Res
     Response::new(Body::from_stream(broken))
 }
 
-fn refusal(status: u16) -> Response<Body> {
+fn error_response(status: u16) -> Response<Body> {
     let (reason, message) = match status {
         403 => ("Forbidden", "x"),
         404 => ("NotFound", "there is no such thing"),
         _ => ("InternalError", "etcd is away"),
     };
-    let refusal = json!({"kind": "Status", "status": "Failure", "message": message, "reason": reason, "code": status});
-    respond(status, &refusal)
+    let body = json!({"kind": "Status", "status": "Failure", "message": message, "reason": reason, "code": status});
+    respond(status, &body)
 }
 
 fn respond(status: u16, body: &Value) -> Response<Body> {

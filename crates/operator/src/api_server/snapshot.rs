@@ -1,4 +1,4 @@
-//! One version of an autoscaler, as the API server has it: parsed, and nothing done about it.
+//! A parsed, immutable snapshot of a MetricAutoscaler object.
 
 mod spec;
 
@@ -8,55 +8,51 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 
 use crate::api_server::FIELD_MANAGER;
-pub(crate) use spec::KeptSpec;
+pub(crate) use spec::CachedSpec;
 
-/// One version of an autoscaler, as the watch delivered it.
+/// One revision of an autoscaler, as the watch delivered it.
 #[derive(Debug)]
 pub(crate) struct Snapshot {
-    /// Namespace.
     pub namespace: String,
-    /// Name.
     pub name: String,
-    /// Identity.
     pub uid: String,
-    /// Generation of the spec.
+    /// The `metadata.generation`, which increases when the spec changes.
     pub generation: i64,
-    /// Version of the object.
     pub resource_version: String,
-    /// When it was created.
+    /// The `metadata.creationTimestamp`.
     pub created: Timestamp,
-    /// It is being deleted.
+    /// Whether the autoscaler is being deleted.
     pub terminating: bool,
-    /// Since when it is being deleted.
+    /// The `metadata.deletionTimestamp`.
     pub deleted: Option<Timestamp>,
-    /// It carries our finalizer.
+    /// Whether the autoscaler has the operator's finalizer.
     pub has_finalizer: bool,
-    /// What people ask for by annotation.
+    /// The user's requests from the `abort`, `retry` and `forget` annotations.
     pub requests: Requests,
-    /// The version of the API in which it is written to.
+    /// The API version that the operator uses to write to this object.
     pub version: &'static str,
-    /// What is wanted, or what is wrong with it.
-    pub parsed: Result<KeptSpec, SpecError>,
-    /// What is to be scaled, even where the rest of the spec cannot be read.
+    /// The parsed spec, or the reason why it is invalid.
+    pub parsed: Result<CachedSpec, SpecError>,
+    /// The scale target. It may be available even if the rest of the spec is invalid.
     pub reference: Option<ScaleTargetRef>,
-    /// Something of the status cannot be read.
+    /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
     status: Option<Box<MetricAutoscalerStatus>>,
 }
 
-/// What people ask for by annotation (M6, M10, M14a).
+/// The requests that the user makes through annotations (M6, M10, M14a).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Requests {
-    /// The operation to take back, by its id.
+    /// The ID of the operation to abort.
     pub abort: Option<String>,
-    /// The operation after whose abort the next one is to begin at once, by its id.
+    /// The ID of an aborted operation. The next operation then starts without the usual back-off.
     pub retry: Option<String>,
-    /// Members that may be forgotten without a drain.
+    /// The members that the cluster may be made to forget without draining them first.
     pub forget: Vec<String>,
 }
 
 impl Requests {
-    fn of(object: &DynamicObject) -> Self {
+    fn from_annotations(object: &DynamicObject) -> Self {
         let written = |name: &str| object.annotations().get(name).map(|value| value.trim().to_owned());
         let names = |text: String| text.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>();
         Self {
@@ -67,17 +63,18 @@ impl Requests {
     }
 }
 
-/// Namespace and name.
+/// The namespace and name of an autoscaler.
 pub(crate) type Key = (String, String);
 
 impl Snapshot {
-    /// By which it is known among the present ones.
+    /// Returns the namespace and name, which are unique among existing autoscalers.
     pub(crate) fn key(&self) -> Key {
         (self.namespace.clone(), self.name.clone())
     }
 
-    /// Parses an object leniently. None for an object without identity, which no API server sends.
-    pub(crate) fn of(object: &DynamicObject) -> Option<Self> {
+    /// Parses an object leniently. Returns `None` only if the namespace, name, UID or `resourceVersion` is missing,
+    /// which does not happen with a real API server.
+    pub(crate) fn from_object(object: &DynamicObject) -> Option<Self> {
         let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
         Some(Self {
             namespace: metadata.namespace.clone()?,
@@ -89,42 +86,48 @@ impl Snapshot {
             terminating: metadata.deletion_timestamp.is_some(),
             deleted: metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
-            requests: Requests::of(object),
+            requests: Requests::from_annotations(object),
             version: version(object),
-            parsed: parsed.spec.map(|spec| KeptSpec::of(spec, &object.data["spec"])),
+            parsed: parsed.spec.map(|spec| CachedSpec::new(spec, &object.data["spec"])),
             reference: parsed.reference,
             is_status_lost: parsed.status_error.is_some(),
             status: parsed.status.map(Box::new),
         })
     }
 
-    /// The same for a worker that runs, which knows the status better than the watch does.
+    /// Parses an autoscaler without its status. Used if a worker task already runs the autoscaler, because that task
+    /// has a more recent status in memory.
     pub(crate) fn without_status(mut object: DynamicObject) -> Option<Self> {
         object.data.as_object_mut()?.swap_remove("status");
-        Self::of(&object)
+        Self::from_object(&object)
     }
 
-    /// What is wanted, if it could be read.
-    pub(crate) fn spec(&self) -> Option<&KeptSpec> {
+    /// Returns the spec, if it could be parsed.
+    pub(crate) fn spec(&self) -> Option<&CachedSpec> {
         self.parsed.as_ref().ok()
     }
 
-    /// Whether people ask for the same in both versions.
-    pub(crate) fn asks_as(&self, other: &Self) -> bool {
+    /// Returns whether the user asks for the same thing in both revisions. Compares the generation, the deletion state,
+    /// the requests in annotations, and whether the spec is valid.
+    pub(crate) fn has_same_requests(&self, other: &Self) -> bool {
         self.generation == other.generation
             && self.terminating == other.terminating
             && self.requests == other.requests
             && self.spec().is_some() == other.spec().is_some()
     }
 
-    /// What the status says.
+    /// Returns the stored status.
     pub(crate) fn status(&self) -> Option<&MetricAutoscalerStatus> {
         self.status.as_deref()
     }
 }
 
-/// The version that people use. A server-side apply converts an object to the version of each of its managers, ours included. So it
-/// fails for ever if we wrote `v1beta1` and an older definition comes back; and if we wrote `v1alpha1` and a metric loses its name.
+/// Returns the API version in which the operator writes to this autoscaler. It matches the version that the user
+/// writes.
+///
+/// Server-side apply converts an object to the version of each field manager, including the operator. If the operator
+/// has written `v1beta1` and the CRD is rolled back to an older release, every later apply fails. If it has written
+/// `v1alpha1`, applies fail as soon as a metric has no name.
 fn version(object: &DynamicObject) -> &'static str {
     let others = object
         .managed_fields()

@@ -1,10 +1,11 @@
-//! All objects of one kind, listed and watched for ever: kube's watcher, with what its own recovery lacks.
+//! Lists and watches one resource kind. Wraps kube's watcher, and fixes three gaps in its error recovery:
 //!
-//! kube goes on with the `resourceVersion` it has when the API server refuses the start of a watch with 410, and so for
-//! ever; here a new list is made. And where a list is refused, kube's stream says something good between two failures
-//! (that a list begins), which resets the pauses of its back-off; here they grow until a list is whole or a change comes.
-//! kube also reports nothing when a watch starts, so a watch without changes would never be seen to recover; here the
-//! start is observed.
+//! - If the start of a watch is rejected with 410, kube retries forever with the same `resourceVersion`. This watcher
+//!   lists again.
+//! - kube emits an `Init` event before each list attempt, which resets its back-off even if every list fails. Here the
+//!   back-off grows until a list completes or a change arrives.
+//! - kube emits nothing when a watch starts, so the recovery of a watch without changes would go unnoticed. This
+//!   watcher detects the start.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -21,31 +22,30 @@ use tower::service_fn;
 
 use super::resources::dynamic;
 
-/// The pause after the first failure; each is twice the one before.
-const FIRST: Duration = Duration::from_millis(800);
-/// The longest pause.
-const LONGEST: Duration = Duration::from_secs(30);
-/// Without a failure for so long, a watch works: it says nothing while nothing changes.
-const QUIET: Duration = Duration::from_mins(2);
-/// A watch that stays open for this long has recovered. The status 200 alone does not prove that, because the API server
-/// sends some errors as the first event.
+/// The back-off after the first failure. It doubles with each further failure.
+const INITIAL_BACKOFF: Duration = Duration::from_millis(800);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
+/// The time without a failure after which the back-off is reset. A healthy watch may deliver no events at all.
+const BACKOFF_RESET_AFTER: Duration = Duration::from_mins(2);
+/// A watch counts as recovered once it has stayed open for this long. An HTTP 200 alone is not enough, because the API
+/// server sends some errors as the first watch event.
 const STEADY: Duration = Duration::from_secs(2);
-/// Objects of a list that are held at once. Untyped, each takes some tens of kB.
-const PAGE: u32 = 100;
-/// So many refused starts in a row, whatever the answer, are reason enough for a new list.
-const STARTS: u32 = 5;
+/// The page size of list requests. It limits memory use, because each untyped object takes tens of kilobytes.
+const PAGE_SIZE: u32 = 100;
+/// The number of consecutive failed watch starts, with any error, after which the watcher lists again.
+const FAILED_STARTS_BEFORE_RELIST: u32 = 5;
 
-/// See the module.
+/// A watcher of one resource kind that retries with back-off and lists again when necessary.
 pub(crate) struct ResilientWatcher {
     api: Api<DynamicObject>,
     config: Config,
     stream: BoxStream<'static, watcher::Result<Event<DynamicObject>>>,
-    /// When the current watch was accepted, unless a request or a failure has followed.
+    /// The time at which the API server accepted the current watch. A later request or failure clears it.
     opened: watch::Sender<Option<Instant>>,
-    /// In a row.
+    /// The number of consecutive failures.
     failures: u32,
-    /// Of them, starts of the watch that were refused.
-    refused: u32,
+    /// How many of the consecutive failures were failures to start a watch.
+    failed_starts: u32,
     failed_at: Instant,
     resume_at: Instant,
 }
@@ -56,21 +56,21 @@ impl ResilientWatcher {
         let (opened, namespace) = (watch::Sender::new(None), api.namespace().map(str::to_owned));
         let client = observed(api.into_client(), opened.clone());
         let api = dynamic(&client, resource, namespace.as_deref());
-        let (now, config) = (Instant::now(), config.page_size(PAGE));
+        let (now, config) = (Instant::now(), config.page_size(PAGE_SIZE));
         Self {
             stream: watcher(api.clone(), config.clone()).boxed(),
             api,
             config,
             opened,
             failures: 0,
-            refused: 0,
+            failed_starts: 0,
             failed_at: now,
             resume_at: now,
         }
     }
 
-    /// Returns the next event, or `None` when the watch has recovered from a failure without an event. After a failure it
-    /// retries with back-off. Cancel-safe.
+    /// Returns the next event. Returns `None` if the watch has recovered from a failure but has no event to deliver.
+    /// After a failure, the next call retries with back-off. Cancel-safe.
     pub(crate) async fn next(&mut self) -> watcher::Result<Option<Event<DynamicObject>>> {
         loop {
             tokio::time::sleep_until(self.resume_at).await;
@@ -78,57 +78,57 @@ impl ResilientWatcher {
                 biased;
                 next = self.stream.try_next() => next,
                 () = steady(self.opened.subscribe()), if self.failures > 0 => {
-                    (self.failures, self.refused) = (0, 0);
+                    (self.failures, self.failed_starts) = (0, 0);
                     return Ok(None);
                 }
             };
             match next {
                 Ok(Some(event)) => {
-                    // That a list begins does not say that it will come to its end, nor its end that a watch can begin that
-                    // was refused before.
-                    let is_well = match event {
+                    // The start of a list does not show that the watch has recovered, because the list might still
+                    // fail. If starting the watch was what failed, a completed list does not show recovery either.
+                    let is_healthy = match event {
                         Event::Apply(_) | Event::Delete(_) => true,
-                        Event::InitDone => self.refused == 0,
+                        Event::InitDone => self.failed_starts == 0,
                         Event::Init | Event::InitApply(_) => false,
                     };
-                    if is_well {
-                        (self.failures, self.refused) = (0, 0);
+                    if is_healthy {
+                        (self.failures, self.failed_starts) = (0, 0);
                     }
                     return Ok(Some(event));
                 }
-                Ok(None) => self.begin_anew(),
+                Ok(None) => self.restart(),
                 Err(error) => {
-                    self.failed(&error);
+                    self.record_failure(&error);
                     return Err(error);
                 }
             }
         }
     }
 
-    /// Whether nothing has failed since it last delivered.
-    pub(crate) fn is_well(&self) -> bool {
+    /// Returns whether no failure has occurred since the last recovery.
+    pub(crate) fn is_healthy(&self) -> bool {
         self.failures == 0
     }
 
-    fn failed(&mut self, error: &watcher::Error) {
+    fn record_failure(&mut self, error: &watcher::Error) {
         let now = Instant::now();
-        if now.duration_since(self.failed_at) > QUIET {
-            (self.failures, self.refused) = (0, 0);
+        if now.duration_since(self.failed_at) > BACKOFF_RESET_AFTER {
+            (self.failures, self.failed_starts) = (0, 0);
         }
         self.failures = self.failures.saturating_add(1);
         self.failed_at = now;
         self.opened.send_replace(None);
-        self.resume_at = now + pause(self.failures, self.api.resource_url());
+        self.resume_at = now + backoff(self.failures, self.api.resource_url());
         if let watcher::Error::WatchStartFailed(cause) = error {
-            self.refused += 1;
+            self.failed_starts += 1;
             let is_gone = matches!(cause, kube::Error::Api(status) if status.code == 410);
-            if is_gone || self.refused.is_multiple_of(STARTS) {
-                self.begin_anew();
+            if is_gone || self.failed_starts.is_multiple_of(FAILED_STARTS_BEFORE_RELIST) {
+                self.restart();
             }
         }
     }
 
-    fn begin_anew(&mut self) {
+    fn restart(&mut self) {
         self.stream = watcher(self.api.clone(), self.config.clone()).boxed();
     }
 }
@@ -163,12 +163,12 @@ async fn steady(mut opened: watch::Receiver<Option<Instant>>) {
     }
 }
 
-/// Twice as long as before, and up to a quarter less, lest watches that failed together try again together.
-fn pause(failures: u32, of: &str) -> Duration {
+/// Returns the exponential back-off, reduced by up to 25% of jitter so that watches do not all retry at once.
+fn backoff(failures: u32, url: &str) -> Duration {
     let doublings = failures.saturating_sub(1).min(10);
-    let longest = (FIRST * 2_u32.pow(doublings)).min(LONGEST);
+    let longest = (INITIAL_BACKOFF * 2_u32.pow(doublings)).min(MAX_BACKOFF);
     let mut hasher = DefaultHasher::new();
-    (of, failures, std::process::id()).hash(&mut hasher);
+    (url, failures, std::process::id()).hash(&mut hasher);
     let permille = u32::try_from(hasher.finish() % 250).unwrap_or_default();
     longest * (1_000 - permille) / 1_000
 }
@@ -194,7 +194,7 @@ mod tests {
         server
     }
 
-    /// Follows for so long.
+    /// Runs a watcher against the server for the given time.
     async fn follow(server: &ScriptedServer, time: Duration) {
         let api = resources::autoscalers(&server.client(), None);
         let mut watched = ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default());
@@ -207,30 +207,30 @@ mod tests {
     }
 
     fn lists(server: &ScriptedServer) -> usize {
-        server.asked(&format!("get {PATH}"))
+        server.request_count(&format!("get {PATH}"))
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_whose_start_is_refused_as_gone_begins_with_a_new_list() {
+    async fn watch_start_rejected_with_410_triggers_a_relist() {
         let server = server();
-        server.let_watch(PATH, Watch::Refused(410));
+        server.set_watch(PATH, Watch::Refused(410));
         follow(&server, Duration::from_mins(1)).await;
         let lists = lists(&server);
         assert!((3..=12).contains(&lists), "{lists} lists in a minute");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_whose_start_keeps_being_refused_begins_with_a_new_list_now_and_then() {
+    async fn repeatedly_failing_watch_start_triggers_occasional_relists() {
         let server = server();
-        server.let_watch(PATH, Watch::Refused(500));
+        server.set_watch(PATH, Watch::Refused(500));
         follow(&server, Duration::from_mins(5)).await;
-        let (lists, watches) = (lists(&server), server.asked(&format!("watch {PATH}")));
+        let (lists, watches) = (lists(&server), server.request_count(&format!("watch {PATH}")));
         assert!((2..=8).contains(&lists), "{lists} lists in five minutes");
         assert!((10..=40).contains(&watches), "{watches} watches in five minutes");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_list_that_is_refused_is_tried_again_ever_more_seldom() {
+    async fn failing_list_is_retried_with_growing_backoff() {
         for status in [403, 429, 500] {
             let server = server();
             server.refuse(PATH, status);
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_that_works_lists_once() {
+    async fn healthy_watch_lists_only_once() {
         let server = server();
         follow(&server, Duration::from_mins(4)).await;
         assert_eq!(lists(&server), 1);

@@ -1,21 +1,21 @@
-//! What one autoscaler knows of the members of its target, and the operation that it has under way.
+//! An autoscaler's state for membership operations, and the transitions of that state. This module does no I/O.
 
 pub(crate) mod intent;
 pub(crate) mod leftovers;
 pub(crate) mod newcomers;
 pub(crate) mod past;
+mod report;
 
-use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::conditions::{Status, clip, reason};
+use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_DOING;
 use autoscaler_api::{MembershipStatus, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
 use autoscaler_core::explain::whole_seconds;
-use autoscaler_core::membership::{Join, Leave, Member, Operation, Work};
+use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World, step};
 use autoscaler_core::{Replicas, Seconds};
-use autoscaler_member_client::Acted;
+use autoscaler_member_client::{Acted, Pod};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tokio_util::task::AbortOnDropHandle;
@@ -24,187 +24,177 @@ use self::intent::Intent;
 use self::leftovers::{Leftovers, Settled};
 use self::newcomers::Newcomers;
 use self::past::PastOperations;
-use super::status::Finding;
+pub(crate) use self::report::MembershipReport;
 use crate::api_server::events::EventNote;
+use crate::api_server::snapshot::Snapshot;
 use crate::clock::BootTime;
 use crate::profiles::{CheckedProfile, ProfileError};
 
-/// What is held of an operation: at least as new as what is stored.
+/// The interval between membership checks in steady state (M14b).
+const STEADY_STATE_INTERVAL: Duration = Duration::from_mins(5);
+
+/// An autoscaler's knowledge of its target's members, and its operation in progress.
+///
+/// # The life of a leave
+///
+/// `crate::membership` does the I/O, and calls these methods in this order:
+///
+/// 1. [`record_evaluation`](Self::record_evaluation) receives a decision for fewer replicas, so
+///    [`is_check_due`](Self::is_check_due) becomes true. Every check ends with [`record_check`](Self::record_check).
+/// 2. [`begin_operation`](Self::begin_operation) starts the leave in the phase `Gating`. From then on, a check runs
+///    about once a second, and [`update_operation`](Self::update_operation) keeps the state machine's new state.
+/// 3. The finalizer is added before the first act ([`record_finalizer`](Self::record_finalizer)).
+/// 4. Each drain step (`Draining`) is stored in the status and then sent ([`record_act`](Self::record_act)). A later
+///    turn picks up the response ([`collect_reply`](Self::collect_reply)). Until the commit, the leave can still be
+///    aborted (`Aborting`), which sends the undo of each step in the same way.
+/// 5. When a check proves that the member has left (`Drained`), the replicas are lowered (`Patched`,
+///    [`record_scale_write`](Self::record_scale_write)).
+/// 6. When the pod is gone and the survivors agree (`Gone`, `Verifying`), [`record_result`](Self::record_result) adds
+///    the result to the past operations. Once the status has stored that, [`finish_operation`](Self::finish_operation)
+///    clears the operation, and the finalizer is removed.
+///
+/// A new leader restores the operation with [`from_status`](Self::from_status), and continues it when
+/// [`wait_for_previous_leader`](Self::wait_for_previous_leader) returns `false`.
+#[derive(Debug)]
+pub(crate) struct MembershipState {
+    /// The operation in progress, which is stored in `status.operation`.
+    current: CurrentOperation,
+    /// The state between operations, which is stored in `status.membership`.
+    past: PastOperations,
+    execution: Execution,
+    evaluation: LastEvaluation,
+    pods: KnownPods,
+    /// The time of the next membership check, if one is scheduled between evaluations.
+    due: Option<BootTime>,
+    /// The last membership check. If `None`, a new check is due.
+    last_check: Option<LastCheck>,
+    report: Option<MembershipReport>,
+    /// Whether this leader has set the finalizer. The snapshot has that information too, but may be out of date.
+    has_finalizer: bool,
+    /// Whether the last check found the operation stalled.
+    is_stalled: bool,
+    /// The time when the leader found that the status was lost (M13).
+    status_lost_at: Option<BootTime>,
+}
+
+/// The operation in memory, which is at least as new as the one in the status.
 #[derive(Debug)]
 pub(crate) enum CurrentOperation {
-    /// None is under way.
+    /// No operation is in progress.
     Nothing,
-    /// This one is.
+    /// An operation is in progress.
     Operation(Box<Operation>),
-    /// One that this version cannot read: it is kept as it is, and nothing is done (M9).
+    /// A stored operation that this version cannot parse. The operator leaves it unchanged and does not continue it
+    /// (M9).
     Unreadable {
-        /// As it is stored.
+        /// The operation as it is stored.
         status: Box<OperationStatus>,
-        /// What made no sense.
+        /// The parse error.
         why: String,
     },
 }
 
-/// What was found the last time, as far as it says when to look again.
+/// The working state of the operation in progress. It is cleared when the operation finishes.
+#[derive(Debug, Default)]
+struct Execution {
+    /// The profile that the operation began with (M9).
+    profile: Option<Arc<CheckedProfile>>,
+    /// The profile's JSON as read from the status. Status writes keep it unchanged until it is compiled into `profile`.
+    stored_profile: Option<String>,
+    /// The task that sends a drain, undo or forget request and waits for the response.
+    act_in_flight: Option<AbortOnDropHandle<Acted>>,
+    /// The HTTP error with which a member responded to the last drain, undo or forget request.
+    act_error: Option<String>,
+    /// The number of consecutive scale writes that the API server has rejected.
+    rejected_writes: u32,
+    takeover: Takeover,
+}
+
+/// The state of a new leader that has inherited an operation, while it waits for the previous leader's request (M15).
+#[derive(Debug, Default)]
+struct Takeover {
+    /// The time until which a request of the previous leader may arrive.
+    until: Option<Timestamp>,
+    /// A copy of the operation, which membership checks advance during the wait. It replaces the operation when the
+    /// wait ends.
+    lookahead: Option<Operation>,
+}
+
+/// The input that membership checks get from the last evaluation.
+#[derive(Debug, Default)]
+struct LastEvaluation {
+    intent: Option<Intent>,
+    /// Whether no membership check has seen `intent` yet. Checks run more often than evaluations, and each decision
+    /// must be counted only once.
+    is_new: bool,
+    /// The last decision for which a membership check found nothing to do, for example because the profile does not
+    /// allow the desired member count.
+    satisfied: Option<Intent>,
+    /// The target from the last readable spec.
+    reference: Option<ScaleTargetRef>,
+}
+
+/// The facts about the target's pods that accumulate over several checks.
+#[derive(Debug)]
+pub(crate) struct KnownPods {
+    pub leftovers: Leftovers,
+    pub settled: Settled,
+    pub newcomers: Newcomers,
+}
+
+/// The results of a membership check that determine when the next one is due.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LastCheck {
     pub at: BootTime,
     pub replicas: Replicas,
-    pub is_well: bool,
+    pub is_healthy: bool,
 }
 
-/// What one autoscaler knows of the members of its target.
-#[derive(Debug)]
-pub(crate) struct MembershipState {
-    pub current: CurrentOperation,
-    pub past: PastOperations,
-    /// The profile of the operation under way, as it was when it began.
-    pub profile: Option<Arc<CheckedProfile>>,
-    /// The same as the last term has stored it, whether or not anybody has read it yet.
-    pub stored_profile: Option<String>,
-    /// What the last decision asks for.
-    pub intent: Option<Intent>,
-    /// It has not been seen by any look yet.
-    pub is_new: bool,
-    /// One that the last look found nothing to do for: the cluster may not rest at every size.
-    pub satisfied: Option<Intent>,
-    /// The target, for as long as the spec cannot be read.
-    pub reference: Option<ScaleTargetRef>,
-    /// When to look next, apart from evaluations.
-    pub due: Option<BootTime>,
-    pub looked: Option<LastCheck>,
-    pub leftovers: Leftovers,
-    pub settled: Settled,
-    /// An act that was sent, and has not been answered.
-    pub flight: Option<AbortOnDropHandle<Acted>>,
-    /// The HTTP error with which a member responded to the operation's last act.
-    pub act_error: Option<String>,
-    pub newcomers: Newcomers,
-    pub report: Option<MembershipReport>,
-    pub has_finalizer: bool,
-    /// The last look found it stuck.
-    pub is_stuck: bool,
-    /// How many times in a row the API server has refused a size. Once it may be that something has just changed.
-    pub refusals: u32,
-    pub takeover: Takeover,
-    /// When there was found to be no status although there should be one.
-    pub lost: Option<BootTime>,
-}
-
+/// Transitions when a leader starts, or finds that the status or the clock has changed.
 impl MembershipState {
-    /// What a status remembers.
-    pub(crate) fn found(status: &MetricAutoscalerStatus) -> Self {
+    /// Restores the state from a stored status.
+    pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Self {
+        let operation = status.operation.as_ref();
         Self {
-            current: CurrentOperation::of(status.operation.as_ref()),
-            past: PastOperations::of(status.membership.as_ref()),
-            profile: None,
-            stored_profile: status
-                .operation
-                .as_ref()
-                .and_then(|operation| operation.profile.clone()),
-            intent: None,
-            is_new: false,
-            satisfied: None,
-            reference: None,
+            current: CurrentOperation::from_status(operation),
+            past: PastOperations::from_status(status.membership.as_ref()),
+            execution: Execution {
+                stored_profile: operation.and_then(|operation| operation.profile.clone()),
+                ..Execution::default()
+            },
+            evaluation: LastEvaluation::default(),
+            pods: KnownPods {
+                leftovers: Leftovers::default(),
+                settled: Settled::new(status.last_replicas.map(Replicas::from)),
+                newcomers: Newcomers::default(),
+            },
             due: None,
-            looked: None,
-            leftovers: Leftovers::default(),
-            settled: Settled::of(status.last_replicas.map(Replicas::from)),
-            flight: None,
-            act_error: None,
-            newcomers: Newcomers::default(),
+            last_check: None,
             report: None,
             has_finalizer: false,
-            is_stuck: false,
-            refusals: 0,
-            takeover: Takeover::default(),
-            lost: None,
+            is_stalled: false,
+            status_lost_at: None,
         }
     }
 
-    /// A term begins. What it finds is of one that has ended, whatever its number says: a lease that was made anew counts from one again,
-    /// and whoever is not the newest leader any more can write nothing.
-    pub(crate) fn inherit(&mut self, epoch: u64) {
+    /// Marks a restored operation as belonging to an earlier leader term than `epoch`. The stored term may be higher,
+    /// because a recreated Lease counts terms from one again. Lowering it is safe, because a former leader can no
+    /// longer write.
+    pub(crate) fn begin_term(&mut self, epoch: u64) {
         if let CurrentOperation::Operation(operation) = &mut self.current {
             operation.epoch = operation.epoch.min(epoch.saturating_sub(1));
         }
     }
 
-    /// The status was lost: somebody may have been made to leave, and nobody remembers it (M13).
-    pub(crate) fn lose(&mut self, now: BootTime) {
-        (self.lost, self.settled) = (Some(now), Settled::NOBODY);
+    /// Records that the status was lost. A member may then be leaving although no operation is stored (M13).
+    pub(crate) fn record_status_loss(&mut self, now: BootTime) {
+        (self.status_lost_at, self.pods.settled) = (Some(now), Settled::NONE);
     }
 
-    /// Whether what was sent before the status was lost may still arrive.
-    pub(crate) fn is_record_lost(&self, in_flight: Seconds, now: BootTime) -> bool {
-        let in_flight = Duration::from_secs(in_flight.get().into());
-        self.lost.is_some_and(|lost| now.since(lost) < in_flight)
-    }
-
-    /// Nothing is under way any more.
-    pub(crate) fn rest(&mut self) {
-        (self.current, self.flight, self.looked) = (CurrentOperation::Nothing, None, None);
-        (self.profile, self.stored_profile, self.act_error) = (None, None, None);
-        self.refusals = 0;
-        self.takeover = Takeover::default();
-    }
-
-    /// The operation under way.
-    pub(crate) fn operation(&self) -> Option<&Operation> {
-        match &self.current {
-            CurrentOperation::Operation(operation) => Some(operation),
-            CurrentOperation::Nothing | CurrentOperation::Unreadable { .. } => None,
-        }
-    }
-
-    /// Returns the member that is leaving, once its leave has passed the gates.
-    pub(crate) fn leaving(&self) -> Option<&Member> {
-        let has_begun = |operation: &&Operation| matches!(operation.work, Work::Leave(at) if at != Leave::Gating);
-        self.operation().filter(has_begun).map(|operation| &operation.member)
-    }
-
-    /// Whether an operation is under way, readable or not: nobody else may write the size.
-    pub(crate) fn is_busy(&self) -> bool {
-        !matches!(self.current, CurrentOperation::Nothing)
-    }
-
-    /// The size that operations are on the way to: its pace was allowed when the first of them began (M20).
-    pub(crate) fn goal(&self) -> Option<Replicas> {
-        self.operation().map(|operation| operation.goal).or(self.past.goal)
-    }
-
-    /// When to look, apart from evaluations.
-    pub(crate) fn due(&self) -> Option<BootTime> {
-        self.due
-    }
-
-    /// What is to be told of the members; none without `spec.membership`.
-    pub(crate) fn report(&self) -> Option<&MembershipReport> {
-        self.report.as_ref()
-    }
-
-    /// What has happened to members since it was last asked for.
-    pub(crate) fn take_events(&mut self) -> Vec<EventNote> {
-        let report = self.report.as_mut();
-        report
-            .map(|report| std::mem::take(&mut report.events))
-            .unwrap_or_default()
-    }
-
-    /// A change of size by the operation that was stored last, whose fate is not known: found, it is ours (R14).
-    pub(crate) fn unfinished_change(&self) -> Option<(Replicas, Replicas)> {
-        let operation = self.operation()?;
-        let Operation { from, to, .. } = *operation;
-        match operation.work {
-            Work::Leave(Leave::Patched) | Work::Join(Join::Patched) => Some((from, to)),
-            Work::Join(Join::Withdrawing) => Some((to, from)),
-            Work::Leave(_) | Work::Join(_) | Work::Forget => None,
-        }
-    }
-
-    /// Somebody else wrote the status. What is held is newer, unless another term has gone on with it (M15).
-    pub(crate) fn compare(&mut self, present: &MetricAutoscalerStatus) {
-        let other = CurrentOperation::of(present.operation.as_ref());
+    /// Handles a status that another writer has stored. If an operation is in memory, it is kept, unless a newer leader
+    /// has continued it (M15). If none is in memory, the stored operation is adopted.
+    pub(crate) fn merge_foreign_status(&mut self, present: &MetricAutoscalerStatus) {
+        let other = CurrentOperation::from_status(present.operation.as_ref());
         let is_newer = match (&self.current, &other) {
             (CurrentOperation::Operation(ours), CurrentOperation::Operation(theirs)) => theirs.epoch > ours.epoch,
             (
@@ -216,13 +206,373 @@ impl MembershipState {
             }
         };
         if is_newer {
-            *self = Self::found(present);
+            *self = Self::from_status(present);
         }
-        // A status that was lost tells nothing of what may have been going on before it (M13).
-        (self.looked, self.leftovers) = (None, Leftovers::default());
+        // The other writer may have erased an operation from the status, so search the pods again for effects of
+        // unrecorded drain steps (M13).
+        (self.last_check, self.pods.leftovers) = (None, Leftovers::default());
     }
 
-    /// For `status.operation`.
+    /// Moves stored timestamps that lie in the future back to `now`, so that a wrong clock does not prolong any wait
+    /// (`docs/decisions.md`, Wrong clocks).
+    pub(crate) fn clamp_timestamps(&mut self, now: Timestamp) {
+        if let CurrentOperation::Operation(operation) = &mut self.current {
+            operation.timestamps_mut().for_each(|at| *at = now.min(*at));
+        }
+        let last = &mut self.past.aborts.last;
+        *last = last.map(|at| at.min(now));
+    }
+
+    /// Returns whether a request of the previous leader may still arrive, so that this leader must wait (M15). This
+    /// leader's own scale write does not end the wait. When the wait has ended, the operation is replaced by the copy
+    /// that was advanced in the meantime.
+    pub(crate) fn wait_for_previous_leader(&mut self, epoch: u64, in_flight: Seconds, now: Timestamp) -> bool {
+        let inherited = self.operation().filter(|operation| operation.epoch < epoch);
+        if let Some(sent) = inherited.and_then(|operation| operation.sent) {
+            self.execution.takeover.until = sent.saturating_add(in_flight.duration()).ok();
+        }
+        let must_wait = self.execution.takeover.until.is_some_and(|until| now < until);
+        if !must_wait && let Some(lookahead) = std::mem::take(&mut self.execution.takeover).lookahead {
+            self.update_operation(lookahead);
+        }
+        must_wait
+    }
+
+    /// Takes the copy of the operation that is advanced while this leader waits for the previous leader's request.
+    pub(crate) fn take_lookahead(&mut self) -> Option<Operation> {
+        self.execution.takeover.lookahead.take()
+    }
+
+    /// Keeps the advanced copy of the operation, so that the next membership check can continue from it.
+    pub(crate) fn record_lookahead(&mut self, operation: Operation) {
+        self.execution.takeover.lookahead = Some(operation);
+    }
+
+    /// Clears the state after `spec.membership` was removed. Keeps track of the finalizer, which may still be set.
+    pub(crate) fn reset(&mut self) {
+        *self = Self {
+            has_finalizer: self.has_finalizer,
+            ..Self::from_status(&MetricAutoscalerStatus::default())
+        };
+    }
+}
+
+/// Transitions caused by evaluations and membership checks.
+impl MembershipState {
+    /// Records the result of a new evaluation, and applies the annotations `retry` and `forget`.
+    pub(crate) fn record_evaluation(&mut self, snapshot: &Snapshot, intent: Intent) {
+        if intent.is_stopped() && !self.is_busy() {
+            // Cooldowns and stabilization windows restart when scaling resumes (R14). Drop the goal of earlier
+            // operations, because continuing toward it would bypass them (M20).
+            self.past.goal = None;
+        }
+        self.set_intent_and_target(snapshot, intent);
+        self.evaluation.is_new = true;
+        self.past
+            .apply_retry(snapshot.generation, snapshot.requests.retry.as_deref());
+        self.past.prune_forgotten(&snapshot.requests.forget);
+    }
+
+    /// Sets the evaluation result that checks use, without counting it as a new decision. Also updates the target, if
+    /// the spec names one.
+    pub(crate) fn set_intent_and_target(&mut self, snapshot: &Snapshot, intent: Intent) {
+        self.replace_intent(intent);
+        if let Some(reference) = &snapshot.reference {
+            self.evaluation.reference = Some(reference.clone());
+        }
+    }
+
+    /// Replaces the evaluation result that checks use, until the next evaluation.
+    pub(crate) fn replace_intent(&mut self, intent: Intent) {
+        self.evaluation.intent = Some(intent);
+    }
+
+    /// Clears the scheduled check and the last check's entry for the list of decisions. Each run of `reconcile_members`
+    /// (a turn) begins with this.
+    pub(crate) fn begin_turn(&mut self) {
+        self.due = None;
+        if let Some(report) = &mut self.report {
+            report.line = None;
+        }
+    }
+
+    /// Schedules a check that does not wait for the next evaluation.
+    pub(crate) fn schedule_check(&mut self, at: BootTime) {
+        self.due = Some(at);
+    }
+
+    /// Returns whether the members must be checked now. In steady state, a check is due every five minutes (M14b). It
+    /// is due at once if the cluster is unhealthy, if some pods were not searched for leftover drain effects yet, or if
+    /// the replica count has changed or should change.
+    pub(crate) fn is_check_due(&self, last_replicas: Option<Replicas>, now: BootTime) -> bool {
+        let (Some(last), CurrentOperation::Nothing) = (&self.last_check, &self.current) else {
+            return true;
+        };
+        let LastEvaluation { intent, satisfied, .. } = &self.evaluation;
+        let actionable = intent.as_ref().filter(|intent| intent.may_begin());
+        let desired = actionable.map(|intent| intent.desired(last.replicas, self.past.goal));
+        !last.is_healthy
+            || actionable.is_some() && self.pods.leftovers != Leftovers::None
+            || now.since(last.at) >= STEADY_STATE_INTERVAL
+            || last_replicas.is_some_and(|replicas| replicas != last.replicas)
+            || desired.is_some_and(|desired| desired != last.replicas) && satisfied != intent
+    }
+
+    /// Records a completed membership check: the member count that all members agree on, which pods are still new, and
+    /// the data that determines when the next check is due.
+    pub(crate) fn record_check(&mut self, check: LastCheck, world: &World, pods: &[Pod], now: Timestamp) {
+        if !self.is_busy() && world.is_whole() && world.is_agreed().is_yes() {
+            self.past.agreed = Some(world.target.replicas);
+        }
+        let leaving = self.leaving().map(|member| member.ordinal);
+        self.pods.newcomers.record(pods, world, leaving, now);
+        self.last_check = Some(check);
+    }
+
+    /// Records that the pod `checked` has no leftover effects of a drain (M13). Returns whether another pod must be
+    /// checked.
+    ///
+    /// Leftover effects would have started an operation. So the pod counts as clean only if an operation was allowed to
+    /// start and none did.
+    pub(crate) fn advance_leftover_search(&mut self, checked: u32, world: &World) -> bool {
+        if self.is_busy() || !self.intent().is_some_and(Intent::may_begin) {
+            return false;
+        }
+        let pods = &mut self.pods;
+        pods.leftovers = pods.leftovers.without(checked, &world.target, pods.settled);
+        if pods.leftovers == Leftovers::None {
+            pods.settled = pods.settled.after(world);
+        }
+        pods.leftovers != Leftovers::None
+    }
+
+    /// Records that a membership check could not run, so that another one is due at once.
+    pub(crate) fn record_failed_check(&mut self) {
+        self.last_check = None;
+    }
+
+    /// Keeps the report of a check, completed or failed, and marks the last decision as seen.
+    pub(crate) fn finish_check(&mut self, report: MembershipReport) {
+        self.evaluation.is_new = false;
+        self.report = Some(report);
+    }
+
+    /// Replaces the report when no membership check has run.
+    pub(crate) fn set_report(&mut self, report: Option<MembershipReport>) {
+        self.report = report;
+    }
+
+    /// Records that the decision `intent` needs no further operation, and clears the goal of earlier operations.
+    pub(crate) fn record_satisfied(&mut self, intent: &Intent) {
+        self.past.goal = None;
+        self.evaluation.satisfied = Some(intent.clone());
+    }
+
+    /// Takes the events that have not been sent yet.
+    pub(crate) fn take_events(&mut self) -> Vec<EventNote> {
+        let report = self.report.as_mut();
+        report
+            .map(|report| std::mem::take(&mut report.events))
+            .unwrap_or_default()
+    }
+}
+
+/// Transitions of an operation, in the order in which they occur.
+impl MembershipState {
+    /// Starts an operation, which keeps `profile` until it ends (M9).
+    pub(crate) fn begin_operation(&mut self, operation: Operation, profile: Arc<CheckedProfile>) {
+        self.past.record_begin(&operation);
+        self.set_profile(profile);
+        self.update_operation(operation);
+    }
+
+    /// Returns the profile that the operation began with. After a takeover, compiles it from the stored copy.
+    pub(crate) fn load_profile(&mut self) -> Result<Arc<CheckedProfile>, ProfileError> {
+        if let Some(profile) = &self.execution.profile {
+            return Ok(profile.clone());
+        }
+        let stored = self.execution.stored_profile.as_deref().unwrap_or_default();
+        let profile = Arc::new(CheckedProfile::stored(stored)?);
+        self.set_profile(profile.clone());
+        Ok(profile)
+    }
+
+    /// Sets the profile that the operation uses from now on.
+    pub(crate) fn set_profile(&mut self, profile: Arc<CheckedProfile>) {
+        self.execution.profile = Some(profile);
+    }
+
+    /// Replaces the operation in memory with its next state. The caller is responsible for storing it.
+    pub(crate) fn update_operation(&mut self, operation: Operation) {
+        self.current = CurrentOperation::Operation(Box::new(operation));
+    }
+
+    /// Records whether the operation is stalled. Returns `true` only when a stall begins.
+    pub(crate) fn record_stall(&mut self, is_stalled: bool) -> bool {
+        let was_stalled = std::mem::replace(&mut self.is_stalled, is_stalled);
+        is_stalled && !was_stalled
+    }
+
+    /// Records that the finalizer was added or removed.
+    pub(crate) fn record_finalizer(&mut self, is_set: bool) {
+        self.has_finalizer = is_set;
+    }
+
+    /// Keeps the task that sends a request to a member. `task` is `None` if the request was not sent. Cancels the task
+    /// of an earlier request.
+    pub(crate) fn record_act(&mut self, task: Option<AbortOnDropHandle<Acted>>) {
+        self.execution.act_in_flight = task;
+    }
+
+    /// Passes the member's reply to the state machine, if the running request has finished. Only a later membership
+    /// check shows whether the request took effect.
+    pub(crate) async fn collect_reply(&mut self, now: Timestamp) {
+        let Some(task) = self.execution.act_in_flight.take_if(|task| task.is_finished()) else {
+            return;
+        };
+        let (Ok(acted), Some(operation), Some(profile)) = (task.await, self.operation(), &self.execution.profile)
+        else {
+            return;
+        };
+        let next = step(operation, &Event::Replied(acted.reply), profile.compiled.machine(), now).operation;
+        // A successful undo must not hide the error that caused the abort.
+        if acted.error.is_some() || !matches!(next.work, Work::Leave(Leave::Aborting { .. })) {
+            self.execution.act_error = acted.error;
+        }
+        self.update_operation(next);
+    }
+
+    /// Records the operation's state after a scale write. Returns whether the API server has rejected the write
+    /// repeatedly. A single rejection may only mean that the target had just changed.
+    pub(crate) fn record_scale_write(&mut self, operation: Operation, is_rejected: bool) -> bool {
+        self.update_operation(operation);
+        let count = &mut self.execution.rejected_writes;
+        *count = if is_rejected { count.saturating_add(1) } else { 0 };
+        *count > 1
+    }
+
+    /// Adds the operation's result to the past operations, with `detail` appended to its message. Returns the past
+    /// operations as they were before, for [`revert_result`](Self::revert_result).
+    pub(crate) fn record_result(
+        &mut self,
+        operation: &Operation,
+        ended: Ended,
+        detail: &str,
+        snapshot: &Snapshot,
+        now: Timestamp,
+    ) -> PastOperations {
+        let before = self.past.clone();
+        let past = &mut self.past;
+        past.record_end(operation, ended, snapshot.generation, now);
+        past.last_result = past.last_result.take().map(|result| clip(result + detail, MAX_DOING));
+        past.prune_forgotten(&snapshot.requests.forget);
+        self.update_operation(operation.clone());
+        before
+    }
+
+    /// Reverts [`record_result`](Self::record_result) after the status write failed. The operation stays in progress.
+    pub(crate) fn revert_result(&mut self, before: PastOperations) {
+        self.past = before;
+    }
+
+    /// Clears the operation, cancels its running request to a member, and makes a new membership check due.
+    pub(crate) fn finish_operation(&mut self) {
+        (self.current, self.execution, self.last_check) = (CurrentOperation::Nothing, Execution::default(), None);
+    }
+}
+
+/// Read-only access.
+impl MembershipState {
+    pub(crate) fn current(&self) -> &CurrentOperation {
+        &self.current
+    }
+
+    /// Returns the operation in progress, if it is readable.
+    pub(crate) fn operation(&self) -> Option<&Operation> {
+        match &self.current {
+            CurrentOperation::Operation(operation) => Some(operation),
+            CurrentOperation::Nothing | CurrentOperation::Unreadable { .. } => None,
+        }
+    }
+
+    /// Returns whether an operation is in progress, readable or not. Only that operation may write the replicas.
+    pub(crate) fn is_busy(&self) -> bool {
+        !matches!(self.current, CurrentOperation::Nothing)
+    }
+
+    /// Returns the member that is leaving, once its leave has passed the gates.
+    pub(crate) fn leaving(&self) -> Option<&Member> {
+        let has_begun = |operation: &&Operation| matches!(operation.work, Work::Leave(at) if at != Leave::Gating);
+        self.operation().filter(has_begun).map(|operation| &operation.member)
+    }
+
+    /// Returns the replica count that a series of operations is moving toward. The rate limits allowed that count when
+    /// the first operation began (M20).
+    pub(crate) fn goal(&self) -> Option<Replicas> {
+        self.operation().map(|operation| operation.goal).or(self.past.goal)
+    }
+
+    /// Returns the replica change (from, to) that the operation may already have written. If the target shows that
+    /// change, the operator made it, not another writer (R14).
+    pub(crate) fn unfinished_change(&self) -> Option<(Replicas, Replicas)> {
+        let operation = self.operation()?;
+        let Operation { from, to, .. } = *operation;
+        match operation.work {
+            Work::Leave(Leave::Patched) | Work::Join(Join::Patched) => Some((from, to)),
+            Work::Join(Join::Withdrawing) => Some((to, from)),
+            Work::Leave(_) | Work::Join(_) | Work::Forget => None,
+        }
+    }
+
+    /// Returns the HTTP error with which a member responded to the last drain, undo or forget request.
+    pub(crate) fn act_error(&self) -> Option<&str> {
+        self.execution.act_error.as_deref()
+    }
+
+    pub(crate) fn past(&self) -> &PastOperations {
+        &self.past
+    }
+
+    pub(crate) fn pods(&self) -> &KnownPods {
+        &self.pods
+    }
+
+    pub(crate) fn intent(&self) -> Option<&Intent> {
+        self.evaluation.intent.as_ref()
+    }
+
+    /// Returns whether no membership check has seen the last evaluation's result yet.
+    pub(crate) fn is_intent_new(&self) -> bool {
+        self.evaluation.is_new
+    }
+
+    /// Returns the target from the last readable spec.
+    pub(crate) fn target(&self) -> Option<&ScaleTargetRef> {
+        self.evaluation.reference.as_ref()
+    }
+
+    /// Returns whether this leader has set the finalizer.
+    pub(crate) fn has_finalizer(&self) -> bool {
+        self.has_finalizer
+    }
+
+    /// Returns whether the status was lost so recently that a request of a lost operation may still reach a member.
+    pub(crate) fn is_record_lost(&self, in_flight: Seconds, now: BootTime) -> bool {
+        let in_flight = Duration::from_secs(in_flight.get().into());
+        self.status_lost_at.is_some_and(|lost| now.since(lost) < in_flight)
+    }
+
+    /// Returns the time of the next check that does not wait for an evaluation.
+    pub(crate) fn due(&self) -> Option<BootTime> {
+        self.due
+    }
+
+    /// Returns the report of the last check. An autoscaler without `spec.membership` has none.
+    pub(crate) fn report(&self) -> Option<&MembershipReport> {
+        self.report.as_ref()
+    }
+
+    /// Returns the value of `status.operation`.
     pub(crate) fn operation_status(&self) -> Option<OperationStatus> {
         match &self.current {
             CurrentOperation::Nothing => None,
@@ -234,7 +584,7 @@ impl MembershipState {
         }
     }
 
-    /// For `status.operation`, of an operation that is about to be stored.
+    /// Builds `status.operation` for an operation that is about to be stored.
     pub(crate) fn status_of(&self, operation: &Operation, doing: Option<String>) -> OperationStatus {
         let time = |at| Some(Time(whole_seconds(at)));
         OperationStatus {
@@ -244,53 +594,23 @@ impl MembershipState {
             kind: operation.work.kind().to_owned(),
             member: operation.member.name.clone(),
             phase: operation.work.phase().to_owned(),
-            profile: match &self.profile {
-                Some(known) => Some(known.text.clone()),
-                None => self.stored_profile.clone(),
+            profile: match &self.execution.profile {
+                Some(profile) => Some(profile.text.clone()),
+                None => self.execution.stored_profile.clone(),
             },
             record: operation.encode(),
             since: time(operation.since),
         }
     }
 
-    /// For `status.membership`.
+    /// Returns the value of `status.membership`.
     pub(crate) fn memory_status(&self) -> Option<MembershipStatus> {
         self.past.status()
-    }
-
-    /// The profile that the operation under way began with.
-    pub(crate) fn own_profile(&mut self) -> Result<Arc<CheckedProfile>, ProfileError> {
-        if let Some(known) = &self.profile {
-            return Ok(known.clone());
-        }
-        let known = Arc::new(CheckedProfile::stored(
-            self.stored_profile.as_deref().unwrap_or_default(),
-        )?);
-        self.profile = Some(known.clone());
-        Ok(known)
-    }
-
-    /// No time is still to come: a clock was set back, and nothing waits for what it had told (`docs/decisions.md`, Wrong
-    /// clocks).
-    pub(crate) fn no_later_than(&mut self, now: Timestamp) {
-        if let CurrentOperation::Operation(operation) = &mut self.current {
-            operation.timestamps_mut().for_each(|at| *at = now.min(*at));
-        }
-        let last = &mut self.past.aborts.last;
-        *last = last.map(|at| at.min(now));
-    }
-
-    /// Nothing is known of any members any more.
-    pub(crate) fn forget(&mut self) {
-        *self = Self {
-            has_finalizer: self.has_finalizer,
-            ..Self::found(&MetricAutoscalerStatus::default())
-        };
     }
 }
 
 impl CurrentOperation {
-    fn of(stored: Option<&OperationStatus>) -> Self {
+    fn from_status(stored: Option<&OperationStatus>) -> Self {
         let Some(stored) = stored else {
             return Self::Nothing;
         };
@@ -302,64 +622,4 @@ impl CurrentOperation {
             },
         }
     }
-}
-
-/// What a look has to say: two conditions, one sentence, and events.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct MembershipReport {
-    /// `MembershipHealthy`.
-    pub healthy: Finding,
-    /// `MembershipStable`.
-    pub stable: Finding,
-    /// What is being done, and what is waited for.
-    pub doing: Option<String>,
-    /// What happened since it was told last.
-    pub events: Vec<EventNote>,
-    /// A change of size, for the list of decisions.
-    pub line: Option<String>,
-    /// Why the API server keeps refusing the size.
-    pub refused: Option<String>,
-}
-
-impl MembershipReport {
-    /// Both conditions, and nothing that happened.
-    pub(crate) fn new(healthy: Finding, stable: Finding) -> Self {
-        Self {
-            healthy,
-            stable,
-            doing: None,
-            events: Vec::new(),
-            line: None,
-            refused: None,
-        }
-    }
-
-    /// Nobody could be asked.
-    pub(crate) fn unknown(why: &str) -> Self {
-        let finding = (Status::Unknown, reason::NOT_PROBED, why.to_owned());
-        Self::new(finding.clone(), finding)
-    }
-
-    /// Makes `MembershipHealthy` name a rejected credential, whatever else it reports.
-    pub(crate) fn name_rejection(&mut self, rejection: &str) {
-        match &mut self.healthy {
-            (Status::False, _, message) if message.contains(rejection) => {}
-            (Status::False, _, message) => *message = format!("{message}; {rejection}"),
-            other => *other = (Status::False, reason::MEMBER_SILENT, rejection.to_owned()),
-        }
-    }
-
-    /// Says more of what is waited for.
-    pub(crate) fn add(&mut self, why: impl Display) {
-        self.stable.2 = format!("{}; {why}", self.stable.2);
-    }
-}
-
-/// What is known of an operation that another term has begun.
-#[derive(Debug, Default)]
-pub(crate) struct Takeover {
-    /// Until then what that term has sent may arrive.
-    pub arrives: Option<Timestamp>,
-    /// How far the looks of this term have led: it counts from when the wait is over.
-    pub ahead: Option<Operation>,
 }

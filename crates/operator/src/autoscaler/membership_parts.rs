@@ -1,4 +1,4 @@
-//! What looking after members borrows of an autoscaler, and what it hands back.
+//! The parts of an autoscaler's state that a membership check borrows, and the outcome that the check returns.
 
 use autoscaler_api::SpecError;
 use autoscaler_core::Change;
@@ -19,18 +19,18 @@ pub(crate) struct MembershipParts<'a> {
     pub membership: &'a mut MembershipState,
     pub status: &'a mut StoredStatus,
     pub outcome: CheckOutcome,
-    /// The time that the look decides at.
+    /// The time at which the check began. The state machine uses it as the current time.
     pub began: Timestamp,
     pub(super) correction: Correction,
 }
 
-/// What the evaluations have to remember of a look.
+/// The results of a membership check that affect the autoscaler's history.
 #[derive(Default)]
 #[must_use]
 pub(crate) struct CheckOutcome {
-    /// It has changed the size.
+    /// A change of the replica count that the API server confirmed.
     pub change: Option<Change>,
-    /// It may have.
+    /// A scale write whose outcome is unknown.
     pub unconfirmed: Option<ScaleAttempt>,
     pub(super) is_overwritten: bool,
 }
@@ -40,11 +40,11 @@ impl MembershipParts<'_> {
         self.correction.apply(clock.now()).max(self.began)
     }
 
-    /// What a write of the status means for the operation. Returns whether it was accepted.
+    /// Applies the outcome of a status write to the membership state. Returns whether the write was accepted.
     pub(crate) fn note_write(&mut self, written: StatusWrite) -> bool {
         if written == StatusWrite::Overwritten {
             self.outcome.is_overwritten = true;
-            self.membership.compare(&self.status.accepted);
+            self.membership.merge_foreign_status(&self.status.accepted);
         }
         written == StatusWrite::Accepted
     }

@@ -1,4 +1,4 @@
-//! What the evaluations of one autoscaler remember of its target and of their decisions. Pure.
+//! The state that an autoscaler keeps between evaluations.
 
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::history::{Readiness, Stored};
@@ -7,32 +7,33 @@ use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
 use super::scale_attempt::ScaleAttempt;
-use crate::sources::Chosen;
+use crate::sources::ResolvedSources;
 use crate::workload::shortage::Shortage;
 
-/// See the module.
+/// The history of decisions, and the facts about the target that one evaluation passes to the next.
 #[derive(Debug)]
 pub(crate) struct Memory {
-    /// Recommendations and changes of size.
+    /// The past recommendations and changes of the replica count.
     pub history: History,
-    /// Whether the next leader needs the readiness in the history.
+    /// Whether the history's readiness data must be stored in the status for the next leader.
     pub stores_readiness: bool,
-    /// The target that it belongs to.
+    /// The UID of the target that the history belongs to.
     pub target_uid: Option<String>,
-    /// The sources whose numbers it is made of. Held here, a tenant's client keeps what it knows between evaluations.
-    pub sources: Chosen,
-    /// A write of the size that may have been carried out, for all we were told.
+    /// The sources that the history is based on. Holding them keeps a tenant's client and its caches alive between
+    /// evaluations.
+    pub sources: ResolvedSources,
+    /// A scale write that got no response, and may or may not have been applied.
     pub unconfirmed: Option<ScaleAttempt>,
-    /// The same, found by the present evaluation to be carried out.
+    /// An earlier scale write without a response that, as the current evaluation found, was applied.
     pub confirmed: Option<ScaleAttempt>,
-    /// When the present rollout of the target last went on, and how many replicas were updated then.
+    /// The time when the target's rollout last made progress, and the number of updated replicas at that time.
     pub rollout_since: Option<(Timestamp, Replicas)>,
-    /// Fewer replicas of the target are Ready than it should have.
+    /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
     pub shortage: Option<Shortage>,
 }
 
 impl Memory {
-    /// What a status remembers. `is_lost`: there is one, and it cannot be read.
+    /// Restores the state from a status. `is_lost` means that a status exists but cannot be parsed.
     pub(super) fn resume(status: &MetricAutoscalerStatus, is_lost: bool, when: Resumption) -> Self {
         let stored = match &status.history {
             _ if is_lost => Stored::Lost,
@@ -45,7 +46,8 @@ impl Memory {
         let readiness = status.readiness.as_deref().map(Readiness::decode).unwrap_or_default();
         let mut history = when.history(stored, readiness);
         history.sleep.since = status.asleep_since.as_ref().map(|since| since.0);
-        // Nobody knows what work there was during an interruption.
+        // Restore the start of the idle period only if the history has no gap, because the load during a gap is
+        // unknown.
         if history.uncertain_since != Some(when.now) {
             history.sleep.idle_since = status.idle_since.as_ref().map(|since| since.0);
         }
@@ -57,7 +59,7 @@ impl Memory {
             history,
             stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
-            sources: Chosen::remembered(status.sources.clone()),
+            sources: ResolvedSources::remembered(status.sources.clone()),
             unconfirmed: None,
             confirmed: None,
             rollout_since: None,
@@ -65,7 +67,7 @@ impl Memory {
         }
     }
 
-    /// Takes the history up as if it came from somebody else.
+    /// Reloads the history as if another leader had stored it.
     pub(super) fn resume_again(&mut self, when: Resumption) {
         let text = &self.history.encode();
         let (last_replicas, asleep_since) = (self.history.last_replicas, self.history.sleep.since);
@@ -75,7 +77,7 @@ impl Memory {
         self.history.sleep.since = asleep_since;
     }
 
-    /// Memory belongs to one target: another UID under the same name starts afresh.
+    /// Sets the target's UID. Resets the history if the target was recreated under the same name.
     pub(crate) fn belongs_to(&mut self, uid: &str) {
         if self.target_uid.as_deref() != Some(uid) {
             if self.target_uid.is_some() {
@@ -86,21 +88,21 @@ impl Memory {
         }
     }
 
-    /// A change that we tried to make, and whose answer was lost, is ours if that is what is found now. Returns it then.
+    /// Returns the change if the target's replicas show that the unconfirmed scale write was applied.
     pub(crate) fn confirm(&mut self, uid: &str, found: Replicas, now: Timestamp) -> Option<Change> {
         let (attempt, known) = (self.unconfirmed.take()?, self.history.last_replicas);
-        let change = attempt.carried_out(uid, known, now, found);
+        let change = attempt.applied_change(uid, known, now, found);
         if change.is_some() {
             self.confirmed = Some(attempt);
         } else if known == Some(found) && !attempt.is_over(now) {
-            // It may still happen.
+            // The API server may still apply the write.
             self.unconfirmed = Some(attempt);
         }
         change
     }
 }
 
-/// When a history is taken up, and after what.
+/// The circumstances in which a stored history is loaded.
 #[derive(Clone, Copy)]
 pub(super) struct Resumption {
     pub continuity: Continuity,

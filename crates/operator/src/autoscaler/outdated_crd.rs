@@ -1,9 +1,9 @@
-//! What to do when the definition installed is older than this operator: the API server refuses a server-side apply whole
-//! if one of its fields is not in the schema.
+//! Handles an installed CRD that is older than the operator. The API server rejects a whole server-side apply if one
+//! field is missing from the schema.
 //!
-//! What cannot be stored cannot be remembered after a restart (R16), so the autoscaler is inert and says so, in a status
-//! with nothing but what was accepted before. What was refused is tried again after pauses that double, five minutes at most,
-//! until the definition has been updated.
+//! State that cannot be stored would be lost at a restart (R16). So the autoscaler stops scaling, and reports that in a
+//! status with only the previously accepted fields. The rejected status is retried with exponential backoff, at most
+//! five minutes apart, until the CRD is updated.
 
 use std::fmt;
 
@@ -11,10 +11,10 @@ use autoscaler_api::MetricAutoscalerStatus;
 
 use crate::api_server::guard::CallError;
 
-/// How the API server ends its complaint about each field (`structured-merge-diff/typed/helpers.go`).
-const COMPLAINT: &str = ": field not declared in schema";
+/// The suffix of the API server's error for each unknown field (`structured-merge-diff/typed/helpers.go`).
+const UNDECLARED_SUFFIX: &str = ": field not declared in schema";
 
-/// A status that was refused for fields that the definition lacks.
+/// A status that the API server rejected, and the fields that the installed CRD lacks.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct OutdatedCrd {
     status: MetricAutoscalerStatus,
@@ -22,22 +22,22 @@ pub(crate) struct OutdatedCrd {
 }
 
 impl OutdatedCrd {
-    /// What the error says of a status, if it is that.
-    pub(crate) fn of(status: &MetricAutoscalerStatus, error: &CallError) -> Option<Self> {
+    /// Returns `Some` if the error reports fields that are missing from the CRD's schema.
+    pub(crate) fn from_error(status: &MetricAutoscalerStatus, error: &CallError) -> Option<Self> {
         let CallError::Api { source, .. } = error else {
             return None;
         };
-        let kube::Error::Api(answer) = &**source else {
+        let kube::Error::Api(response) = &**source else {
             return None;
         };
-        let fields = undeclared(&answer.message);
+        let fields = undeclared(&response.message);
         (!fields.is_empty()).then(|| Self {
             status: status.clone(),
             fields,
         })
     }
 
-    /// The same status again, with the conditions of now.
+    /// Returns the rejected status with the conditions of `next`, for a retry.
     pub(crate) fn again(&self, next: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
         MetricAutoscalerStatus {
             conditions: next.conditions.clone(),
@@ -46,21 +46,21 @@ impl OutdatedCrd {
     }
 }
 
-/// The message of the condition.
+/// Formats the condition's message.
 impl fmt::Display for OutdatedCrd {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "the CustomResourceDefinition installed lacks {}, so nothing can be remembered and nothing is scaled: apply \
-             the one that belongs to this version of the operator",
+            "the installed CustomResourceDefinition lacks {}, so the operator cannot store its state and does not \
+             scale: apply the CRD of this operator version",
             self.fields.join(", ")
         )
     }
 }
 
-/// The fields in a complaint: `.status.targetUID: field not declared in schema`.
+/// Extracts the field paths from an error such as `.status.targetUID: field not declared in schema`.
 fn undeclared(message: &str) -> Vec<String> {
-    let before = message.split(COMPLAINT);
+    let before = message.split(UNDECLARED_SUFFIX);
     let count = before.clone().count() - 1;
     let last_words = before
         .take(count)
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_field_of_a_complaint_is_named() {
+    fn all_undeclared_fields_are_extracted_from_the_error() {
         let one = "failed to create typed patch object (ns/web; metricautoscaler.dev/v1alpha1, Kind=MetricAutoscaler): \
                    .status.targetUID: field not declared in schema";
         assert_eq!(undeclared(one), ["status.targetUID"]);

@@ -1,4 +1,4 @@
-//! The one entry of an autoscaler in the queue to the API server (R28). Pure.
+//! An autoscaler's entry in the queue to the API server (R28).
 
 use std::time::Duration;
 
@@ -7,41 +7,43 @@ use tokio_util::sync::CancellationToken;
 
 use crate::clock::BootTime;
 
-/// See the module.
+/// The waiting times and the deadline of an autoscaler in the queue to the API server.
 #[derive(Debug, Default)]
 pub(crate) struct QueueEntry {
-    /// Since when it has wanted a place and not got one.
+    /// The time when the autoscaler began to wait for its turn to send a request, if it is still waiting.
     pub since: Option<Instant>,
-    /// The same of the evaluation before: a newer decision takes the age of the one that it replaces.
+    /// The value of `since` from the previous evaluation. A new decision keeps the place in the queue of the decision
+    /// that it replaces.
     pub inherited: Option<Instant>,
-    /// When the present turn stops waiting, for the next evaluation is due.
+    /// The deadline for waiting, which is when the next evaluation is due.
     pub until: Option<BootTime>,
-    /// How long the present turn has waited.
+    /// The total time that the current evaluation has waited.
     pub waited: Duration,
-    /// How much of that it has waited to begin (R31).
+    /// The part of `waited` that was spent waiting for permission to start the evaluation (R31).
     pub throttled: Duration,
-    /// Ends all waiting.
+    /// The token that cancels this autoscaler's waits in the API request queue.
     pub stop: CancellationToken,
 }
 
 impl QueueEntry {
-    /// For an evaluation that may wait until then.
+    /// Resets the entry for a new evaluation that may wait until `until`.
     pub(crate) fn renew(&mut self, until: BootTime) {
         self.inherited = self.since.take();
         (self.until, self.waited, self.throttled) = (Some(until), Duration::ZERO, Duration::ZERO);
     }
 
-    /// An evaluation that took long may still wait a little, or it would never get a place while others wait.
+    /// Extends the deadline to at least `earliest`. Otherwise a slow evaluation would have no time left to wait, and
+    /// would never reach the API server while the queue is busy.
     pub(crate) fn allow_until(&mut self, earliest: BootTime) {
         self.until = self.until.map(|until| until.max(earliest));
     }
 
-    /// The present turn has waited so much longer. The memory has times in milliseconds.
+    /// Adds to the waiting time, in whole milliseconds like the history's timestamps.
     pub(crate) fn add_wait(&mut self, wait: Duration) {
         self.waited += Duration::from_millis(wait.as_millis().try_into().unwrap_or(0));
     }
 
-    /// Since when it waits, if it does.
+    /// Returns the time when the autoscaler began to wait, if it is waiting.
     pub(crate) fn age(&self) -> Option<Instant> {
         self.since.or(self.inherited)
     }

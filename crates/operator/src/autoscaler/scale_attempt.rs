@@ -1,34 +1,37 @@
-//! A write of the size whose fate nobody told us. Found to be carried out, it was ours: no foreign change, and no answer
-//! to one of ours (R14, R22). Pure.
+//! Tracks a scale write whose outcome is unknown. If the write later turns out to be applied, it counts as the
+//! operator's own change, not as another writer's change or reversal (R14, R22).
 
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
-/// How long the API server may still be at it: a request may take 60 s there (`--request-timeout` of kube-apiserver), and
-/// our clocks may differ a little.
-const UNDER_WAY: SignedDuration = SignedDuration::from_secs(90);
+/// How long the API server may still apply a write: its default `--request-timeout` of 60 s, plus a margin for clock
+/// skew.
+const MAX_IN_FLIGHT: SignedDuration = SignedDuration::from_secs(90);
 
-/// See the module.
+/// A scale write that got no response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ScaleAttempt {
-    /// The target that was written to.
+    /// The UID of the target.
     pub target_uid: String,
-    /// The size that was decided on.
+    /// The replica count that the decision was based on.
     pub from: Replicas,
-    /// The size that was written.
+    /// The replica count that the write requested.
     pub to: Replicas,
-    /// When.
+    /// The time of the write.
     pub at: Timestamp,
-    /// Why, as in an event.
+    /// The explanation for the Kubernetes event.
     pub why: String,
-    /// The same as a line of the list of decisions.
+    /// The entry for the list of decisions in the status.
     pub line: String,
 }
 
 impl ScaleAttempt {
-    /// The change that was made, if what is found now is what was tried: stamped now, for nobody knows when it happened. However long ago
-    /// it was tried: at the last look it could still happen, or it would not be known any more.
-    pub(crate) fn carried_out(
+    /// Returns the change if the target's replica count went from `from` to `to`. The change is dated `now`, because
+    /// its real time is unknown.
+    ///
+    /// The write's age is not checked here. The caller forgets an expired write once it has seen the replica count
+    /// unchanged.
+    pub(crate) fn applied_change(
         &self,
         uid: &str,
         known: Option<Replicas>,
@@ -45,9 +48,9 @@ impl ScaleAttempt {
         })
     }
 
-    /// Whether whatever happens from now on has nothing to do with it.
+    /// Returns whether the attempt is too old for the API server to still apply it.
     pub(crate) fn is_over(&self, now: Timestamp) -> bool {
-        now.duration_since(self.at) > UNDER_WAY
+        now.duration_since(self.at) > MAX_IN_FLIGHT
     }
 }
 
@@ -62,13 +65,13 @@ mod tests {
     }
 
     #[rstest]
-    #[case::what_was_tried("t-1", 2, 5, 1, true)]
+    #[case::applied("t-1", 2, 5, 1, true)]
     #[case::at_the_next_evaluation_of_a_long_interval("t-1", 2, 5, 300, true)]
     #[case::another_count("t-1", 2, 6, 1, false)]
     #[case::not_carried_out("t-1", 2, 2, 1, false)]
     #[case::from_another_count("t-1", 3, 5, 1, false)]
-    #[case::another_target_of_the_name("t-2", 2, 5, 1, false)]
-    fn only_what_was_tried_is_ours(
+    #[case::recreated_target("t-2", 2, 5, 1, false)]
+    fn scale_write_is_confirmed_only_if_the_same_target_shows_exactly_its_change(
         #[case] uid: &str,
         #[case] known: u32,
         #[case] found: u32,
@@ -90,7 +93,7 @@ mod tests {
             at: at(seconds),
             cause: ChangeCause::Ours,
         };
-        let carried_out = attempt.carried_out(uid, Some(known), at(seconds), found);
-        assert_eq!(carried_out, ours.then_some(change));
+        let applied_change = attempt.applied_change(uid, Some(known), at(seconds), found);
+        assert_eq!(applied_change, ours.then_some(change));
     }
 }

@@ -1,4 +1,4 @@
-//! What a spec comes down to: a policy for the core, queries for Prometheus, and what the installation allows. Pure.
+//! Compiles a spec into a policy for the core and queries for Prometheus, within the operator's own limits.
 
 use std::time::Duration;
 
@@ -12,23 +12,24 @@ use crate::args::MaxMode;
 use crate::metrics_api::ApiMetric;
 use crate::sources::DEFAULT;
 
-/// How old the answer may be that a series is picked from: ten thousand evaluations of one instant take some seconds (R30).
-const LONGEST_SHARED: Duration = Duration::from_secs(5);
+/// The maximum age of a query response that several autoscalers share. It must cover the few seconds that ten thousand
+/// simultaneous evaluations take (R30).
+const MAX_SHARED_AGE: Duration = Duration::from_secs(5);
 
-/// What may be done, after the operator's own `--max-mode`.
+/// The autoscaler's mode, capped by the operator's `--max-mode`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EffectiveMode {
     /// Decide and scale.
     Active,
     /// Decide and report.
     DryRun,
-    /// Neither.
+    /// Neither decide nor scale.
     Paused,
 }
 
 impl EffectiveMode {
-    /// The more cautious of what the object and the installation allow.
-    pub(crate) fn of(mode: Mode, most: MaxMode) -> Self {
+    /// Returns the more restrictive of `spec.mode` and `--max-mode`.
+    pub(crate) fn new(mode: Mode, most: MaxMode) -> Self {
         match (mode, most) {
             (Mode::Paused, _) | (_, MaxMode::Paused) => Self::Paused,
             (Mode::DryRun, _) | (_, MaxMode::DryRun) => Self::DryRun,
@@ -37,18 +38,18 @@ impl EffectiveMode {
     }
 }
 
-/// What a spec comes down to, compiled once per generation.
+/// A spec in the form that evaluations use. It is compiled once per generation.
 #[derive(Debug, Clone)]
 pub(crate) struct CompiledSpec {
-    /// For the core.
+    /// The input for the core's decision.
     pub policy: Policy,
-    /// For Prometheus, in the order of the spec.
+    /// The metrics, in the order of the spec.
     pub metrics: Vec<CompiledMetric>,
-    /// How often it is evaluated, after the operator's own minimum.
+    /// The evaluation interval, raised to the operator's minimum if necessary.
     pub interval: Duration,
-    /// What makes a metric useless, in the words that begin the summary.
+    /// Warnings about metrics that cannot work. They appear at the start of the summary.
     pub flaws: Vec<String>,
-    /// Where something else than the spec says is followed, in the words that end it.
+    /// Notes about settings that the operator overrides. They appear at the end of the summary.
     pub notes: Vec<String>,
 }
 
@@ -77,15 +78,15 @@ pub(crate) struct QueryMetric {
     pub query: PlannedQuery,
     /// The name of the source that receives the query.
     pub source: String,
-    /// The settings of its data checks. Each evaluation adds the target.
+    /// The settings of the metric's data checks. Each evaluation adds the data about the target.
     pub checks: ProbeContext,
 }
 
 impl CompiledSpec {
-    /// Compiles a spec.
-    pub(crate) fn of(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
-        // Less than half an interval, so that no evaluation is given the answer of the one before.
-        let shared_for = LONGEST_SHARED.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
+    /// Compiles a spec, and raises its interval to at least `min_interval`.
+    pub(crate) fn new(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
+        // Share a response for less than half an interval, so that no evaluation gets the response of the previous one.
+        let shared_for = MAX_SHARED_AGE.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
         let compile = |metric| CompiledMetric::new(metric, spec.membership.is_some(), shared_for);
         let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(compile).collect();
         let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
@@ -99,10 +100,10 @@ impl CompiledSpec {
         policy.interval = Seconds::new(u32::try_from(interval.as_secs().max(1)).unwrap_or(u32::MAX));
         let clamped = (interval > wanted).then(|| {
             let seconds = interval.as_secs_f32();
-            format!("intervalSeconds is below the operator's minimum: evaluated every {seconds} s")
+            format!("intervalSeconds is below the operator's minimum, so evaluations run every {seconds} s")
         });
         Ok(Self {
-            flaws: queries().filter_map(only_grows).collect(),
+            flaws: queries().filter_map(counter_warning).collect(),
             policy,
             metrics,
             interval,
@@ -120,22 +121,24 @@ impl CompiledSpec {
         self.queries().find(|metric| metric.name == name)
     }
 
-    /// The name of the source of each query.
+    /// Returns the source name of each query.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
         self.queries().map(|metric| metric.source.as_str())
     }
 
-    /// Whether the pods of the target have to be known.
+    /// Returns whether evaluations need to watch the target's pods.
     pub(crate) fn needs_pods(&self) -> bool {
-        // The wake check must recognize the series of the target's own pods.
+        // Before scaling to zero, the operator checks that a metric can wake the target. That check must recognize the
+        // series of the target's own pods.
         let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake();
         let has_query = self.queries().next().is_some();
-        checks_waking && has_query || self.metrics.iter().any(CompiledMetric::is_of_pods)
+        checks_waking && has_query || self.metrics.iter().any(CompiledMetric::is_per_pod)
     }
 
-    /// Returns whether an adapter's metric, or a query with `dataChecks: Disabled`, makes the wake check unnecessary (R25).
+    /// Returns whether the operator may skip checking that a metric can wake the target (R25). It may if a metric that
+    /// is not per pod comes from a metrics adapter, or has `dataChecks: Disabled`.
     pub(crate) fn is_trusted_to_wake(&self) -> bool {
-        let mut totals = self.metrics.iter().filter(|metric| !metric.is_of_pods());
+        let mut totals = self.metrics.iter().filter(|metric| !metric.is_per_pod());
         totals.any(|metric| match metric {
             CompiledMetric::Query(metric) => !metric.checks.is_checked,
             CompiledMetric::Api { .. } => true,
@@ -143,16 +146,17 @@ impl CompiledSpec {
         })
     }
 
-    /// Whether a query could not be planned for a reason that passes, such as a limit on threads: it is to be compiled
-    /// again, for how far it looks back is not known either.
+    /// Returns whether planning a query failed for a transient reason, such as a thread limit. The spec must then be
+    /// compiled again, because the query's lookback is unknown too.
     pub(crate) fn is_unfinished(&self) -> bool {
         self.queries()
             .any(|metric| metric.query.plan().is_err_and(PlanError::is_passing))
     }
 }
 
-/// That a metric can never ask for fewer replicas.
-fn only_grows(metric: &QueryMetric) -> Option<String> {
+/// Returns a warning if the query reads a raw counter. A counter only grows, so the metric would never recommend fewer
+/// replicas.
+fn counter_warning(metric: &QueryMetric) -> Option<String> {
     let counter = metric.query.plan().ok()?.counter.as_ref()?;
     let name = &metric.name;
     Some(format!(
@@ -199,10 +203,10 @@ impl CompiledMetric {
     }
 
     /// Returns whether the metric has one value for each pod.
-    pub(crate) fn is_of_pods(&self) -> bool {
+    pub(crate) fn is_per_pod(&self) -> bool {
         match self {
             Self::Query(metric) => metric.checks.per_pod.is_some(),
-            Self::Api { api, .. } => api.is_of_pods(),
+            Self::Api { api, .. } => api.is_per_pod(),
             Self::Unknown { .. } => false,
         }
     }

@@ -1,4 +1,4 @@
-//! What the API server is known to hold of an autoscaler's status, what is still owed to it, and when to try again. Pure.
+//! Tracks the status that the API server holds for an autoscaler, pending status writes, and their backoff.
 
 use std::time::Duration;
 
@@ -10,45 +10,46 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use super::outdated_crd::OutdatedCrd;
 use crate::clock::BootTime;
 
-/// Longest pause between attempts to write what the API server keeps refusing.
-const LONGEST_PAUSE: Duration = Duration::from_mins(5);
+/// The maximum backoff between status writes that the API server keeps rejecting.
+const MAX_BACKOFF: Duration = Duration::from_mins(5);
 
-/// At most so many statuses without an answer are kept in mind.
-const MOST_UNANSWERED: usize = 8;
+/// The maximum number of status writes with an unknown outcome that are tracked.
+const MAX_UNCONFIRMED: usize = 8;
 
-/// See the module.
+/// The last accepted status of an autoscaler, and the state of pending writes.
 #[derive(Debug)]
 pub(crate) struct StoredStatus {
     /// The status that the API server last accepted.
     pub accepted: MetricAutoscalerStatus,
-    /// The version of the object that it was accepted at.
+    /// The object's resourceVersion, for the next write.
     pub resource_version: String,
-    /// Since when a bad reading is not told, and what the memory has of it not stored (R29).
+    /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
     pub withheld_since: Option<Timestamp>,
-    /// The API server does not know the autoscaler any more: nothing is done until the watch says what became of it.
+    /// Whether the API server reported the autoscaler as not found. The worker does nothing until the watch catches up.
     pub is_gone: bool,
-    /// A status that the definition installed has no room for.
+    /// A status that was rejected because the installed CRD lacks some of its fields.
     pub outdated_crd: Option<Box<OutdatedCrd>>,
-    /// The conditions as log and events last had them, if they are not those accepted.
+    /// The conditions last reported in the log and in events, if they differ from the accepted ones.
     reported: Option<Vec<Condition>>,
-    /// A later one that has not been accepted: what it says of changes is said nowhere else.
+    /// A newer status that the API server has not accepted yet. It must be kept, because nothing else records the
+    /// replica changes that it lists.
     unaccepted: Option<Box<MetricAutoscalerStatus>>,
-    /// What is remembered by in statuses whose fate nobody told us, since the last one that was accepted.
-    unanswered: Vec<Remembered>,
+    /// The history and operation of each status write whose outcome is unknown, since the last accepted write.
+    unconfirmed: Vec<StoredState>,
     owed: bool,
     refusals: u32,
     not_before: BootTime,
 }
 
-/// What a status remembers by: the history of decisions, and the operation on a member.
+/// The fields of a status that hold the operator's state: the history, and the operation's record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Remembered {
+struct StoredState {
     history: Option<String>,
     record: Option<String>,
 }
 
-impl Remembered {
-    fn of(status: &MetricAutoscalerStatus) -> Self {
+impl StoredState {
+    fn from_status(status: &MetricAutoscalerStatus) -> Self {
         Self {
             history: status.history.clone(),
             record: status.operation.as_ref().map(|operation| operation.record.clone()),
@@ -56,30 +57,31 @@ impl Remembered {
     }
 }
 
-/// What came of a write of the status.
+/// The outcome of a status write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum StatusWrite {
     Accepted,
     NotAccepted,
-    /// Nor was this one, for somebody else has written the status: what we remember may not be all (R16).
+    /// Not accepted, because another writer has changed the status. The history in memory may be incomplete (R16).
     Overwritten,
 }
 
-/// Why a status was not accepted.
+/// The reason why a status write failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Setback {
-    /// It was not stored, and the next one may well be: the version was old, or the lease in doubt.
+pub(crate) enum WriteFailure {
+    /// A transient failure: the resourceVersion was stale, or this replica could not be sure that it is still the
+    /// leader.
     Missed,
-    /// Nobody knows whether it was stored.
-    Unanswered,
-    /// The API server does not want it: the right is missing, or a policy denies it. It would say so again.
+    /// The outcome of the write is unknown.
+    OutcomeUnknown,
+    /// A rejection that a retry would repeat: an RBAC permission is missing, or an admission policy denies the write.
     Refused,
 }
 
 impl StoredStatus {
-    /// What a watch delivered. Something is owed if more is known of it than it says.
-    pub(crate) fn found(status: MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
+    /// Starts from a status that the API server holds. `owed` means that a write is already pending.
+    pub(crate) fn new(status: MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
         Self {
             withheld_since: None,
             reported: None,
@@ -88,68 +90,68 @@ impl StoredStatus {
             outdated_crd: None,
             unaccepted: None,
             resource_version,
-            unanswered: Vec::new(),
+            unconfirmed: Vec::new(),
             owed,
             refusals: 0,
             not_before: BootTime::default(),
         }
     }
 
-    /// The last status that was told, accepted or not: the next one goes on from it.
+    /// Returns the newest status, accepted or not. The next status is built from it.
     pub(crate) fn newest(&self) -> &MetricAutoscalerStatus {
         self.unaccepted.as_deref().unwrap_or(&self.accepted)
     }
 
-    /// The conditions as log and events last had them.
+    /// Returns the conditions last reported in the log and in events.
     pub(crate) fn reported(&self) -> &[Condition] {
         self.reported.as_deref().unwrap_or(&self.accepted.conditions)
     }
 
-    /// Log and events have these now.
+    /// Records that these conditions were reported in the log and in events.
     pub(crate) fn report(&mut self, conditions: &[Condition]) {
         self.reported = (!are_alike(conditions, &self.accepted.conditions)).then(|| conditions.to_vec());
     }
 
-    /// Everything that was to be written has been accepted.
+    /// Returns whether no write is pending.
     pub(crate) fn is_flushed(&self) -> bool {
         !self.owed
     }
 
-    /// Whether to write now: something is owed, and no pause lasts.
+    /// Returns whether a write is pending and its backoff has ended.
     pub(crate) fn is_due(&self, now: BootTime) -> bool {
         self.owed && now >= self.not_before
     }
 
-    /// The autoscaler is gone, and nothing is owed to what does not exist.
-    pub(crate) fn give_up(&mut self) {
+    /// Marks the autoscaler as deleted, and drops the pending write.
+    pub(crate) fn mark_gone(&mut self) {
         (self.is_gone, self.owed, self.unaccepted) = (true, false, None);
     }
 
-    /// Whether what is found on the API server remembers by what we wrote, or may have written. One without any history was
-    /// never written.
+    /// Returns whether the history and the operation in `found` match a status that this leader wrote, or may have
+    /// written. For a status without a history, only the operation is compared.
     pub(crate) fn is_ours(&self, found: Option<&MetricAutoscalerStatus>) -> bool {
-        let found = found.map(Remembered::of);
-        let stored = Some(Remembered::of(&self.accepted));
+        let found = found.map(StoredState::from_status);
+        let stored = Some(StoredState::from_status(&self.accepted));
         match &found {
             None => self.accepted.operation.is_none(),
-            Some(Remembered { history: None, record }) => *record == stored.and_then(|stored| stored.record),
-            Some(found) => stored.as_ref() == Some(found) || self.unanswered.contains(found),
+            Some(StoredState { history: None, record }) => *record == stored.and_then(|stored| stored.record),
+            Some(found) => stored.as_ref() == Some(found) || self.unconfirmed.contains(found),
         }
     }
 
-    /// Whether an attempt may be made at all: what was refused is not sent again before its pause is over.
+    /// Returns whether a write may be attempted: the CRD is up to date, and no backoff is running.
     pub(crate) fn may_store(&self, now: BootTime) -> bool {
         self.outdated_crd.is_none() && now >= self.not_before
     }
 
-    /// The API server holds one that is not ours.
+    /// Records that the API server holds a status from another writer.
     pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
         let before = std::mem::replace(&mut self.accepted, found.cloned().unwrap_or_default());
         self.reported.get_or_insert(before.conditions);
         StatusWrite::Overwritten
     }
 
-    /// The API server holds it.
+    /// Records that the API server accepted `status`.
     pub(crate) fn accept(&mut self, status: MetricAutoscalerStatus, resource_version: String) {
         let reported = self.reported.take();
         let reported = reported.unwrap_or_else(|| std::mem::take(&mut self.accepted.conditions));
@@ -157,42 +159,43 @@ impl StoredStatus {
             reported: (!are_alike(&reported, &status.conditions)).then_some(reported),
             withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
-            ..Self::found(status, resource_version, false)
+            ..Self::new(status, resource_version, false)
         };
     }
 
-    /// This status is to be written, and has not been accepted: the next one goes on from it.
+    /// Keeps `status` as the pending write. The next status is built from it.
     pub(crate) fn keep(&mut self, status: MetricAutoscalerStatus) {
         self.owed = true;
         self.unaccepted = Some(Box::new(status));
     }
 
-    /// There is more to be written than what was accepted.
-    pub(crate) fn owe(&mut self) {
+    /// Marks a status write as pending.
+    pub(crate) fn mark_pending(&mut self) {
         self.owed = true;
     }
 
-    /// This status was not accepted. What is refused is tried again after pauses that double, but never
-    /// exceed the time that the trouble has lasted by much; everything else at the next evaluation.
-    pub(crate) fn set_back(
+    /// Records a failed status write. A rejected write is retried with exponential backoff: each delay is about as long
+    /// as the rejections have lasted so far. Any other failed write is retried at the next evaluation.
+    pub(crate) fn record_failure(
         &mut self,
-        setback: Setback,
+        setback: WriteFailure,
         status: &MetricAutoscalerStatus,
         interval: Duration,
         now: BootTime,
     ) {
         self.keep(status.clone());
         match setback {
-            Setback::Missed => {}
-            Setback::Unanswered => {
-                self.unanswered.push(Remembered::of(status));
-                if self.unanswered.len() > MOST_UNANSWERED {
-                    self.unanswered.remove(0);
+            WriteFailure::Missed => {}
+            WriteFailure::OutcomeUnknown => {
+                self.unconfirmed.push(StoredState::from_status(status));
+                if self.unconfirmed.len() > MAX_UNCONFIRMED {
+                    self.unconfirmed.remove(0);
                 }
             }
-            Setback::Refused => {
-                let pause = interval.saturating_mul(1 << self.refusals.min(16)).min(LONGEST_PAUSE);
-                // A little less, so that the evaluation that falls on the end of the pause does not miss it.
+            WriteFailure::Refused => {
+                let pause = interval.saturating_mul(1 << self.refusals.min(16)).min(MAX_BACKOFF);
+                // End the backoff half an interval early. Otherwise an evaluation that runs just before its end would
+                // postpone the retry by a whole interval.
                 self.not_before = now.plus(pause.saturating_sub(interval / 2));
                 self.refusals = self.refusals.saturating_add(1);
             }
@@ -200,7 +203,7 @@ impl StoredStatus {
     }
 }
 
-/// Whether they differ in their messages and times at most.
+/// Returns whether the conditions are equal apart from their messages and timestamps.
 fn are_alike(these: &[Condition], others: &[Condition]) -> bool {
     fn gist(of: &Condition) -> [&str; 3] {
         [&of.type_, &of.status, &of.reason]
@@ -228,15 +231,15 @@ mod tests {
             history: Some("accepted".to_owned()),
             ..MetricAutoscalerStatus::default()
         };
-        StoredStatus::found(status, "1".to_owned(), false)
+        StoredStatus::new(status, "1".to_owned(), false)
     }
 
     #[test]
-    fn r21_what_was_not_accepted_is_owed_even_when_there_is_no_news() {
-        for setback in [Setback::Missed, Setback::Unanswered] {
+    fn r21_failed_status_write_stays_pending_until_one_is_accepted() {
+        for setback in [WriteFailure::Missed, WriteFailure::OutcomeUnknown] {
             let mut stored = stored();
             assert!(!stored.is_due(at(1)));
-            stored.set_back(setback, &MetricAutoscalerStatus::default(), INTERVAL, at(1));
+            stored.record_failure(setback, &MetricAutoscalerStatus::default(), INTERVAL, at(1));
             assert!(stored.is_due(at(1)) && !stored.is_flushed(), "{setback:?}");
             stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
             assert!(!stored.is_due(at(2)) && stored.is_flushed(), "{setback:?}");
@@ -244,20 +247,25 @@ mod tests {
     }
 
     #[test]
-    fn what_is_refused_is_tried_again_ever_more_seldom() {
+    fn rejected_write_is_retried_with_exponential_backoff() {
         let mut stored = stored();
         let mut attempts = Vec::new();
         for evaluation in 0..100 {
             let now = evaluation * INTERVAL.as_secs();
-            stored.owe();
+            stored.mark_pending();
             if stored.is_due(at(now)) {
                 attempts.push(now);
-                stored.set_back(Setback::Refused, &MetricAutoscalerStatus::default(), INTERVAL, at(now));
+                stored.record_failure(
+                    WriteFailure::Refused,
+                    &MetricAutoscalerStatus::default(),
+                    INTERVAL,
+                    at(now),
+                );
             }
         }
         assert_eq!(attempts, [0, 15, 45, 105, 225, 465, 765, 1_065, 1_365]);
         stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
-        stored.owe();
+        stored.mark_pending();
         assert!(stored.is_due(at(1_366)));
     }
 
@@ -273,25 +281,29 @@ mod tests {
         }
     }
 
-    /// Its line of decisions and the time of the last change stand in no other.
+    /// Nothing but the unaccepted status records its entry in the list of decisions and its last scale time.
     #[test]
-    fn r21_the_next_status_goes_on_from_one_that_was_not_accepted() {
-        for setback in [Setback::Missed, Setback::Unanswered, Setback::Refused] {
+    fn r21_next_status_is_built_from_the_one_that_was_not_accepted() {
+        for setback in [
+            WriteFailure::Missed,
+            WriteFailure::OutcomeUnknown,
+            WriteFailure::Refused,
+        ] {
             let mut stored = stored();
-            stored.set_back(setback, &with("told", None), INTERVAL, at(1));
-            assert_eq!(stored.newest(), &with("told", None), "{setback:?}");
-            stored.keep(with("told in a pause", None));
-            assert_eq!(stored.newest(), &with("told in a pause", None), "{setback:?}");
+            stored.record_failure(setback, &with("pending", None), INTERVAL, at(1));
+            assert_eq!(stored.newest(), &with("pending", None), "{setback:?}");
+            stored.keep(with("pending in a pause", None));
+            assert_eq!(stored.newest(), &with("pending in a pause", None), "{setback:?}");
             stored.accept(with("accepted later", None), "2".to_owned());
             assert_eq!(stored.newest(), &with("accepted later", None), "{setback:?}");
         }
     }
 
     #[test]
-    fn a_history_whose_answer_was_lost_is_known_again() {
+    fn leader_recognizes_the_history_from_its_own_unanswered_status_write() {
         let mut stored = stored();
         for history in ["lost", "lost as well"] {
-            stored.set_back(Setback::Unanswered, &with(history, None), INTERVAL, at(1));
+            stored.record_failure(WriteFailure::OutcomeUnknown, &with(history, None), INTERVAL, at(1));
         }
         assert!(stored.is_ours(None));
         for history in ["accepted", "lost", "lost as well"] {
@@ -301,12 +313,17 @@ mod tests {
     }
 
     #[test]
-    fn m15_an_operation_that_somebody_else_has_stored_or_taken_away_is_noticed() {
-        let mut stored = StoredStatus::found(with("same", Some("gating")), "1".to_owned(), false);
+    fn m15_operation_changed_or_removed_by_another_writer_is_detected() {
+        let mut stored = StoredStatus::new(with("same", Some("gating")), "1".to_owned(), false);
         assert!(stored.is_ours(Some(&with("same", Some("gating")))));
         assert!(!stored.is_ours(Some(&with("same", Some("draining")))));
         assert!(!stored.is_ours(Some(&with("same", None))) && !stored.is_ours(None));
-        stored.set_back(Setback::Unanswered, &with("same", Some("draining")), INTERVAL, at(1));
+        stored.record_failure(
+            WriteFailure::OutcomeUnknown,
+            &with("same", Some("draining")),
+            INTERVAL,
+            at(1),
+        );
         assert!(stored.is_ours(Some(&with("same", Some("draining")))));
     }
 }

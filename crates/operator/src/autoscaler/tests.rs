@@ -6,19 +6,20 @@ use crate::api_server::scripted::ScriptedServer;
 
 const HOUR: SignedDuration = SignedDuration::from_hours(1);
 
-/// An autoscaler with this status. The channel is closed, as if it were gone, which nothing here asks about.
+/// Returns an autoscaler with this status. Its watch channel is closed, so it looks deleted. That does not affect these
+/// tests.
 fn autoscaler(status: &Value, continuity: Continuity, clock: &Clock) -> Autoscaler {
     let server = ScriptedServer::default();
     server.put("web", "Deployment", &json!({}));
     server.edit("web", |object| object["status"] = status.clone());
-    server.take_up_after(continuity, "web", 1, clock).0
+    server.resume_after(continuity, "web", 1, clock).0
 }
 
 fn stored(newest: Timestamp) -> Value {
     json!({"history": format!("1 acting c2>3@{}o", newest.as_millisecond()), "lastReplicas": 3})
 }
 
-/// What a clock that is `ahead` of the API server's says, and the time there.
+/// Returns a clock that is `ahead` of the API server's, and the API server's time.
 fn clock_ahead(ahead: SignedDuration) -> (Clock, Timestamp) {
     let clock = Clock::simulated(0);
     let server = clock.now() - ahead;
@@ -27,7 +28,7 @@ fn clock_ahead(ahead: SignedDuration) -> (Clock, Timestamp) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r17_what_a_skewed_leader_stores_is_in_the_time_of_the_api_server() {
+async fn r17_leader_with_a_skewed_clock_uses_the_time_of_the_api_server() {
     for ahead in [HOUR, -HOUR] {
         let (clock, server) = clock_ahead(ahead);
         assert_eq!(
@@ -41,18 +42,19 @@ async fn r17_what_a_skewed_leader_stores_is_in_the_time_of_the_api_server() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r17_time_never_goes_backwards_by_what_is_allowed_and_does_not_stand_still_for_more() {
+async fn r17_history_is_reloaded_only_if_the_clock_jumps_far_back() {
     let (clock, server) = clock_ahead(SignedDuration::ZERO);
     let mut autoscaler = autoscaler(&stored(server), Continuity::Unbroken, &clock);
     assert_eq!((autoscaler.now(&clock), autoscaler.status.is_flushed()), (server, true));
-    // The API server's clock is set back, by more than our clocks may be apart but less than has passed since.
+    // The API server's clock is set back by more than the allowed skew. But its new time is only 7 s before the time
+    // that `now` last returned.
     tokio::time::advance(Duration::from_secs(30)).await;
     let before = autoscaler.now(&clock);
     tokio::time::advance(Duration::from_secs(10)).await;
     clock.note_server_date(before - SignedDuration::from_secs(7));
     assert_eq!(autoscaler.now(&clock), before);
     assert_eq!(autoscaler.memory.history.uncertain_since, None);
-    // By an hour: what is remembered is of the future, and nobody knows how far.
+    // The clock is set back by an hour. The history's timestamps now lie in the future, by an unknown amount.
     let earlier = before - HOUR;
     clock.note_server_date(earlier);
     assert_eq!(autoscaler.now(&clock), earlier);
@@ -62,7 +64,7 @@ async fn r17_time_never_goes_backwards_by_what_is_allowed_and_does_not_stand_sti
 }
 
 #[tokio::test(start_paused = true)]
-async fn r16_what_an_interruption_left_open_is_owed_from_the_start() {
+async fn r16_gap_in_the_history_must_be_written_to_the_status() {
     let (clock, server) = clock_ahead(SignedDuration::ZERO);
     let flushed = |status: &Value, continuity| autoscaler(status, continuity, &clock).status.is_flushed();
     assert!(!flushed(&stored(server), Continuity::Broken));
@@ -73,7 +75,7 @@ async fn r16_what_an_interruption_left_open_is_owed_from_the_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r1_a_query_that_could_not_be_planned_for_want_of_a_thread_is_planned_again() {
+async fn r1_query_is_planned_again_after_a_transient_planning_failure() {
     let (clock, _) = clock_ahead(SignedDuration::ZERO);
     let mut autoscaler = autoscaler(&Value::Null, Continuity::Unbroken, &clock);
     let unfinished = PlannedQuery::with_plan("sum(load)", Err(PlanError::NotPlanned), None);

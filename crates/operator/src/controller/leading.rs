@@ -1,4 +1,5 @@
-//! One term of leadership: everything it needs is made anew and dropped with it, so nothing of an old term can act.
+//! Runs one term as leader. Each term creates its own caches, watches and workers and drops them when it ends, so that
+//! nothing from an earlier term can still act.
 
 use std::sync::Arc;
 
@@ -24,26 +25,23 @@ use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
 use crate::workload::scale_target::Targets;
 
-/// What lasts as long as the process, for whoever leads.
+/// The state that lives as long as the process and is shared by all leadership terms.
 #[derive(Clone)]
 pub(crate) struct Process {
-    /// Flags.
     pub args: Arc<Args>,
-    /// For everything but the lease.
+    /// The API server client for everything except the Lease.
     pub client: Client,
-    /// See [`Clock`].
     pub clock: Clock,
-    /// What every call to the API server passes.
+    /// The wrapper that applies the request queue, timeouts and the fence to API server calls.
     pub guard: ApiGuard,
-    /// See [`Metrics`].
     pub metrics: Metrics,
-    /// Where queries go.
+    /// The configured Prometheus servers.
     pub sources: Arc<Sources>,
-    /// For the members of clusters.
+    /// The client for requests to cluster members.
     pub members: Arc<Members>,
-    /// Behind `/healthz`.
+    /// The liveness checks served at `/healthz`.
     pub health: Checks,
-    /// Behind `/readyz`.
+    /// The readiness checks served at `/readyz`.
     pub ready: Checks,
 }
 
@@ -56,9 +54,9 @@ impl std::fmt::Debug for Process {
     }
 }
 
-/// Leads until `stop`. Dropping the future ends everything as well.
+/// Runs all autoscalers until `stop` is cancelled. Dropping the future also stops all workers and watches.
 pub(crate) async fn lead(process: Process, term: Term, stop: CancellationToken) -> Stopped {
-    // Watches run in tasks of their own; the guard ends them however this future ends.
+    // Watches run in their own tasks. The drop guard cancels them, no matter how this future ends.
     let watches = CancellationToken::new();
     let _end_watches = watches.clone().drop_guard();
     let progress = Arc::new(Progress::new(process.clock.clone()));
@@ -121,7 +119,7 @@ fn settings(args: &Args) -> Settings {
     }
 }
 
-/// The name of this replica, for events.
+/// Returns the name of this replica, as reported in events.
 fn instance(args: &Args) -> String {
     args.identity
         .clone()

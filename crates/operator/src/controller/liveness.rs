@@ -1,7 +1,7 @@
-//! Whether a leader gets on: what its checks behind `/readyz` and `/healthz` look at.
+//! Tracks the leader's progress for the `/readyz` and `/healthz` checks.
 //!
-//! A process that answers while nothing moves is not healthy. But a restart costs every autoscaler its certainty (R16),
-//! so it must not be asked for by the few that are slow for reasons of their own.
+//! A process that serves HTTP but no longer evaluates is unhealthy. However, a restart leaves a gap in the history of
+//! every autoscaler (R16). So the liveness check fails only if most evaluations are overdue.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -11,128 +11,137 @@ use std::time::Duration;
 use crate::api_server::snapshot::Key;
 use crate::clock::{BootTime, Clock};
 
-/// An evaluation may be late by so many intervals, and by at least [`LEAST`].
-const INTERVALS: u32 = 3;
+/// An evaluation counts as overdue once it is this many intervals late, and also at least [`MIN_OVERDUE_DELAY`] late.
+const OVERDUE_AFTER_INTERVALS: u32 = 3;
 
-/// Whatever the interval: queries, probes and writes all have deadlines of seconds.
-const LEAST: Duration = Duration::from_mins(1);
+/// The minimum delay before an evaluation counts as overdue. It is ample, because queries, probes and writes all time
+/// out within seconds.
+const MIN_OVERDUE_DELAY: Duration = Duration::from_mins(1);
 
-/// How long the watch of autoscalers may fail before edits, such as `mode: Paused`, must be believed to go unseen.
-const BLIND: Duration = Duration::from_mins(1);
+/// How long the watch of autoscalers can keep failing before the leader reports that it is not ready. Without the
+/// watch, the leader might miss edits such as `mode: Paused`.
+const UNREADY_AFTER: Duration = Duration::from_mins(1);
 
-/// Failures further apart are no row. A failing watch is begun anew after at most a minute, and may take half a minute to
-/// fail (`client.rs`); one that has come back may have nothing to deliver for hours.
-const APART: Duration = Duration::from_mins(2);
+/// Two watch errors that are this far apart do not belong to the same series. A failing watch restarts within a minute,
+/// and can take 30 s to fail again (`client.rs`). The series cannot wait for an event to end it, because a recovered
+/// watch might deliver none for hours.
+const STREAK_GAP: Duration = Duration::from_mins(2);
 
-/// See the module.
+/// The leader's progress: the state of the autoscaler watch, and the deadline of each autoscaler's next evaluation.
 #[derive(Debug)]
 pub(crate) struct Progress {
     clock: Clock,
     synced: AtomicBool,
-    failing: Mutex<Option<Row>>,
-    paces: Mutex<HashMap<Key, Arc<Pace>>>,
+    failing: Mutex<Option<FailureStreak>>,
+    deadlines: Mutex<HashMap<Key, Arc<Deadline>>>,
 }
 
-/// Failures in a row.
+/// The times of the first and last of a series of consecutive watch errors.
 #[derive(Debug, Clone, Copy)]
-struct Row {
+struct FailureStreak {
     first: BootTime,
     last: BootTime,
 }
 
 impl Progress {
-    /// Of a term that begins now.
+    /// Creates the tracker for a new leadership term.
     pub(crate) fn new(clock: Clock) -> Self {
         Self {
             clock,
             synced: AtomicBool::default(),
             failing: Mutex::default(),
-            paces: Mutex::default(),
+            deadlines: Mutex::default(),
         }
     }
 
-    /// The first list of autoscalers has arrived.
+    /// Records that the initial list of autoscalers has arrived.
     pub(crate) fn note_synced(&self) {
         self.synced.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it has.
+    /// Returns whether the initial list of autoscalers has arrived.
     pub(crate) fn is_synced(&self) -> bool {
         self.synced.load(Ordering::Relaxed)
     }
 
-    /// The watch of autoscalers has delivered something.
+    /// Records that the autoscaler watch is healthy.
     pub(crate) fn note_watched(&self) {
         *lock(&self.failing) = None;
     }
 
-    /// The watch of autoscalers has failed once more.
+    /// Records an error of the autoscaler watch.
     pub(crate) fn note_watch_failed(&self) {
         let last = self.clock.boot();
         let mut failing = lock(&self.failing);
         let first = failing
-            .filter(|row| last.since(row.last) < APART)
-            .map_or(last, |row| row.first);
-        *failing = Some(Row { first, last });
+            .filter(|streak| last.since(streak.last) < STREAK_GAP)
+            .map_or(last, |streak| streak.first);
+        *failing = Some(FailureStreak { first, last });
     }
 
-    /// Whether autoscalers are seen as they are.
+    /// Returns an error if the initial list has not arrived, or if the autoscaler watch keeps failing.
     pub(crate) fn readiness(&self) -> Result<(), String> {
         if !self.is_synced() {
             return Err("the first list of autoscalers has not arrived".to_owned());
         }
         let now = self.clock.boot();
         match *lock(&self.failing) {
-            Some(row) if now.since(row.last) < APART && now.since(row.first) >= BLIND => Err(format!(
-                "the watch of autoscalers has been failing for {} s: edits are not seen",
-                now.since(row.first).as_secs()
-            )),
+            Some(streak) if now.since(streak.last) < STREAK_GAP && now.since(streak.first) >= UNREADY_AFTER => {
+                Err(format!(
+                    "the watch of autoscalers has been failing for {} s: edits may be missed",
+                    now.since(streak.first).as_secs()
+                ))
+            }
             Some(_) | None => Ok(()),
         }
     }
 
-    /// Whether most evaluations keep up.
+    /// Returns an error if more than half of the autoscalers are overdue for evaluation.
     pub(crate) fn health(&self) -> Result<(), String> {
         let now = self.clock.boot();
-        let paces = lock(&self.paces);
-        let overdue = || paces.iter().filter(|(_, pace)| !pace.overdue(now).is_zero());
+        let deadlines = lock(&self.deadlines);
+        let overdue = || {
+            deadlines
+                .iter()
+                .filter(|(_, deadline)| !deadline.overdue(now).is_zero())
+        };
         let count = overdue().count();
-        let longest = overdue().max_by_key(|(_, pace)| pace.overdue(now));
+        let longest = overdue().max_by_key(|(_, deadline)| deadline.overdue(now));
         match longest {
-            Some(((namespace, name), pace)) if count * 2 > paces.len() => Err(format!(
-                "{count} of {} evaluations are overdue, that of {namespace}/{name} by {} s",
-                paces.len(),
-                pace.overdue(now).as_secs()
+            Some(((namespace, name), deadline)) if count * 2 > deadlines.len() => Err(format!(
+                "{count} of {} evaluations are overdue; the longest delay is for {namespace}/{name}: {} s",
+                deadlines.len(),
+                deadline.overdue(now).as_secs()
             )),
             Some(_) | None => Ok(()),
         }
     }
 
-    /// One more autoscaler, which must be evaluated for the first time soon.
-    pub(crate) fn begin(&self, key: Key) -> Arc<Pace> {
-        let pace = Arc::new(Pace {
-            latest: AtomicU64::new(milliseconds(self.clock.boot().plus(LEAST))),
+    /// Starts tracking an autoscaler. Its first evaluation is overdue after [`MIN_OVERDUE_DELAY`].
+    pub(crate) fn begin(&self, key: Key) -> Arc<Deadline> {
+        let deadline = Arc::new(Deadline {
+            latest: AtomicU64::new(milliseconds(self.clock.boot().plus(MIN_OVERDUE_DELAY))),
         });
-        lock(&self.paces).insert(key, pace.clone());
-        pace
+        lock(&self.deadlines).insert(key, deadline.clone());
+        deadline
     }
 
-    /// One less.
+    /// Stops tracking an autoscaler.
     pub(crate) fn end(&self, key: &Key) {
-        lock(&self.paces).remove(key);
+        lock(&self.deadlines).remove(key);
     }
 }
 
-/// When one autoscaler must have been evaluated again.
+/// The time after which the next evaluation of one autoscaler counts as overdue.
 #[derive(Debug)]
-pub(crate) struct Pace {
+pub(crate) struct Deadline {
     latest: AtomicU64,
 }
 
-impl Pace {
-    /// It is due then.
+impl Deadline {
+    /// Records that the next evaluation is scheduled for `at`.
     pub(crate) fn due(&self, at: BootTime, interval: Duration) {
-        let latest = at.plus(LEAST.max(interval.saturating_mul(INTERVALS)));
+        let latest = at.plus(MIN_OVERDUE_DELAY.max(interval.saturating_mul(OVERDUE_AFTER_INTERVALS)));
         self.latest.store(milliseconds(latest), Ordering::Relaxed);
     }
 
@@ -145,7 +154,7 @@ fn milliseconds(at: BootTime) -> u64 {
     u64::try_from(at.since(BootTime::default()).as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What is behind these locks is whole after every statement.
+/// Locks the mutex and ignores poisoning, because the protected data is consistent after every statement.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -163,28 +172,26 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_slow_autoscaler_is_no_reason_to_restart_the_leader_and_most_of_them_are() {
+    async fn liveness_fails_only_if_most_evaluations_are_overdue() {
         let clock = Clock::simulated(0);
         let progress = Progress::new(clock.clone());
-        let paces = ["a", "b", "c", "d"].map(|name| progress.begin(key(name)));
+        let deadlines = ["a", "b", "c", "d"].map(|name| progress.begin(key(name)));
         pass(59).await;
         assert_eq!(progress.health(), Ok(()));
-        for pace in &paces[2..] {
-            pace.due(clock.boot().plus(Duration::from_mins(5)), Duration::from_secs(15));
+        for deadline in &deadlines[2..] {
+            deadline.due(clock.boot().plus(Duration::from_mins(5)), Duration::from_secs(15));
         }
         pass(11).await;
         assert_eq!(progress.health(), Ok(()));
         progress.end(&key("d"));
-        assert_eq!(
-            progress.health().unwrap_err().split(", ").next(),
-            Some("2 of 3 evaluations are overdue")
-        );
-        paces[0].due(clock.boot(), Duration::from_secs(15));
+        // Autoscalers `a` and `b` are equally late, so the message may name either.
+        insta::assert_snapshot!(progress.health().unwrap_err().replace("shop/b", "shop/a"));
+        deadlines[0].due(clock.boot(), Duration::from_secs(15));
         assert_eq!(progress.health(), Ok(()));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_that_fails_for_a_minute_is_not_ready_until_it_delivers_or_is_silent() {
+    async fn readiness_fails_after_a_minute_of_watch_errors_until_they_stop() {
         let progress = Progress::new(Clock::simulated(0));
         assert!(progress.readiness().is_err());
         progress.note_synced();
@@ -196,14 +203,11 @@ mod tests {
             }
         };
         fail_for_a_minute().await;
-        assert_eq!(
-            progress.readiness().unwrap_err(),
-            "the watch of autoscalers has been failing for 60 s: edits are not seen"
-        );
+        insta::assert_snapshot!(progress.readiness().unwrap_err());
         progress.note_watched();
         fail_for_a_minute().await;
         assert!(progress.readiness().is_err());
-        // The watch was begun anew, and there is nothing to deliver.
+        // The watch has restarted successfully, but has no events to deliver.
         pass(90).await;
         assert_eq!(progress.readiness(), Ok(()));
     }

@@ -1,4 +1,4 @@
-//! Wires the process together: log and endpoints first, then terms of leadership until it is told to end.
+//! Wires the process together: starts the admin endpoints, then runs leadership terms until a shutdown signal arrives.
 
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -22,47 +22,47 @@ use crate::leader::{self, Elector, Settings, Timing, TimingError, terms};
 use crate::own_metrics::Metrics;
 use crate::sources::{Sources, SourcesError};
 
-/// kube reads such variables in some of its constructors: another API server, another user.
+/// The prefix of kube's debugging variables, which can redirect the client to another API server or impersonate a user.
 const DEBUG_OVERRIDES: &str = "KUBE_RS_DEBUG_";
 
-/// Why the operator did not start, or had to end.
+/// An error that prevents the operator from starting or forces it to exit.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// A debugging aid of kube that an operator must not obey.
-    #[error("failed to start: {} is set, which can redirect or impersonate; unset it", .0.display())]
+    /// A `KUBE_RS_DEBUG_*` variable is set, which is unsafe in an operator.
+    #[error("failed to start: {} is set, which can redirect API requests or impersonate a user; unset it", .0.display())]
     DebugOverride(OsString),
-    /// The flags about the lease contradict each other.
+    /// `--lease-duration` and `--api-timeout` are inconsistent.
     #[error(transparent)]
     Timing(#[from] TimingError),
-    /// There is no way to the API server.
+    /// The API server client could not be created.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// The flags or the file describe sources that cannot be used.
-    #[error("failed to set the source of metrics up")]
+    /// The Prometheus flags or the sources file are invalid.
+    #[error("failed to set up the metric sources")]
     Source(#[from] SourcesError),
-    /// `--listen-address`.
+    /// The admin endpoints could not bind to their address.
     #[error("failed to serve /metrics, /healthz and /readyz on {address}")]
     Listen {
-        /// The flag, or what stands for it.
+        /// The value of `--listen-address`, or its default.
         address: SocketAddr,
-        /// What the system says.
+        /// The error from the operating system.
         #[source]
         source: std::io::Error,
     },
-    /// It was listened there, and is no more.
-    #[error("failed to go on serving /metrics, /healthz and /readyz")]
+    /// The admin server failed after it had bound its address.
+    #[error("failed to keep serving /metrics, /healthz and /readyz")]
     Served(#[source] std::io::Error),
-    /// No client for the members of clusters.
-    #[error("failed to make a client for the members of clusters")]
+    /// The HTTP client for cluster members could not be created.
+    #[error("failed to create the client for cluster members")]
     Members(#[from] MembersError),
-    /// SIGTERM would kill us in the middle of a write.
+    /// The signal handlers could not be installed. Without them, SIGTERM could kill the process during a write.
     #[error("failed to listen for signals")]
     Signals(#[source] std::io::Error),
 }
 
-/// Runs until SIGTERM or SIGINT.
+/// Runs the operator until it receives SIGTERM or SIGINT.
 pub async fn run(args: Args) -> Result<(), RunError> {
-    refuse_debug_overrides(std::env::vars_os().map(|(name, _)| name))?;
+    reject_debug_overrides(std::env::vars_os().map(|(name, _)| name))?;
     let timing = Timing::new(args.lease_duration, args.api_timeout)?;
     let shutdown = on_signals().map_err(RunError::Signals)?;
     let clock = Clock::start();
@@ -73,7 +73,7 @@ pub async fn run(args: Args) -> Result<(), RunError> {
     let args = Arc::new(args);
     let guard = ApiGuard::new(args.api_timeout, fence.clone());
     let connect = || client::connect(&config, &clock, &metrics, guard.queue());
-    let (client, own) = (connect()?, connect()?);
+    let (client, lease_client) = (connect()?, connect()?);
     let process = Process {
         client,
         guard,
@@ -85,7 +85,7 @@ pub async fn run(args: Args) -> Result<(), RunError> {
         ready,
         args,
     };
-    let elector = elector(own, fence, timing, &process);
+    let elector = elector(lease_client, fence, timing, &process);
     let admin = Admin {
         registry,
         health: process.health.clone(),
@@ -130,14 +130,15 @@ fn elector(client: Client, fence: Fence, timing: Timing, process: &Process) -> E
     )
 }
 
-/// By default on all addresses, those of IPv6 too: the kubelet asks a pod at its first IP, which may be one.
+/// Binds the admin port. The default is all addresses including IPv6, because the kubelet probes a pod's first IP,
+/// which may be an IPv6 address.
 async fn listen(address: Option<SocketAddr>) -> Result<TcpListener, RunError> {
     const PORT: u16 = 8080;
     let address = match address {
         Some(address) => address,
         None => match TcpListener::bind((Ipv6Addr::UNSPECIFIED, PORT)).await {
             Ok(listener) => return Ok(listener),
-            // A node may have no IPv6 at all.
+            // Fall back to IPv4, because the node may not support IPv6.
             Err(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT)),
         },
     };
@@ -145,7 +146,7 @@ async fn listen(address: Option<SocketAddr>) -> Result<TcpListener, RunError> {
     listener.map_err(|source| RunError::Listen { address, source })
 }
 
-/// In a task of its own, so that it answers whatever the leader is busy with.
+/// Serves the admin endpoints in a separate task, so that they respond even while the leader is busy.
 async fn serve(listener: TcpListener, admin: Admin) -> std::io::Result<()> {
     let served = tokio::spawn(admin::serve(listener, admin)).await;
     served.map_err(std::io::Error::other)
@@ -160,13 +161,13 @@ fn on_signals() -> std::io::Result<CancellationToken> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-        tracing::info!("told to end");
+        tracing::info!("received a shutdown signal");
         signalled.cancel();
     });
     Ok(shutdown)
 }
 
-fn refuse_debug_overrides(mut names: impl Iterator<Item = OsString>) -> Result<(), RunError> {
+fn reject_debug_overrides(mut names: impl Iterator<Item = OsString>) -> Result<(), RunError> {
     let is_override = |name: &OsString| name.as_encoded_bytes().starts_with(DEBUG_OVERRIDES.as_bytes());
     names
         .find(is_override)
@@ -178,13 +179,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn variables_that_redirect_the_client_are_refused_by_name() {
+    fn kube_debug_variables_are_rejected_by_name() {
         let names = |names: &[&str]| names.iter().map(OsString::from).collect::<Vec<_>>().into_iter();
-        assert!(refuse_debug_overrides(names(&["PATH", "KUBECONFIG"])).is_ok());
-        let error = refuse_debug_overrides(names(&["PATH", "KUBE_RS_DEBUG_OVERRIDE_URL"])).unwrap_err();
-        assert_eq!(
-            error.to_string(),
-            "failed to start: KUBE_RS_DEBUG_OVERRIDE_URL is set, which can redirect or impersonate; unset it"
-        );
+        assert!(reject_debug_overrides(names(&["PATH", "KUBECONFIG"])).is_ok());
+        let error = reject_debug_overrides(names(&["PATH", "KUBE_RS_DEBUG_OVERRIDE_URL"])).unwrap_err();
+        assert!(matches!(&error, RunError::DebugOverride(name) if name == "KUBE_RS_DEBUG_OVERRIDE_URL"));
+        insta::assert_snapshot!(error);
     }
 }

@@ -1,4 +1,4 @@
-//! All autoscalers of one term: watched leniently, one worker each.
+//! Watches the autoscalers during one leadership term, and runs one worker task for each, even if its spec is invalid.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::controller::worker;
 use crate::leader::Handover;
 use crate::workload::conflicts::Contender;
 
-/// The worker of one autoscaler, as the supervisor holds it.
+/// The supervisor's handle to the worker task of one autoscaler.
 #[derive(Debug)]
 struct WorkerHandle {
     uid: String,
@@ -30,7 +30,7 @@ struct WorkerHandle {
     stop: CancellationToken,
 }
 
-/// See the module.
+/// The owner of all worker tasks. It starts, updates and stops them as the autoscaler watch delivers events.
 #[derive(Debug)]
 pub(crate) struct Supervisor {
     context: Arc<Context>,
@@ -39,12 +39,13 @@ pub(crate) struct Supervisor {
     stop: CancellationToken,
     workers: HashMap<Key, WorkerHandle>,
     tasks: JoinSet<bool>,
-    /// Everything still to be seen in a list that is under way.
+    /// The autoscalers seen so far in the current list response. When the list is complete, the workers of all other
+    /// autoscalers are stopped.
     listed: HashSet<Key>,
 }
 
 impl Supervisor {
-    /// No autoscalers yet.
+    /// Creates a supervisor without workers.
     pub(crate) fn new(context: Context, handover: Handover, progress: Arc<Progress>, stop: CancellationToken) -> Self {
         let (workers, tasks, listed) = (HashMap::new(), JoinSet::new(), HashSet::new());
         Self {
@@ -58,8 +59,8 @@ impl Supervisor {
         }
     }
 
-    /// Looks after all autoscalers until the term ends, then waits for those that are writing. Returns whether every
-    /// status was accepted.
+    /// Supervises the workers until the term ends, then waits for them to finish their writes. Returns whether every
+    /// worker stored its status and has no write in flight.
     pub(crate) async fn run(mut self) -> bool {
         let namespace = self.context.settings.namespace.as_deref();
         let api = resources::autoscalers(&self.context.client, namespace);
@@ -71,11 +72,11 @@ impl Supervisor {
                 () = stop.cancelled() => break,
                 event = events.next() => match event {
                     Ok(event) => {
-                        if events.is_well() {
+                        if events.is_healthy() {
                             self.progress.note_watched();
                         }
                         if let Some(event) = event {
-                            self.take(event);
+                            self.handle_event(event);
                         }
                     }
                     Err(error) => {
@@ -93,7 +94,7 @@ impl Supervisor {
         flushed
     }
 
-    fn take(&mut self, event: Event<DynamicObject>) {
+    fn handle_event(&mut self, event: Event<DynamicObject>) {
         match event {
             Event::Init => self.listed.clear(),
             Event::InitApply(object) => {
@@ -109,7 +110,7 @@ impl Supervisor {
                     .cloned()
                     .collect();
                 for key in &gone {
-                    self.end(key);
+                    self.stop_worker(key);
                 }
                 self.listed.clear();
                 self.context.conflicts.complete();
@@ -118,7 +119,7 @@ impl Supervisor {
             Event::Apply(object) => drop(self.apply(object)),
             Event::Delete(object) => {
                 if let Some(snapshot) = Snapshot::without_status(object) {
-                    self.end(&snapshot.key());
+                    self.stop_worker(&snapshot.key());
                 }
             }
         }
@@ -128,36 +129,38 @@ impl Supervisor {
         let key = (object.metadata.namespace.clone()?, object.metadata.name.clone()?);
         let worker = self.workers.get(&key);
         if worker.map(|worker| &worker.uid) != object.metadata.uid.as_ref() {
-            // It may have been deleted and created again under the same name while we were not looking.
-            self.end(&key);
-            let snapshot = Arc::new(Snapshot::of(&object)?);
-            self.contend(&snapshot);
-            self.start(key.clone(), snapshot);
+            // The UID differs if the autoscaler is new, or was deleted and recreated while the watch was down.
+            self.stop_worker(&key);
+            let snapshot = Arc::new(Snapshot::from_object(&object)?);
+            self.update_claim(&snapshot);
+            self.start_worker(key.clone(), snapshot);
         }
-        // Also for a worker that has just begun: it has taken the status up, and need not hold it twice.
+        // Send the snapshot without its status to a new worker too. That worker has already loaded the status, so this
+        // frees the second copy.
         let snapshot = Arc::new(Snapshot::without_status(object)?);
-        self.contend(&snapshot);
+        self.update_claim(&snapshot);
         self.workers.get(&key)?.newest.send_replace(snapshot);
         Some(key)
     }
 
-    /// Tells the others of its kind whether this one wants to act on its target.
-    fn contend(&self, snapshot: &Snapshot) {
+    /// Records which target an active autoscaler scales, so that other autoscalers with the same target can detect the
+    /// conflict. Removes the record if the autoscaler is not active.
+    fn update_claim(&self, snapshot: &Snapshot) {
         let conflicts = &self.context.conflicts;
         let acting = snapshot.spec().filter(|spec| {
-            let mode = EffectiveMode::of(spec.mode, self.context.settings.max_mode);
+            let mode = EffectiveMode::new(spec.mode, self.context.settings.max_mode);
             mode == EffectiveMode::Active && !snapshot.terminating
         });
         match acting {
             Some(spec) => {
-                let contender = Contender::of(snapshot, &spec.scale_target_ref);
+                let contender = Contender::new(snapshot, &spec.scale_target_ref);
                 conflicts.enter(&snapshot.namespace, &snapshot.name, contender);
             }
             None => conflicts.leave(&snapshot.namespace, &snapshot.name),
         }
     }
 
-    fn start(&mut self, key: Key, snapshot: Arc<Snapshot>) {
+    fn start_worker(&mut self, key: Key, snapshot: Arc<Snapshot>) {
         let (clock, epoch) = (&self.context.clock, self.context.epoch);
         let uid = snapshot.uid.clone();
         let continuity = self.continuity(&snapshot);
@@ -173,7 +176,8 @@ impl Supervisor {
         self.workers.insert(key, WorkerHandle { uid, newest, stop });
     }
 
-    /// Evaluations were missed unless the lease was given up on purpose less than one interval ago (R16).
+    /// Returns whether an autoscaler's history has no gap. That is the case only if the previous leader released the
+    /// Lease at most one interval ago. Otherwise, evaluations were missed (R16).
     fn continuity(&self, snapshot: &Snapshot) -> Continuity {
         let released = match &self.handover {
             Handover::Released { at } if !self.progress.is_synced() => *at,
@@ -182,7 +186,8 @@ impl Supervisor {
         let seconds = snapshot.spec().map_or(0, |spec| spec.interval_seconds);
         let interval = jiff::SignedDuration::from_secs(i64::from(seconds));
         let since = self.context.clock.now().duration_since(released);
-        // The time is that of another clock: one that is far ahead of ours tells nothing either.
+        // The release time comes from the previous leader's clock. If it is far in the future, a clock is wrong, so
+        // assume that the history has a gap.
         if since.abs() <= interval {
             Continuity::Unbroken
         } else {
@@ -190,7 +195,7 @@ impl Supervisor {
         }
     }
 
-    fn end(&mut self, key: &Key) {
+    fn stop_worker(&mut self, key: &Key) {
         let Some(worker) = self.workers.remove(key) else {
             return;
         };

@@ -1,5 +1,5 @@
-//! The life of one autoscaler within a term: evaluated at once, then on its own interval, until it is gone or the term
-//! ends. A panic is caught here: one bad object never stops the others (R23).
+//! The task that runs one autoscaler. It evaluates immediately, and then once per interval, until the autoscaler is
+//! deleted or the term ends. Panics are caught here, so that one bad object cannot stop the others (R23).
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::panic::AssertUnwindSafe;
@@ -18,32 +18,34 @@ use crate::autoscaler::Autoscaler;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
 use crate::clock::BootTime;
 use crate::context::Context;
-use crate::controller::liveness::Pace;
+use crate::controller::liveness::Deadline;
 use crate::evaluate::observe::Blocked;
 use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
 use crate::report::{name, report};
 
-/// Longest pause after panics.
+/// The maximum back-off after repeated panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
 
-/// Pause of one whose object was not found: it ends with its watch, unless something else gave that answer.
-const ABSENCE: Duration = Duration::from_mins(5);
+/// The retry delay after the API server reported that the autoscaler does not exist. Normally, the watch reports the
+/// deletion and stops the worker first. The retry is for an HTTP 404 that was not caused by a deletion.
+const NOT_FOUND_DELAY: Duration = Duration::from_mins(5);
 
-/// Milliseconds between two beats: to wake the process is a good part of what an evaluation costs, so it wakes for many.
-const GRID: u64 = 100;
+/// The granularity of evaluation times, in milliseconds. Waking the process is a large part of an evaluation's cost, so
+/// many evaluations share one wake-up.
+const TICK_GRANULARITY_MS: u64 = 100;
 
-/// See the module. Returns whether every write has had its answer.
+/// Runs one autoscaler until it is deleted or `stop` is cancelled. Returns true if all of its writes have ended.
 pub(crate) async fn run(
     context: Arc<Context>,
     mut autoscaler: Box<Autoscaler>,
-    pace: Arc<Pace>,
+    deadline: Arc<Deadline>,
     stop: CancellationToken,
 ) -> bool {
     let evaluation: Evaluation = |context, autoscaler, turn, stop| Box::pin(take_turn(context, autoscaler, turn, stop));
     let flushed = Worker::new(&context, &mut autoscaler, &stop, evaluation)
-        .take_turns(&pace)
+        .take_turns(&deadline)
         .await;
     context
         .metrics
@@ -51,7 +53,8 @@ pub(crate) async fn run(
     flushed
 }
 
-/// What an evaluation is. Boxed, so that an autoscaler at rest costs a timer and not the state of an evaluation.
+/// The function that runs one evaluation or one check of the members. Its future is boxed, so that an idle worker holds
+/// only a timer and not the state of an evaluation.
 type Evaluation =
     for<'a> fn(&'a Context, &'a mut Autoscaler, Turn, &'a CancellationToken) -> BoxFuture<'a, EvaluationOutcome>;
 
@@ -60,7 +63,7 @@ struct Worker<'a> {
     autoscaler: &'a mut Autoscaler,
     stop: &'a CancellationToken,
     evaluation: Evaluation,
-    /// Turns in a row that panicked.
+    /// The number of consecutive evaluations or member checks that panicked.
     panics: u32,
 }
 
@@ -71,7 +74,7 @@ impl<'a> Worker<'a> {
         stop: &'a CancellationToken,
         evaluation: Evaluation,
     ) -> Self {
-        autoscaler.ticket.stop = stop.clone();
+        autoscaler.queue_entry.stop = stop.clone();
         Self {
             context,
             autoscaler,
@@ -81,12 +84,12 @@ impl<'a> Worker<'a> {
         }
     }
 
-    async fn take_turns(&mut self, pace: &Pace) -> bool {
+    async fn take_turns(&mut self, deadline: &Deadline) -> bool {
         let Context { clock, metrics, .. } = self.context;
         let mut due = clock.boot();
         let mut earliest = due;
         loop {
-            let next = self.next_look().map_or(due, |look| look.min(due));
+            let next = self.next_membership_check().map_or(due, |check| check.min(due));
             tokio::select! {
                 biased;
                 () = self.stop.cancelled() => return Box::pin(self.finish()).await,
@@ -101,24 +104,29 @@ impl<'a> Worker<'a> {
             }
             let began = clock.boot();
             if began < due {
-                self.take(Turn::Look).await;
+                self.take(Turn::CheckMembers).await;
                 continue;
             }
             earliest = began.plus(self.context.settings.min_interval);
-            // What is sent rests on readings of one interval ago at most (R28).
+            // A write may wait in the request queue for at most one interval, so that it is never based on readings
+            // older than that (R28).
             let until = self
                 .next_tick(Duration::ZERO)
                 .min(began.plus(self.autoscaler.interval()));
-            self.autoscaler.ticket.renew(until);
+            self.autoscaler.queue_entry.renew(until);
             let outcome = self.take(Turn::Evaluate).await;
-            let took = clock.boot().since(began).saturating_sub(self.autoscaler.ticket.waited);
-            metrics.evaluated(outcome, began.since(due) + self.autoscaler.ticket.throttled, took);
+            let took = clock
+                .boot()
+                .since(began)
+                .saturating_sub(self.autoscaler.queue_entry.waited);
+            metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
             due = self.next_evaluation();
-            pace.due(due, self.autoscaler.interval());
+            deadline.due(due, self.autoscaler.interval());
         }
     }
 
-    /// One turn, with its panics caught. At the end of the term it is abandoned where nothing has been written yet.
+    /// Runs one evaluation or member check, and catches its panics. If the leadership term ends, the work is abandoned
+    /// unless it has started to write.
     async fn take(&mut self, turn: Turn) -> EvaluationOutcome {
         let taken = AssertUnwindSafe((self.evaluation)(self.context, self.autoscaler, turn, self.stop));
         if let Ok(outcome) = taken.catch_unwind().await {
@@ -129,20 +137,21 @@ impl<'a> Worker<'a> {
         EvaluationOutcome::Panicked
     }
 
-    /// Says so in log and status, and makes the next evaluation wait longer.
+    /// Reports a panic in the log and the status, and increases the back-off before the next evaluation.
     async fn quarantine(&mut self) {
         self.panics += 1;
         let (Snapshot { namespace, name, .. }, panics) = (&*self.autoscaler.snapshot, self.panics);
-        tracing::error!(%namespace, %name, panics, "an evaluation panicked; the object is quarantined for a while");
-        let message = "the operator failed on this object; its log has the place in the code".to_owned();
+        tracing::error!(%namespace, %name, panics, "an evaluation panicked; this autoscaler's next one is delayed");
+        let message =
+            "the operator panicked while evaluating this autoscaler; see the operator's log for details".to_owned();
         let now = self.autoscaler.now(&self.context.clock);
         let blocked = Acted::blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
-        // What panicked may be the report itself.
+        // Catch panics again, because the reporting code may be what panicked.
         let report = AssertUnwindSafe(report(self.context, self.autoscaler, blocked)).catch_unwind();
         drop(report.await);
     }
 
-    /// Returns whether nothing of this term is on its way: neither a status nor a size.
+    /// Writes any pending status at shutdown. Returns true if all status writes and scale writes have ended.
     async fn finish(&mut self) -> bool {
         flush(self.context, self.autoscaler).await;
         let now = self.autoscaler.now(&self.context.clock);
@@ -150,47 +159,49 @@ impl<'a> Worker<'a> {
         memory.unconfirmed.as_ref().is_none_or(|attempt| attempt.is_over(now)) && status.is_flushed()
     }
 
-    fn next_look(&self) -> Option<BootTime> {
+    fn next_membership_check(&self) -> Option<BootTime> {
         let Autoscaler { membership, status, .. } = &*self.autoscaler;
         membership.due().filter(|_| self.panics == 0 && !status.is_gone)
     }
 
-    /// On the next beat, or later after panics.
+    /// Returns the time of the next evaluation. This is normally the next scheduled time, but later after a panic or an
+    /// HTTP 404. If the last evaluation timed out in the request queue, the next one is due immediately.
     fn next_evaluation(&self) -> BootTime {
-        let (now, interval, ticket) = (
+        let (now, interval, queue_entry) = (
             self.context.clock.boot(),
             self.autoscaler.interval(),
-            &self.autoscaler.ticket,
+            &self.autoscaler.queue_entry,
         );
         if self.panics > 0 {
             let pause = interval.saturating_mul(1 << self.panics.min(10));
             now.plus(pause.min(LONGEST_QUARANTINE).max(interval))
         } else if self.autoscaler.status.is_gone {
-            now.plus(ABSENCE)
+            now.plus(NOT_FOUND_DELAY)
         } else {
-            ticket
+            queue_entry
                 .since
-                .and(ticket.until)
-                .unwrap_or_else(|| self.next_tick(ticket.waited))
+                .and(queue_entry.until)
+                .unwrap_or_else(|| self.next_tick(queue_entry.waited))
         }
     }
 
-    /// Of those who ask the same question. To have waited for the API server makes nobody miss one.
+    /// Returns the next scheduled evaluation time. Autoscalers that send the same query get the same times. `waited` is
+    /// the time spent in the request queue, which must not cause a scheduled evaluation to be skipped.
     fn next_tick(&self, waited: Duration) -> BootTime {
         let (clock, autoscaler) = (&self.context.clock, &self.autoscaler);
         let wall = u64::try_from((clock.now() - waited).as_millisecond()).unwrap_or(0);
-        let pause = until_beat(
+        let pause = until_next_tick(
             wall,
             autoscaler.interval(),
-            question(&autoscaler.snapshot, &autoscaler.spec),
+            query_hash(&autoscaler.snapshot, &autoscaler.spec),
         );
         clock.boot().plus(pause.saturating_sub(waited))
     }
 }
 
-/// Those who ask the same question are evaluated at the same instant, so that it is asked once; different questions are
-/// spread over the interval.
-fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 {
+/// Returns the hash that determines at which offset within its interval an autoscaler is evaluated. Autoscalers with
+/// the same first query are evaluated together and share one request. Different queries are spread over the interval.
+fn query_hash(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 {
     let mut hasher = DefaultHasher::new();
     let first = spec.as_ref().ok().and_then(|spec| spec.metrics.first());
     match first {
@@ -204,19 +215,19 @@ fn question(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u64 
     hasher.finish()
 }
 
-/// Time until the next beat of a phase within the interval, but at least half an interval: the first evaluation of an
-/// object is at once, and the second must not follow on its heels.
-fn until_beat(now_milliseconds: u64, interval: Duration, question: u64) -> Duration {
+/// Returns the time until the next scheduled evaluation. `query_hash` selects the offset within the interval. The
+/// result is at least half an interval, so that the second evaluation does not closely follow the one at startup.
+fn until_next_tick(now_milliseconds: u64, interval: Duration, query_hash: u64) -> Duration {
     let interval = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
-    let phase = question % interval / GRID * GRID;
+    let phase = query_hash % interval / TICK_GRANULARITY_MS * TICK_GRANULARITY_MS;
     let earliest = now_milliseconds + interval / 2;
     let past = (earliest % interval + interval - phase) % interval;
-    let beat = if past == 0 {
+    let tick = if past == 0 {
         earliest
     } else {
         earliest + (interval - past)
     };
-    Duration::from_millis(beat - now_milliseconds)
+    Duration::from_millis(tick - now_milliseconds)
 }
 
 #[cfg(test)]
@@ -230,15 +241,15 @@ mod tests {
     use crate::controller::liveness::Progress;
 
     #[tokio::test(start_paused = true)]
-    async fn r23_a_panic_is_caught_and_told_and_rests_its_own_autoscaler_alone() {
+    async fn r23_panic_delays_only_the_autoscaler_that_panicked() {
         static FAILING: AtomicUsize = AtomicUsize::new(0);
-        static SOUND: AtomicUsize = AtomicUsize::new(0);
+        static HEALTHY: AtomicUsize = AtomicUsize::new(0);
         let panics: Evaluation = |_, _, _, _| {
             FAILING.fetch_add(1, Ordering::Relaxed);
-            async { panic!("a defect of ours") }.boxed()
+            async { panic!("a simulated bug") }.boxed()
         };
         let holds: Evaluation = |_, _, _, _| {
-            SOUND.fetch_add(1, Ordering::Relaxed);
+            HEALTHY.fetch_add(1, Ordering::Relaxed);
             async { EvaluationOutcome::Unchanged }.boxed()
         };
         let server = ScriptedServer::default();
@@ -246,14 +257,14 @@ mod tests {
         let progress = Progress::new(context.clock.clone());
         let stop = CancellationToken::new();
         let mut tasks = JoinSet::new();
-        for (name, evaluation) in [("failing", panics), ("sound", holds)] {
+        for (name, evaluation) in [("failing", panics), ("healthy", holds)] {
             let (mut autoscaler, newest) = server.create(name, &context.clock);
-            let pace = progress.begin(autoscaler.snapshot.key());
+            let deadline = progress.begin(autoscaler.snapshot.key());
             let (context, stop) = (context.clone(), stop.clone());
             tasks.spawn(async move {
                 let _newest = newest;
                 Worker::new(&context, &mut autoscaler, &stop, evaluation)
-                    .take_turns(&pace)
+                    .take_turns(&deadline)
                     .await
             });
         }
@@ -262,28 +273,28 @@ mod tests {
         while let Some(ended) = tasks.join_next().await {
             assert!(ended.is_ok(), "the panic was caught");
         }
-        // At once, and after pauses of 30, 60, 120 and 240 s; every 15 s.
+        // The failing autoscaler runs immediately, then after 30, 60, 120 and 240 s. The healthy one runs every 15 s.
         assert_eq!(FAILING.load(Ordering::Relaxed), 5);
-        assert!((39..=41).contains(&SOUND.load(Ordering::Relaxed)));
+        assert!((39..=41).contains(&HEALTHY.load(Ordering::Relaxed)));
         let conditions = server.object("failing")["status"]["conditions"].to_string();
         assert!(conditions.contains(reason::INTERNAL_ERROR), "{conditions}");
-        assert!(server.object("sound")["status"].is_null());
+        assert!(server.object("healthy")["status"].is_null());
     }
 
     #[test]
-    fn the_same_question_shares_its_beat_and_the_next_one_is_an_interval_later() {
+    fn autoscalers_with_the_same_query_are_evaluated_at_the_same_times() {
         let interval = Duration::from_secs(15);
-        let beat = |now: u64| now + u64::try_from(until_beat(now, interval, 4_711).as_millis()).unwrap();
-        let first = beat(1_000_003);
-        assert_eq!(beat(1_000_900), first);
-        assert_eq!(beat(first), first + 15_000);
+        let tick = |now: u64| now + u64::try_from(until_next_tick(now, interval, 4_711).as_millis()).unwrap();
+        let first = tick(1_000_003);
+        assert_eq!(tick(1_000_900), first);
+        assert_eq!(tick(first), first + 15_000);
         assert_eq!(first % 15_000, 4_700);
     }
 
     #[test]
-    fn the_next_evaluation_is_never_sooner_than_half_an_interval_nor_later_than_one_and_a_half() {
+    fn next_evaluation_is_between_half_an_interval_and_one_and_a_half_intervals_away() {
         for now in 0..20_000 {
-            let wait = until_beat(now, Duration::from_secs(10), 1_234).as_millis();
+            let wait = until_next_tick(now, Duration::from_secs(10), 1_234).as_millis();
             assert!((5_000..=15_000).contains(&wait), "{now}: {wait}");
         }
     }

@@ -1,4 +1,4 @@
-//! Step 3: the core decides how many. Pure.
+//! Step 3 of an evaluation: calls the core to compute the desired replicas. Does no I/O.
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, decide_with};
@@ -7,23 +7,24 @@ use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 
-/// What is to be done.
+/// The result of an evaluation. [`act`](crate::act::act) carries it out.
 #[derive(Debug)]
 pub(crate) enum Plan {
-    /// Carry out a decision, which may be to hold.
+    /// Carry out a decision, which may be to keep the replica count.
     Follow(Box<Decided>),
-    /// Nothing can be decided.
+    /// No decision is possible.
     Blocked(Box<Blocked>),
 }
 
-/// A decision with what it was made of.
+/// A decision and its inputs.
 #[derive(Debug)]
 pub(crate) struct Decided {
     /// The decision.
     pub decision: Decision,
-    /// The same at any pace, while members of the target are on the way to a size that was decided before (M20).
+    /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
+    /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
-    /// What was observed.
+    /// The inputs of the decision.
     pub seen: Seen,
 }
 
@@ -32,27 +33,27 @@ pub(crate) struct Decided {
 pub(crate) struct Probed {
     /// The reading of every metric.
     pub readings: Vec<MetricReading>,
-    /// What the checks found.
+    /// The findings of the data checks.
     pub findings: Vec<Finding>,
-    /// The result of the wake check, if it ran.
+    /// Whether a query could wake the target from zero replicas. `None` if that was not checked.
     pub would_wake: Option<bool>,
 }
 
 impl Decided {
-    /// `has_goal`: members are on the way to a size that was decided before.
-    pub(crate) fn of(seen: Seen, history: &History, has_goal: bool) -> Self {
+    /// Makes a decision. `has_goal` is true while a cluster is moving to a member count that was decided earlier.
+    pub(crate) fn new(seen: Seen, history: &History, has_goal: bool) -> Self {
         let by = |policy: &Policy| decide_with(policy, &seen.observation, &seen.details, history, seen.now);
         let policy = &seen.spec.policy;
         let (decision, free) = (by(policy), has_goal.then(|| Box::new(by(&policy.at_any_pace()))));
         Self { decision, free, seen }
     }
 
-    /// Whether it would change the size on readings that nobody has looked behind.
+    /// Returns whether the decision would change the replicas based on readings that have not been probed.
     pub(crate) fn needs_probe(&self) -> bool {
         self.decision.needs_probe || self.free.as_ref().is_some_and(|free| free.needs_probe)
     }
 
-    /// What was seen, with what the probes have found.
+    /// Returns the inputs of the decision, updated with the results of the probes.
     pub(crate) fn probed(self, probed: Probed) -> Seen {
         let mut seen = self.seen;
         seen.observation.readings = probed.readings;
@@ -63,11 +64,13 @@ impl Decided {
 }
 
 impl Plan {
-    /// Remembers a decision.
+    /// Stores the decision's history in `memory`, and returns the plan. The plan is `Blocked` if the decision reveals a
+    /// conflict (R22).
     pub(crate) fn decided(decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
         memory.history = decided.decision.history.clone();
         let seen = &decided.seen;
-        // Somebody has just taken our change back once too often: this evaluation must not be the next round.
+        // Check for a conflict again. This decision may have found that another writer reverted the replicas once too
+        // often, and then this evaluation must not write.
         if seen.mode == EffectiveMode::Active
             && let Some((message, restoration)) =
                 contended(memory, has_members, &seen.spec.policy, &seen.target, seen.now)
@@ -82,15 +85,16 @@ impl Plan {
         Self::Follow(Box::new(decided))
     }
 
-    /// Remembers that nothing could be decided.
+    /// Updates the history after a blocked evaluation, and returns the plan.
     pub(crate) fn blocked(blocked: Box<Blocked>, spec: Option<&CompiledSpec>, memory: &mut Memory) -> Self {
-        // What is found after that may be anybody's.
+        // Forget a write with an unknown outcome once it can no longer take effect. A later change of the replica count
+        // may come from another writer.
         memory.unconfirmed.take_if(|attempt| attempt.is_over(blocked.now));
         let history = &mut memory.history;
         history.estimated_since.clear();
-        if !(blocked.is_passing && history.acting) {
-            // Whatever the reason, from here on we do not act: acting again starts the clocks anew (R14), so what others
-            // do to the size meanwhile need not be remembered.
+        if !(blocked.is_transient && history.acting) {
+            // The operator stops scaling this target. All timers restart when it resumes (R14), so it need not record
+            // the changes that other writers make in the meantime.
             history.acting = false;
             if let Some(target) = &blocked.target {
                 history.last_replicas = target.replicas;

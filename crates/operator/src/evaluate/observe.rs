@@ -1,5 +1,5 @@
-//! Step 1: what the target looks like, and whether it is ours to scale. Reads the watches, and the API server only where a watch cannot
-//! tell.
+//! Step 1 of an evaluation: reads the target, and checks that the operator may scale it. Uses the watch caches, and
+//! calls the API server only if a cache may be stale or lacks the data.
 
 mod sole_writer;
 
@@ -11,72 +11,74 @@ use autoscaler_core::{Details, History, Observation, Replicas, Rollout, Standing
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::api_server::snapshot::{KeptSpec, Snapshot};
+use crate::api_server::snapshot::{CachedSpec, Snapshot};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::context::Context;
-use crate::sources::Chosen;
+use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
-use crate::workload::pods::{OwnPod, PodsError, TargetPods};
-use crate::workload::scale_target::{KindError, TargetError, TargetView, deadline_of, last_progress};
+use crate::workload::pods::{PodsError, TargetPod, TargetPods};
+use crate::workload::scale_target::{KindError, TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage;
 
 pub(super) use sole_writer::contended;
 use sole_writer::sole_writer;
 
-/// What an evaluation reads.
+/// The inputs of [`observe`].
 pub(crate) struct Input<'a> {
     pub context: &'a Context,
     pub snapshot: &'a Snapshot,
     pub spec: &'a Result<CompiledSpec, SpecError>,
     pub outdated_crd: Option<&'a OutdatedCrd>,
     pub has_members: bool,
-    /// A write has just found another target than the watch had told of, which may still be behind.
-    pub is_anew: bool,
+    /// Whether the evaluation restarted because a write found the target changed. The watch cache may still be stale.
+    pub is_retry: bool,
     pub now: Timestamp,
 }
 
 impl Input<'_> {
-    /// For a spec that has compiled.
-    fn parsed(&self) -> &KeptSpec {
-        self.snapshot.spec().expect("what is compiled was parsed")
+    /// Returns the parsed spec. Panics if the spec did not compile.
+    fn parsed(&self) -> &CachedSpec {
+        self.snapshot.spec().expect("a compiled spec has been parsed")
     }
 
     fn contender(&self) -> Contender {
-        Contender::of(self.snapshot, &self.parsed().scale_target_ref)
+        Contender::new(self.snapshot, &self.parsed().scale_target_ref)
     }
 }
 
-/// Everything that a decision needs, once the readings are added.
+/// The inputs of a decision. The read step adds the readings.
 #[derive(Debug)]
 pub(crate) struct Seen {
-    /// For the core.
+    /// The state of the target, as `autoscaler-core` needs it for a decision.
     pub observation: Observation,
-    /// Likewise.
+    /// Further inputs of the decision, such as the findings of the data checks.
     pub details: Details,
-    /// The pods whose metrics count, if a metric needs them. The target may not own them: never write to them (R10).
-    pub pods: Result<Option<Vec<OwnPod>>, PodsError>,
-    /// The history before this evaluation, if a query needs it at every evaluation.
+    /// The pods whose metrics count, if a metric needs them. Never write to these pods, because they might not belong
+    /// to the target (R10).
+    pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
+    /// The history before this evaluation. Set only if the data checks of a query need it at every evaluation.
     pub history: Option<Box<History>>,
-    /// Where the queries went.
-    pub sources: Chosen,
-    /// The target as found.
+    /// The metric sources that the queries are sent to.
+    pub sources: ResolvedSources,
+    /// The observed target.
     pub target: TargetView,
-    /// What the target is called.
+    /// The `scaleTargetRef` of the spec.
     pub reference: ScaleTargetRef,
-    /// Where it is.
+    /// The namespace of the autoscaler and its target.
     pub namespace: String,
     /// The compiled spec.
     pub spec: CompiledSpec,
-    /// What may be done.
+    /// The mode, limited by `--max-mode`.
     pub mode: EffectiveMode,
-    /// When.
+    /// The time of the observation.
     pub now: Timestamp,
 }
 
 impl Seen {
-    /// While something was asked, an operation on a member may have changed the size: that is a change of ours.
+    /// Updates the replica count and the time if a membership operation scaled the target while a query was running.
+    /// Otherwise the decision would attribute that change to another writer.
     pub(crate) fn resized(mut self, resized: Option<(Replicas, Timestamp)>) -> Self {
         if let Some((replicas, now)) = resized {
             (self.target.replicas, self.observation.replicas, self.now) = (Some(replicas), replicas, now);
@@ -85,59 +87,59 @@ impl Seen {
     }
 }
 
-/// Why nothing can be decided.
+/// The reason why an evaluation cannot make a decision.
 #[derive(Debug, Clone)]
 pub(crate) struct Blocked {
-    /// A reason of the table.
+    /// The condition reason, from the table in `autoscaler-api`.
     pub reason: &'static str,
-    /// With names and numbers.
+    /// The message of the `Ready` condition: the cause and the remedy.
     pub message: String,
     /// The target, if it was found.
     pub target: Option<TargetView>,
-    /// It may be over at the next evaluation, without anybody doing anything.
-    pub is_passing: bool,
-    /// The minimum, which is restored all the same (R22).
+    /// Whether the cause may be gone at the next evaluation without user action.
+    pub is_transient: bool,
+    /// The planned scale-up to `minReplicas`, which takes place even without a decision (R22).
     pub restoration: Option<Restoration>,
-    /// When.
+    /// The time of the evaluation.
     pub now: Timestamp,
 }
 
 impl Blocked {
-    /// Without a target, until somebody does something about it.
+    /// Creates a `Blocked` without a target, for a cause that lasts until the user acts.
     pub(crate) fn new(reason: &'static str, message: String, now: Timestamp) -> Self {
         Self {
             reason,
             message,
             target: None,
-            is_passing: false,
+            is_transient: false,
             restoration: None,
             now,
         }
     }
 }
 
-/// Observes all but the metrics.
+/// Collects all inputs of a decision except the metrics.
 pub(crate) async fn observe(
     input: Input<'_>,
     memory: &mut Memory,
     watch: &mut Option<TargetPods>,
 ) -> Result<Seen, Box<Blocked>> {
     seen(&input, memory, watch).await.map_err(|obstacle| {
-        let is_passing = obstacle.is_passing();
-        if !is_passing {
-            // Nothing asks about the pods any more.
+        let is_transient = obstacle.is_transient();
+        if !is_transient {
+            // Stop watching the pods, because a blocked autoscaler does not need them.
             *watch = None;
         }
         Box::new(Blocked {
             target: obstacle.target.map(|target| *target),
-            is_passing,
+            is_transient,
             restoration: obstacle.restoration,
             ..Blocked::new(obstacle.reason, obstacle.message, input.now)
         })
     })
 }
 
-/// What stands in the way of any decision.
+/// An error that prevents a decision. [`observe`] converts it to [`Blocked`].
 #[derive(Debug)]
 struct Obstacle {
     reason: &'static str,
@@ -156,8 +158,8 @@ impl Obstacle {
         }
     }
 
-    /// Whether it may be over at the next evaluation, without anybody doing anything.
-    fn is_passing(&self) -> bool {
+    /// Returns whether the cause may be gone at the next evaluation without user action.
+    fn is_transient(&self) -> bool {
         [
             reason::WAITING_FOR_CACHE,
             reason::FAILED_GET_SCALE,
@@ -166,7 +168,7 @@ impl Obstacle {
         .contains(&self.reason)
     }
 
-    fn to(self, target: &TargetView) -> Self {
+    fn with_target(self, target: &TargetView) -> Self {
         Self {
             target: Some(Box::new(target.clone())),
             ..self
@@ -175,16 +177,16 @@ impl Obstacle {
 }
 
 async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Seen, Obstacle> {
-    let (mut spec, mode, reference) = intention(input)?;
+    let (mut spec, mode, reference) = active_spec(input)?;
     let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
     let target = target(input, memory, &reference).await?;
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;
-    // Who merely reports need not be alone.
+    // A dry run writes nothing, so it cannot conflict with another writer.
     if mode == EffectiveMode::Active {
-        let alone = sole_writer(input, memory, &mut spec, &target).await;
-        alone.map_err(|obstacle| obstacle.to(&target))?;
+        let checked = sole_writer(input, memory, &mut spec, &target).await;
+        checked.map_err(|obstacle| obstacle.with_target(&target))?;
     }
     note_readiness(memory, &spec, &target, now);
     let rollout = rollout(memory, &target, now);
@@ -214,7 +216,9 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             EffectiveMode::DryRun | EffectiveMode::Paused => Standing::Reports,
         },
     };
-    let needs_history = spec.queries().any(|metric| metric.checks.needs_target_at_rest());
+    let needs_history = spec
+        .queries()
+        .any(|metric| metric.checks.needs_target_in_steady_state());
     Ok(Seen {
         observation,
         details: Details::default(),
@@ -230,43 +234,48 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     })
 }
 
-/// The target's own pods, watched from the first evaluation that needs them to the first that does not.
+/// Returns the target's pods. Starts a watch on them if necessary, which lasts until an evaluation no longer needs
+/// pods.
 async fn watch_pods(
     context: &Context,
     watch: &mut Option<TargetPods>,
     namespace: &str,
     reference: &ScaleTargetRef,
     target: &TargetView,
-) -> Result<Vec<OwnPod>, PodsError> {
-    // They hold the watch until there are others.
+) -> Result<Vec<TargetPod>, PodsError> {
+    // Keep the old handle until the new one exists, so that a shared watch is not closed and reopened.
     let mut before = watch.take();
     let selector = target.selector.as_ref().ok_or(PodsError::NoSelector)?;
-    let pods = match before.take_if(|pods| pods.are_of(&target.uid, selector)) {
+    let pods = match before.take_if(|pods| pods.is_for(&target.uid, selector)) {
         Some(pods) => pods,
-        None => context.pods.of_target(namespace, reference, &target.uid, selector)?,
+        None => context.pods.track_target(namespace, reference, &target.uid, selector)?,
     };
     drop(before);
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);
     context.pods.for_metrics(watch.insert(pods), replicas).await
 }
 
-/// What is wanted of us, if anything is and it makes sense.
-fn intention(input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
+/// Returns the spec, the mode and the target reference. Fails if the spec is invalid, the CRD is outdated, or the
+/// autoscaler is paused.
+fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
     let spec = input.spec.clone();
     let spec = spec.map_err(|error| Obstacle::new(reason::INVALID_SPEC, error.to_string()))?;
-    if let Some(refused) = input.outdated_crd {
-        return Err(Obstacle::new(reason::OUTDATED_DEFINITION, refused.to_string()));
+    if let Some(outdated) = input.outdated_crd {
+        return Err(Obstacle::new(reason::OUTDATED_DEFINITION, outdated.to_string()));
     }
     let parsed = input.parsed();
-    let mode = EffectiveMode::of(parsed.mode, input.context.settings.max_mode);
+    let mode = EffectiveMode::new(parsed.mode, input.context.settings.max_mode);
     if mode == EffectiveMode::Paused {
         return Err(Obstacle::new(reason::PAUSED, paused(input.context)));
     }
     Ok((spec, mode, parsed.scale_target_ref.clone()))
 }
 
-/// Whose a zero is, whether or not anything may be decided (R25): one that was there before this autoscaler, or that another one has
-/// written, is no pause. Else whoever takes a sleeping target over from KEDA would never wake it.
+/// Records whether a target with zero replicas is asleep or paused by a user (R25). This happens even if the evaluation
+/// is blocked later.
+///
+/// The target counts as asleep if it was at zero before this autoscaler existed, or if another autoscaler scaled it to
+/// zero. Otherwise a target that KEDA had scaled to zero would never wake after a migration.
 async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec, target: &TargetView) {
     let history = &mut memory.history;
     if target.replicas != Some(Replicas::ZERO) {
@@ -279,15 +288,15 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
     }
     let me = input.contender();
     let (conflicts, namespace) = (&input.context.conflicts, &input.snapshot.namespace);
-    let is_a_rivals = async {
-        matches!(conflicts.of(namespace, &me).await, Conflict::Writer(_)) && conflicts.may_write_zero(namespace, &me)
+    let is_from_other_autoscaler = async {
+        matches!(conflicts.check(namespace, &me).await, Conflict::Writer(_)) && conflicts.may_write_zero(namespace, &me)
     };
-    if history.last_replicas.is_none() || is_a_rivals.await {
+    if history.last_replicas.is_none() || is_from_other_autoscaler.await {
         history.sleep = Sleep::beginning(input.now);
     }
 }
 
-/// Tracks replicas that were Ready and are not: a `value` target needs them (R8), and so do the data checks (R2).
+/// Records which replicas are no longer Ready. Metrics with a `value` target (R8) and the data checks (R2) need this.
 fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
     let kinds = spec.policy.metrics.iter().filter_map(|metric| metric.target);
     let has_value_target = kinds.map(Target::kind).any(|kind| kind == TargetKind::Value);
@@ -297,7 +306,8 @@ fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView,
         (Some(template), Some(ready), Some(replicas)) if is_needed => readiness.observe(template, ready, replicas, now),
         _ => *readiness = Readiness::default(),
     }
-    // Otherwise every pod that becomes Ready would cause a status write.
+    // Store the readiness in the status only while a metric needs it. Otherwise every pod that becomes Ready would
+    // cause a status write.
     let matters = spec
         .queries()
         .any(|it| readiness.turned_unready(it.query.look_back(), now).is_some());
@@ -311,14 +321,15 @@ fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<R
     };
     let went_on = last_progress(rollout, memory.rollout_since, now);
     memory.rollout_since = Some(went_on);
-    Some(deadline_of(rollout, went_on.0))
+    Some(with_default_deadline(rollout, went_on.0))
 }
 
-/// The target from the watch; live if the watch contradicts what we know, for it may lag behind a write of ours.
+/// Returns the target from the watch cache. If the cached UID or replica count is not the last known one, reads the
+/// target from the API server instead, because the cache may lag behind the operator's own write.
 async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) -> Result<TargetView, TargetError> {
     let (context, namespace) = (input.context, &input.snapshot.namespace);
     let live = || Box::pin(context.targets.live(&context.guard, reference, namespace));
-    if input.is_anew {
+    if input.is_retry {
         return live().await;
     }
     let watched = context.targets.watched(&context.guard, reference, namespace).await?;
@@ -346,7 +357,7 @@ impl From<TargetError> for Obstacle {
             TargetError::Kind(KindError::Undiscovered { .. })
             | TargetError::SleepNotStored
             | TargetError::Call(_)
-            | TargetError::Unanswered(_)
+            | TargetError::OutcomeUnknown(_)
             | TargetError::Undone { .. }
             | TargetError::Unsettled { .. } => reason::FAILED_GET_SCALE,
         };
@@ -356,9 +367,9 @@ impl From<TargetError> for Obstacle {
 
 fn paused(context: &Context) -> String {
     match context.settings.max_mode {
-        crate::args::MaxMode::Paused => "the operator runs with --max-mode=paused: nothing is measured".to_owned(),
+        crate::args::MaxMode::Paused => "the operator runs with --max-mode=paused: no metrics are read".to_owned(),
         crate::args::MaxMode::Active | crate::args::MaxMode::DryRun => {
-            "mode is Paused: nothing is measured or decided".to_owned()
+            "mode is Paused: no metrics are read, and no decisions are made".to_owned()
         }
     }
 }

@@ -1,8 +1,9 @@
-//! Step 4: the data checks before a change (R1), and the wake check (R25). Like reading, it borrows nothing of the autoscaler.
+//! Step 4 of an evaluation: runs the data checks before a change (R1), and checks that a query could wake the target
+//! from zero (R25). Does not borrow the autoscaler, so membership checks can run while the probes wait.
 
 use autoscaler_core::per_pod::PodSample;
 use autoscaler_core::{Cause, Decision, Finding, History, MetricReading};
-use autoscaler_promql::{Checked, OfPods, PodNames, ProbeContext, Workload};
+use autoscaler_promql::{Checked, PodNames, ProbeContext, QueryResult, Workload};
 use futures::future::{join, join_all};
 use tokio::time::Instant;
 
@@ -11,17 +12,17 @@ use super::observe::Seen;
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, QueryMetric};
 use crate::context::Context;
-use crate::workload::pods::OwnPod;
+use crate::workload::pods::TargetPod;
 use crate::workload::scale_target::Shape;
 
 /// Probes every query whose result has not been probed, and checks whether the target could wake.
 pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probed {
     let Decided { seen, decision, .. } = decided;
-    let patience = QueryDeadline::begin(context, seen.spec.interval);
+    let timeout = QueryDeadline::begin(context, seen.spec.interval);
     let metrics = seen.spec.metrics.iter().zip(&seen.observation.readings);
-    let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, patience));
+    let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, timeout));
     let (results, (would_wake, mut findings)) =
-        join(join_all(probes), would_wake(seen, decision, patience.deadline)).await;
+        join(join_all(probes), would_wake(seen, decision, timeout.deadline)).await;
     let (readings, found): (_, Vec<_>) = results.into_iter().unzip();
     findings.extend(found.into_iter().flatten());
     Probed {
@@ -36,24 +37,24 @@ async fn probe(
     decision: &Decision,
     metric: &CompiledMetric,
     read: &MetricReading,
-    patience: QueryDeadline,
+    timeout: QueryDeadline,
 ) -> (MetricReading, Vec<Finding>) {
     let query = metric.as_query().filter(|_| read.reading.is_unprobed());
     let Some((metric, Ok(prometheus))) = query.map(|metric| (metric, seen.sources.client(&metric.source))) else {
         return (read.clone(), Vec::new());
     };
     let samples = read.pods.iter().flatten();
-    let result = OfPods {
+    let result = QueryResult {
         reading: read.reading.clone(),
         amounts: samples.map(|(pod, sample)| (pod.clone(), sample.value)).collect(),
     };
     let context = probe_context(seen, metric, &decision.history);
     let mut checked = prometheus
-        .probe(&metric.query, result, &context, patience.deadline)
+        .probe(&metric.query, result, &context, timeout.deadline)
         .await;
     for cause in &mut checked.causes {
         if let Cause::ProbeFailed(failure) = cause {
-            *failure = patience.with_length(failure.clone());
+            *failure = timeout.with_length(failure.clone());
         }
     }
     to_reading(seen, metric, checked)
@@ -78,7 +79,7 @@ pub(super) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) ->
     (reading, findings.collect())
 }
 
-/// Returns the settings of a metric's data checks, completed with the target.
+/// Returns the settings of a metric's data checks, with the target's pod names and replicas added.
 pub(super) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History) -> ProbeContext {
     let (observed, look_back) = (&seen.observation, metric.query.look_back());
     ProbeContext {
@@ -89,9 +90,9 @@ pub(super) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History
     }
 }
 
-/// Returns whether a query would show work without the target's pods, and the findings that go with that (R25).
+/// Returns whether any query would still show work once the target has no pods, and the findings of that check (R25).
 ///
-/// The check runs only when the last replica is about to go.
+/// The check runs only when the last replica is about to be removed.
 async fn would_wake(seen: &Seen, decision: &Decision, deadline: Instant) -> (Option<bool>, Vec<Finding>) {
     let idle_for = decision
         .history
@@ -116,7 +117,7 @@ async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Res
     let cannot = |reason| Cause::CannotWake { reason };
     let pods = seen.pods.as_ref();
     let pods = pods.map_err(|error| cannot(format!("the target's pods are unknown: {error}")))?;
-    let addresses: Vec<String> = pods.iter().flatten().flat_map(OwnPod::addresses).collect();
+    let addresses: Vec<String> = pods.iter().flatten().flat_map(TargetPod::addresses).collect();
     let prometheus = seen.sources.client(&metric.source);
     let prometheus = prometheus.map_err(|_| cannot("its source is not configured".to_owned()))?;
     let names = name_pattern(seen);
@@ -125,14 +126,15 @@ async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Res
         .await
 }
 
-/// Returns the pattern of the names of the target's pods, if its kind has one that no other workload shares.
+/// Returns the pattern that the names of the target's pods follow. Returns `None` if the target's kind has no known
+/// pattern, or if the pods of another workload could match it.
 fn name_pattern(seen: &Seen) -> Option<PodNames> {
     let name = &seen.reference.name;
     match seen.target.shape {
         Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => None,
-        Shape::Deployment => Some(PodNames::of_deployment(name)),
-        Shape::StatefulSet => Some(PodNames::of_stateful_set(name)),
-        Shape::ReplicaSet => Some(PodNames::of_replica_set(name)),
+        Shape::Deployment => Some(PodNames::for_deployment(name)),
+        Shape::StatefulSet => Some(PodNames::for_stateful_set(name)),
+        Shape::ReplicaSet => Some(PodNames::for_replica_set(name)),
         Shape::Custom => None,
     }
 }
@@ -140,5 +142,5 @@ fn name_pattern(seen: &Seen) -> Option<PodNames> {
 /// Returns the names of the target's current pods, if the operator watches them anyway.
 fn watched_names(seen: &Seen) -> Option<PodNames> {
     let pods = seen.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
-    Some(PodNames::of_pods(pods.iter().map(|pod| pod.name.as_str())))
+    Some(PodNames::for_pods(pods.iter().map(|pod| pod.name.as_str())))
 }

@@ -1,4 +1,4 @@
-//! How long an evaluation waits for answers.
+//! The deadline for the queries of one evaluation.
 
 use std::time::Duration;
 
@@ -8,16 +8,16 @@ use tokio::time::Instant;
 
 use crate::context::Context;
 
-/// Less than the interval, so that evaluations never pile up.
+/// A deadline shorter than the evaluation interval, so that evaluations never overlap.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct QueryDeadline {
     length: Duration,
-    /// When it ends.
+    /// The time at which pending queries time out.
     pub deadline: Instant,
 }
 
 impl QueryDeadline {
-    /// For all questions that are asked from now on.
+    /// Starts a deadline that all queries of one step share.
     pub(super) fn begin(context: &Context, interval: Duration) -> Self {
         let length = context.settings.query_timeout.min(interval.mul_f64(0.8));
         Self {
@@ -26,7 +26,7 @@ impl QueryDeadline {
         }
     }
 
-    /// The same reading; one that did not come in time says how long was waited.
+    /// Adds the length of the timeout to the message of a reading that timed out. Returns other readings unchanged.
     pub(super) fn explain(self, reading: Reading) -> Reading {
         match reading {
             Reading::Failed(failure) => Reading::Failed(self.with_length(failure)),
@@ -34,14 +34,15 @@ impl QueryDeadline {
         }
     }
 
-    /// Adds to a timeout how long the operator waited. With an HTTP status the source gave up, and with a detail
-    /// another deadline ended the wait.
+    /// Adds the length of the timeout to the message of a timeout failure. Skips a failure that has an HTTP status,
+    /// because the source itself timed out. Also skips one that already has a detail message, because another deadline
+    /// ended the wait.
     pub(super) fn with_length(self, failure: Failure) -> Failure {
         if failure.class != FailureClass::Timeout || failure.status.is_some() || failure.detail.is_some() {
             return failure;
         }
         let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
-        failure.because(format!("no answer within {}", explain::span(waited)))
+        failure.because(format!("no response within {}", explain::span(waited)))
     }
 }
 
@@ -52,19 +53,21 @@ mod tests {
     use super::*;
 
     #[rstest]
-    #[case(Failure::of(FailureClass::Timeout), "cannot be read: no answer within 2.5 s")]
-    #[case(Failure::of(FailureClass::Timeout).with_status(503), "cannot be read: no answer in time (HTTP 503)")]
-    #[case(Failure::of(FailureClass::Timeout).because("no answer within 1 s"), "cannot be read: no answer within 1 s")]
-    #[case(
-        Failure::of(FailureClass::Unreachable),
-        "cannot be read: the source cannot be reached"
-    )]
-    fn what_was_waited_for_in_vain_says_for_how_long(#[case] failure: Failure, #[case] said: &str) {
-        let patience = QueryDeadline {
+    #[case(Failure::of(FailureClass::Timeout), true)]
+    #[case(Failure::of(FailureClass::Timeout).with_status(503), false)]
+    #[case(Failure::of(FailureClass::Timeout).because("another deadline"), false)]
+    #[case(Failure::of(FailureClass::Unreachable), false)]
+    fn timeout_message_states_the_time_waited_only_if_the_query_deadline_expired(
+        #[case] failure: Failure,
+        #[case] has_length: bool,
+    ) {
+        let timeout = QueryDeadline {
             length: Duration::from_millis(2500),
             deadline: Instant::now(),
         };
-        let reading = patience.explain(Reading::Failed(failure));
-        assert_eq!(explain::reading(&reading), said);
+        let failed = Reading::Failed(failure);
+        let reading = timeout.explain(failed.clone());
+        assert_eq!(explain::reading(&reading).ends_with(" 2.5 s"), has_length);
+        assert_eq!(reading == failed, !has_length);
     }
 }

@@ -1,4 +1,5 @@
-//! Step 2: the answers of the metrics. Borrows nothing of the autoscaler, so its members can be looked after while this waits.
+//! Step 2 of an evaluation: reads the metrics. Does not borrow the autoscaler, so membership checks can run while the
+//! queries wait.
 
 use std::borrow::Cow;
 
@@ -11,30 +12,30 @@ use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
 use crate::metrics_api::{ApiMetric, Scope, When};
-use crate::workload::pods::OwnPod;
+use crate::workload::pods::TargetPod;
 
-/// What all metrics say now, and what the pods request where a target is in percent of that.
+/// Reads all metrics concurrently, and adds the pods' resource requests for `Utilization` targets.
 pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
     let (spec, target, pods) = (&seen.spec, &seen.target, &seen.pods);
-    let patience = QueryDeadline::begin(context, spec.interval);
+    let timeout = QueryDeadline::begin(context, spec.interval);
     let when = When {
         now: seen.now,
         interval: spec.interval,
-        deadline: patience.deadline,
+        deadline: timeout.deadline,
     };
     let own = pods.as_ref().ok().and_then(Option::as_deref).unwrap_or_default();
     let read = async |metric: &CompiledMetric| {
-        let unasked = |reading| MetricReading::one(metric.name(), reading).into();
+        let without_query = |reading| MetricReading::one(metric.name(), reading).into();
         let mut read: Read = match pods {
-            _ if metric.is_of_pods() && target.replicas == Some(Replicas::ZERO) => {
-                unasked(Reading::Missing { source_proven: false })
+            _ if metric.is_per_pod() && target.replicas == Some(Replicas::ZERO) => {
+                without_query(Reading::Missing { source_proven: false })
             }
-            Err(error) if metric.is_of_pods() => unasked(Reading::Failed(
+            Err(error) if metric.is_per_pod() => without_query(Reading::Failed(
                 Failure::of(FailureClass::PodsUnknown).because(error.to_string()),
             )),
             Ok(_) | Err(_) => read(context, seen, metric, own, when).await,
         };
-        read.metric.reading = patience.explain(read.metric.reading);
+        read.metric.reading = timeout.explain(read.metric.reading);
         read
     };
     let (mut readings, mut details) = (Vec::new(), Details::default());
@@ -54,7 +55,7 @@ pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricR
     (readings, details)
 }
 
-/// The reading of one metric, with what a query adds to it.
+/// The reading of one metric, with the findings of its query.
 struct Read {
     metric: MetricReading,
     findings: Vec<Finding>,
@@ -71,8 +72,8 @@ impl From<MetricReading> for Read {
     }
 }
 
-/// What one metric says now.
-async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[OwnPod], when: When) -> Read {
+/// Reads one metric from its source.
+async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[TargetPod], when: When) -> Read {
     match metric {
         CompiledMetric::Query(metric) => read_query(seen, metric, pods, when).await,
         CompiledMetric::Api {
@@ -97,14 +98,19 @@ async fn read(context: &Context, seen: &Seen, metric: &CompiledMetric, pods: &[O
 }
 
 /// Sends the query of a metric to its source.
-async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: When) -> Read {
+async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[TargetPod], when: When) -> Read {
     let prometheus = match seen.sources.client(&metric.source) {
         Ok(prometheus) => prometheus,
         Err(failure) => return MetricReading::one(metric.name.as_str(), Reading::Failed(failure)).into(),
     };
     let pods = pods.iter().map(|own| own.pod.name.as_str()).collect();
-    // Most queries need the target only when they are probed.
-    let context = match seen.history.as_deref().filter(|_| metric.checks.needs_target_at_rest()) {
+    // Build the context with the target's pod names and replicas only if this query needs it at every evaluation. Most
+    // queries need it only for probes.
+    let context = match seen
+        .history
+        .as_deref()
+        .filter(|_| metric.checks.needs_target_in_steady_state())
+    {
         Some(history) => Cow::Owned(probe_context(seen, metric, history)),
         None => Cow::Borrowed(&metric.checks),
     };
@@ -117,10 +123,11 @@ async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[OwnPod], when: Wh
     }
 }
 
-/// What the pods request, for each metric whose target is in percent of that. A request that is missing fails its metric.
-fn add_requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[OwnPod], details: &mut Details) {
+/// Adds the pods' resource requests for each metric with a `Utilization` target. If a pod lacks the request, the
+/// metric's reading becomes `Failed`.
+fn add_requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[TargetPod], details: &mut Details) {
     let kinds = spec.policy.metrics.iter().map(|metric| Some(metric.target?.kind()));
-    for ((metric, kind), answer) in spec.metrics.iter().zip(kinds).zip(readings) {
+    for ((metric, kind), result) in spec.metrics.iter().zip(kinds).zip(readings) {
         let (
             CompiledMetric::Api {
                 name,
@@ -134,8 +141,8 @@ fn add_requests(spec: &CompiledSpec, readings: &mut [MetricReading], pods: &[Own
         };
         match resource.requests(pods) {
             Ok(pods) => drop(details.pods.insert(name.clone(), pods)),
-            Err(_) if matches!(answer.reading, Reading::Failed(_)) => {}
-            Err(failure) => answer.reading = Reading::Failed(failure),
+            Err(_) if matches!(result.reading, Reading::Failed(_)) => {}
+            Err(failure) => result.reading = Reading::Failed(failure),
         }
     }
 }

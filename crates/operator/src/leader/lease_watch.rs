@@ -1,7 +1,7 @@
-//! Answers: what has become of the lease? A watch of one object that starts afresh after every failure.
+//! Watches the Lease, and restarts with a new list after every failure.
 //!
-//! kube's own recovery would go on with the `resourceVersion` it has when the API server refuses the start of a watch
-//! with 410, and so for ever; a new list costs one request.
+//! If the API server rejects the start of a watch with 410, kube's own recovery retries forever with the same
+//! `resourceVersion`. Listing one object again costs only one request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,10 +14,10 @@ use kube::Api;
 use kube::runtime::watcher::{self, watch_object};
 use tokio::time::Instant;
 
-use super::pause;
+use super::backoff;
 use crate::health::{Check, Checks};
 
-/// The watch.
+/// A watch of the Lease, with a readiness check that fails while the watch is down.
 pub(super) struct LeaseWatch {
     api: Api<Lease>,
     name: String,
@@ -51,9 +51,8 @@ impl LeaseWatch {
         }
     }
 
-    /// The lease after its next change, or as it is when the watch begins; none if it does not exist.
-    ///
-    /// May be abandoned at any point and called again.
+    /// Returns the Lease after its next change, or its current state when the watch starts. Returns `None` if the Lease
+    /// does not exist. Cancel-safe.
     pub(super) async fn next(&mut self) -> Option<Lease> {
         loop {
             tokio::time::sleep_until(self.resume_at).await;
@@ -67,13 +66,10 @@ impl LeaseWatch {
                     return lease;
                 }
                 Some(Err(error)) => {
-                    tracing::warn!(
-                        error = &error as &dyn std::error::Error,
-                        "the watch of the lease failed"
-                    );
+                    tracing::warn!(error = &error as &dyn std::error::Error, "failed to watch the Lease");
                     self.is_up.store(false, Ordering::Relaxed);
                     self.failures = self.failures.saturating_add(1);
-                    self.resume_at = Instant::now() + pause(self.retry_after, self.failures, &self.name);
+                    self.resume_at = Instant::now() + backoff(self.retry_after, self.failures, &self.name);
                     self.stream = None;
                 }
                 None => self.stream = None,
@@ -81,7 +77,7 @@ impl LeaseWatch {
         }
     }
 
-    /// Begins again: what this watch shows is out of date.
+    /// Restarts the watch. Called when the watch has missed a change.
     pub(super) fn restart(&mut self) {
         self.stream = None;
     }

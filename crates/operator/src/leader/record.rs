@@ -1,12 +1,12 @@
-//! Answers: who holds this Lease, and how is one written? Says nothing about what to do next.
+//! Reads and writes the fields of the Lease.
 //!
-//! What the fields say, apart from a name in `holderIdentity`:
+//! If `holderIdentity` is empty, the timestamps distinguish three states:
 //!
 //! | holderIdentity | acquireTime | renewTime | meaning |
 //! |---|---|---|---|
-//! | empty | none | none | nobody ever held it: the Lease as it is shipped |
-//! | empty | none | set | given up by its holder, after all its writes had ended |
-//! | empty | set | any | somebody may still be writing: erased by hand, or created after it went missing |
+//! | empty | none | none | never held: the Lease as it is installed |
+//! | empty | none | set | released by its holder, after all its writes had ended |
+//! | empty | set | any | a leader may still be writing: cleared by a user, or recreated after a deletion |
 
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
@@ -14,19 +14,19 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 
 use super::timing::Timing;
 
-/// Who holds a lease.
+/// The holder of a Lease.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Holder {
-    /// Nobody, ever.
+    /// The Lease has never been held.
     Never,
-    /// Nobody: its holder gave it up then.
+    /// The last holder released the Lease.
     Released {
-        /// The holder's clock.
+        /// The time of the release, by the holder's clock.
         at: Timestamp,
     },
-    /// Nobody is named, but somebody may believe to hold it.
+    /// The Lease names no holder, but a replica may still act as leader.
     Unknown,
-    /// The replica of this name.
+    /// The replica with this identity holds the Lease.
     Named(String),
 }
 
@@ -43,7 +43,7 @@ pub(super) fn holder(lease: &Lease) -> Holder {
     }
 }
 
-/// How long the holder asked others to wait, if that makes sense.
+/// Returns `leaseDurationSeconds`, if it is set and positive.
 pub(super) fn duration(lease: &Lease) -> Option<std::time::Duration> {
     let seconds = lease.spec.as_ref()?.lease_duration_seconds?;
     u64::try_from(seconds)
@@ -52,13 +52,13 @@ pub(super) fn duration(lease: &Lease) -> Option<std::time::Duration> {
         .map(std::time::Duration::from_secs)
 }
 
-/// The number of the last term.
+/// Returns the number of the latest term (`leaseTransitions`).
 pub(super) fn epoch(lease: &Lease) -> i32 {
     let transitions = lease.spec.as_ref().and_then(|spec| spec.lease_transitions);
     transitions.unwrap_or(0).max(0)
 }
 
-/// What makes one state of the lease another: of another UID, it is another object.
+/// Returns the UID and `resourceVersion`, which together identify a state of the Lease, even if it was recreated.
 pub(super) fn version(lease: &Lease) -> (Option<&str>, Option<&str>) {
     (
         lease.metadata.uid.as_deref(),
@@ -66,7 +66,7 @@ pub(super) fn version(lease: &Lease) -> (Option<&str>, Option<&str>) {
     )
 }
 
-/// One term of one replica.
+/// The values that a leader writes into the Lease throughout one term.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Hold {
     pub(super) identity: String,
@@ -75,7 +75,7 @@ pub(super) struct Hold {
 }
 
 impl Hold {
-    /// The lease, taken or renewed. Labels, annotations and `resourceVersion` stay as they were seen.
+    /// Returns the Lease as acquired or renewed at `now`. Its labels, annotations and `resourceVersion` are preserved.
     pub(super) fn write(&self, mut lease: Lease, timing: &Timing, now: Timestamp) -> Lease {
         let spec = lease.spec.get_or_insert_default();
         spec.holder_identity = Some(self.identity.clone());
@@ -86,7 +86,7 @@ impl Hold {
         lease
     }
 
-    /// The lease, given up.
+    /// Returns the Lease in its released state.
     pub(super) fn release(&self, lease: Lease, timing: &Timing, now: Timestamp) -> Lease {
         let mut lease = self.write(lease, timing, now);
         let spec = lease.spec.get_or_insert_default();
@@ -96,7 +96,7 @@ impl Hold {
     }
 }
 
-/// A lease of that name which does not exist yet.
+/// Returns an empty Lease with the given name, to be created.
 pub(super) fn missing(namespace: &str, name: &str) -> Lease {
     Lease {
         metadata: ObjectMeta {
@@ -108,8 +108,8 @@ pub(super) fn missing(namespace: &str, name: &str) -> Lease {
     }
 }
 
-/// The same, in a form that nobody may take before one lease duration has passed.
-pub(super) fn in_doubt(mut lease: Lease, epoch: i32, timing: &Timing, now: Timestamp) -> Lease {
+/// Marks a Lease as having an unknown holder, so that no replica acquires it before one lease duration has passed.
+pub(super) fn with_unknown_holder(mut lease: Lease, epoch: i32, timing: &Timing, now: Timestamp) -> Lease {
     lease.spec = Some(LeaseSpec {
         acquire_time: Some(MicroTime(now)),
         lease_duration_seconds: Some(timing.lease_seconds()),

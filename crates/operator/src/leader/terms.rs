@@ -1,5 +1,5 @@
-//! One term of leadership after another. Knows when work must end and whether the lease may be given up, not what the
-//! work is.
+//! Runs leadership terms one after another. Decides when the leader's work must stop and whether the Lease may be
+//! released. The caller supplies the work.
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
@@ -11,35 +11,35 @@ use tokio_util::sync::CancellationToken;
 use crate::leader::{Elector, LONGEST_RELEASE, Lost, Term};
 use crate::own_metrics::Metrics;
 
-/// How long work may take to end.
+/// The time that the leader's work may take to stop after a shutdown signal.
 const GRACE: Duration = Duration::from_secs(15);
 
-/// Kubernetes ends a pod by force after so long (the default of `terminationGracePeriodSeconds`).
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The default `terminationGracePeriodSeconds`, after which Kubernetes kills the pod.
+const TERMINATION_GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 const _: () = assert!(
-    GRACE.as_secs() + LONGEST_RELEASE.as_secs() < PATIENCE.as_secs(),
-    "a process that is ended by force may still be writing while another replica leads"
+    GRACE.as_secs() + LONGEST_RELEASE.as_secs() < TERMINATION_GRACE_PERIOD.as_secs(),
+    "shutdown must finish before the pod is killed, or writes may overlap with the next leader's"
 );
 
 /// How a term ended.
 #[derive(Debug)]
 enum End {
-    /// Work ended, as it was told to.
+    /// The work stopped on shutdown, and all its writes completed.
     Finished,
-    /// Work ended, but some writes have had no answer.
-    Unanswered,
-    /// Work did not end in time.
+    /// The work stopped, but some writes got no response.
+    WritesInFlight,
+    /// The work did not stop within [`GRACE`].
     Overdue,
-    /// The lease is gone.
+    /// This replica lost the Lease.
     Lost(Lost),
-    /// Work ended without being told to.
-    Deserted,
-    /// Work panicked.
+    /// The work stopped without a shutdown signal.
+    StoppedUnexpectedly,
+    /// The work panicked with this message.
     Panicked(String),
 }
 
-/// Leads whenever it may, until shut down.
+/// Campaigns for leadership and runs `lead` for each term, until `shutdown` is cancelled.
 pub(crate) async fn hold<Leading: Future<Output = Stopped>>(
     mut elector: Elector,
     metrics: &Metrics,
@@ -47,15 +47,15 @@ pub(crate) async fn hold<Leading: Future<Output = Stopped>>(
     lead: impl Fn(Term, CancellationToken) -> Leading,
 ) {
     while let Some(term) = elector.acquire(shutdown).await {
-        tracing::info!(epoch = term.epoch, handover = ?term.handover, "this replica leads");
-        metrics.leads(true);
+        tracing::info!(epoch = term.epoch, handover = ?term.handover, "became the leader");
+        metrics.set_leader(true);
         let end = serve(&mut elector, shutdown, |stop| lead(term, stop)).await;
-        metrics.leads(false);
+        metrics.set_leader(false);
         finish(&mut elector, term, end).await;
     }
 }
 
-/// Works and keeps the lease. Whatever ends first, the other is dropped before this returns.
+/// Runs the work while renewing the Lease. When either one ends, the other is dropped before this function returns.
 async fn serve<Leading: Future<Output = Stopped>>(
     elector: &mut Elector,
     shutdown: &CancellationToken,
@@ -70,30 +70,33 @@ async fn serve<Leading: Future<Output = Stopped>>(
         biased;
         lost = elector.keep() => End::Lost(lost),
         result = work => match result {
-            Ok(_) if !shutdown.is_cancelled() => End::Deserted,
+            Ok(_) if !shutdown.is_cancelled() => End::StoppedUnexpectedly,
             Ok(Stopped { flushed: true }) => End::Finished,
-            Ok(Stopped { flushed: false }) => End::Unanswered,
+            Ok(Stopped { flushed: false }) => End::WritesInFlight,
             Err(panic) => End::Panicked(message(&*panic)),
         },
         () = grace => End::Overdue,
     }
 }
 
-/// The lease is given up only if nothing of this term can still be on its way.
+/// Logs how the term ended. Releases the Lease only if no write of this term can still be in flight.
 async fn finish(elector: &mut Elector, term: Term, end: End) {
     let epoch = term.epoch;
     match end {
         End::Finished => {
             elector.release().await;
-            tracing::info!(epoch, "the term has ended in order");
+            tracing::info!(epoch, "stopped leading after a clean shutdown");
             return;
         }
-        End::Unanswered => tracing::warn!(epoch, "some writes had no answer: the lease is left to expire"),
-        End::Overdue => tracing::warn!(epoch, "work did not end in time: the lease is left to expire"),
-        End::Lost(Lost::Expired) => tracing::warn!(epoch, "the lease could not be renewed in time"),
-        End::Lost(Lost::Taken { by }) => tracing::warn!(epoch, by, "the lease is held by another replica"),
-        End::Deserted => tracing::error!(epoch, "work ended without being told to: the lease is left to expire"),
-        End::Panicked(detail) => tracing::error!(epoch, detail, "work panicked: the lease is left to expire"),
+        End::WritesInFlight => tracing::warn!(epoch, "some writes got no response; leaving the Lease to expire"),
+        End::Overdue => tracing::warn!(epoch, "the workers did not stop in time; leaving the Lease to expire"),
+        End::Lost(Lost::Expired) => tracing::warn!(epoch, "stopped leading: the Lease could not be renewed in time"),
+        End::Lost(Lost::Taken { by }) => tracing::warn!(epoch, by, "stopped leading: another replica holds the Lease"),
+        End::StoppedUnexpectedly => tracing::error!(
+            epoch,
+            "the controller stopped unexpectedly; leaving the Lease to expire"
+        ),
+        End::Panicked(detail) => tracing::error!(epoch, detail, "the controller panicked; leaving the Lease to expire"),
     }
     elector.abandon();
 }
@@ -104,9 +107,9 @@ fn message(panic: &(dyn Any + Send)) -> String {
     text.unwrap_or("no message").to_owned()
 }
 
-/// How a term's work came to its end.
+/// The result of the leader's work during one leadership term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Stopped {
-    /// Every write has had its answer, so the next leader need not wait.
+    /// Whether every write has completed, so that the next leader need not wait.
     pub flushed: bool,
 }

@@ -1,8 +1,8 @@
-//! The elector against the scripted API server, in virtual time.
+//! Tests of leader election against the scripted API server, in virtual time.
 
+mod acquisition;
 mod candidate;
-mod keeping;
 mod processes;
 mod properties;
+mod renewal;
 mod replica;
-mod taking;

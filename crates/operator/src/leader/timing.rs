@@ -1,4 +1,4 @@
-//! Answers: how long is everything about a lease? The one place with its arithmetic. Reads no clock.
+//! Derives all timeouts of leader election from the lease duration. Reads no clock.
 //!
 //! With a lease of 30 s and writes of at most 5 s:
 //!
@@ -13,24 +13,24 @@ use std::time::Duration;
 
 use crate::clock::BootTime;
 
-/// A renewal is due after a third of the lease, so that one may fail and the next still comes in time.
+/// The number of renewals per lease duration. With three, one renewal may fail and the next is still in time.
 const RENEWALS_PER_LEASE: u32 = 3;
 
-/// One request about the lease may take a sixth of it: 5 s of 30 s.
+/// The lease duration divided by this number is the timeout of one Lease request: 5 s for a 30 s lease.
 const REQUESTS_PER_LEASE: u32 = 6;
 
-/// Between two attempts lies a thirtieth of the lease: 1 s of 30 s.
+/// The lease duration divided by this number is the delay between retries: 1 s for a 30 s lease.
 const RETRIES_PER_LEASE: u32 = 30;
 
-/// The share of the lease that is left for what we cannot see: a write that the API server still carries out after we
-/// gave up waiting for it, and two clocks that differ by 1 in 1,000. 2 s of 30 s, of which 30 ms are for the clocks.
+/// The lease duration divided by this number is the safety margin: 2 s for a 30 s lease. The margin covers a write that
+/// the API server applies after the client has timed out, and a clock drift of 0.1% (30 ms).
 const LATENESS_PER_LEASE: u32 = 15;
 
-/// Why a lease cannot protect writes.
+/// The error for a lease duration that is too short for the API timeout.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "failed to fit writes of up to {} s into a lease of {} s: make the lease at least {} s long",
-    .longest_write.as_secs_f32(), .lease.as_secs(), .shortest.as_secs()
+    "a lease of {} s is too short for writes of up to {} s: set --lease-duration to at least {} s",
+    .lease.as_secs(), .longest_write.as_secs_f32(), .shortest.as_secs()
 )]
 pub struct TimingError {
     lease: Duration,
@@ -38,7 +38,7 @@ pub struct TimingError {
     shortest: Duration,
 }
 
-/// The durations of one lease.
+/// The lease duration and the longest write time, from which all election timeouts are derived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Timing {
     seconds: i32,
@@ -47,10 +47,10 @@ pub(crate) struct Timing {
 }
 
 impl Timing {
-    /// A lease is written in whole seconds, so a fraction is rounded up.
+    /// Validates the durations. `lease` is rounded up, because a Lease stores whole seconds.
     ///
-    /// Writes may start for at least half of it, or a single renewal that is late would end the term:
-    /// write + lease/15 <= lease/2, so lease >= write x 30/13.
+    /// The fence must stay open for at least half of the lease duration, or one late renewal would end the leadership
+    /// term. That requires `write + lease/15 <= lease/2`, and therefore `lease >= write * 30/13`.
     pub(crate) fn new(lease: Duration, longest_write: Duration) -> Result<Self, TimingError> {
         let lease = whole_seconds(lease);
         let shortest = whole_seconds(longest_write * 30 / 13).max(Duration::from_secs(1));
@@ -67,36 +67,37 @@ impl Timing {
         })
     }
 
-    /// How long nobody else may take the lease after a renewal.
+    /// Returns the lease duration. After a renewal, no other replica takes over for this long.
     pub(crate) fn lease(&self) -> Duration {
         self.lease
     }
 
-    /// The same, as it is written in the lease.
+    /// Returns the lease duration as the value of `leaseDurationSeconds`.
     pub(crate) fn lease_seconds(&self) -> i32 {
         self.seconds
     }
 
-    /// From the sending of a renewal that succeeded to the next.
+    /// Returns the time from sending a successful renewal until the next renewal is due.
     pub(crate) fn renew_after(&self) -> Duration {
         self.lease / RENEWALS_PER_LEASE
     }
 
-    /// Between two attempts.
+    /// Returns the delay before a failed request is retried.
     pub(crate) fn retry_after(&self) -> Duration {
         self.lease / RETRIES_PER_LEASE
     }
 
-    /// The longest time for one request about the lease. No longer than the margin, so that no answer is accepted after
-    /// the moment at which another replica could have taken over.
+    /// Returns the timeout for one Lease request. It is at most the time between the closing of the fence and the
+    /// expiry of the Lease, so that no response is accepted after another replica could have taken over.
     pub(crate) fn request_deadline(&self) -> Duration {
         (self.lease / REQUESTS_PER_LEASE).min(self.margin())
     }
 
-    /// Until when writes may start, given when the last renewal that succeeded was sent.
+    /// Returns the last time at which a write may start. `sent` is the time at which the last successful renewal was
+    /// sent.
     ///
-    /// Whoever takes over has watched the lease unchanged for its whole duration, and cannot have seen the renewal
-    /// before it was sent: at `sent + lease`, a write started at the last moment is over.
+    /// A standby must see the Lease unchanged for a whole lease duration, and cannot see the renewal before it was
+    /// sent. So it takes over no earlier than `sent + lease`, and by then the last write has ended.
     pub(crate) fn fence_until(&self, sent: BootTime) -> BootTime {
         sent.plus(self.lease.saturating_sub(self.margin()))
     }
@@ -105,7 +106,7 @@ impl Timing {
         self.longest_write + self.lease / LATENESS_PER_LEASE
     }
 
-    /// How late the API server may carry out a write that we gave up on.
+    /// Returns how long after the client's timeout the API server may still apply a write.
     #[cfg(test)]
     pub(crate) fn lateness(&self) -> Duration {
         self.lease / LATENESS_PER_LEASE
@@ -129,30 +130,24 @@ mod tests {
     #[case::a_fraction_is_rounded_up(29.2, 5.0, 23.0)]
     #[case::the_longest_write_that_fits(30.0, 13.0, 15.0)]
     #[case::short_leases_for_tests(3.0, 0.5, 2.3)]
-    fn the_fence_closes_before_the_lease_ends(#[case] lease: f64, #[case] write: f64, #[case] open: f64) {
+    fn fence_closes_before_the_lease_expires(#[case] lease: f64, #[case] write: f64, #[case] open: f64) {
         let timing = Timing::new(Duration::from_secs_f64(lease), Duration::from_secs_f64(write)).unwrap();
         let sent = Clock::start().boot();
         assert_eq!(timing.fence_until(sent).since(sent), Duration::from_secs_f64(open));
     }
 
-    #[rstest]
-    #[case(
-        30.0,
-        13.1,
-        "failed to fit writes of up to 13.1 s into a lease of 30 s: make the lease at least 31 s long"
-    )]
-    #[case(
-        1.0,
-        0.5,
-        "failed to fit writes of up to 0.5 s into a lease of 1 s: make the lease at least 2 s long"
-    )]
-    fn a_lease_that_cannot_protect_writes_is_refused(#[case] lease: f64, #[case] write: f64, #[case] message: &str) {
-        let error = Timing::new(Duration::from_secs_f64(lease), Duration::from_secs_f64(write)).unwrap_err();
-        assert_eq!(error.to_string(), message);
+    #[test]
+    fn lease_too_short_for_the_api_timeout_is_rejected() {
+        let messages = [(30.0, 13.1, 31), (1.0, 0.5, 2)].map(|(lease, write, shortest)| {
+            let error = Timing::new(Duration::from_secs_f64(lease), Duration::from_secs_f64(write)).unwrap_err();
+            assert_eq!(error.shortest, Duration::from_secs(shortest));
+            error.to_string()
+        });
+        insta::assert_snapshot!(messages.join("\n"));
     }
 
     #[test]
-    fn a_renewal_may_fail_once_within_the_fence() {
+    fn fence_stays_open_long_enough_for_one_renewal_to_time_out() {
         for (lease, write) in [(30, 5_000), (30, 13_000), (3, 500), (3, 1_300), (2, 500)] {
             let timing = Timing::new(Duration::from_secs(lease), Duration::from_millis(write)).unwrap();
             let sent = Clock::start().boot();

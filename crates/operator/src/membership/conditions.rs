@@ -1,5 +1,5 @@
-//! What is told of the members: two conditions, one sentence, and events. Pure: the words come from
-//! `autoscaler_core::explain::membership`.
+//! Builds the conditions `MembershipHealthy` and `MembershipStable`, and the events of an operation. Most of the
+//! wording comes from `autoscaler_core::explain::membership`.
 
 use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
 use autoscaler_api::conditions::{Status, reason};
@@ -15,8 +15,12 @@ use crate::autoscaler::membership::MembershipReport;
 use crate::autoscaler::membership::past::PastOperations;
 use crate::autoscaler::status::Finding;
 
-/// Returns the condition `MembershipStable` during an operation, and its sentence.
-pub(super) fn under_way(operation: &Operation, wait: Option<Described>, requests: &Requests) -> (Finding, String) {
+/// Returns the condition `MembershipStable` during an operation, and the text for `status.operation.doing`.
+pub(super) fn stable_during_operation(
+    operation: &Operation,
+    wait: Option<Described>,
+    requests: &Requests,
+) -> (Finding, String) {
     let doing = explain::operation(operation);
     let (reason, doing) = match wait {
         Some(Described { reason, sentence }) => (reason, format!("{doing}; {sentence}")),
@@ -31,8 +35,8 @@ pub(super) fn under_way(operation: &Operation, wait: Option<Described>, requests
     let way_out = match operation.work {
         Work::Leave(Leave::Aborting { .. }) => String::new(),
         _ if requests.abort.as_deref() == Some(&operation.id) => String::new(),
-        _ if operation.can_abort() => format!("; the annotation {ABORT}: {} takes it back", operation.id),
-        Work::Forget => format!("; the annotation {ABORT}: {} stops it", operation.id),
+        _ if operation.can_abort() => format!("; to abort it, set the annotation {ABORT}: {}", operation.id),
+        Work::Forget => format!("; to stop it, set the annotation {ABORT}: {}", operation.id),
         _ => String::new(),
     };
     let ignored = ignored(requests.abort.as_deref(), ABORT, Some(&operation.id));
@@ -40,18 +44,18 @@ pub(super) fn under_way(operation: &Operation, wait: Option<Described>, requests
     ((Status::False, reason, message), doing)
 }
 
-/// The condition `MembershipStable` while none is.
-pub(super) fn at_rest(
+/// Returns the condition `MembershipStable` while no operation is in progress.
+pub(super) fn stable_when_idle(
     idle: &Idle,
     past: &PastOperations,
     retry: Retry,
-    wants_shrink: bool,
+    wants_scale_down: bool,
     requests: &Requests,
 ) -> Finding {
     let last_id = past.last_id.as_deref();
     let used = match idle {
         Idle::Undrained(name) if past.forgotten.contains(name) => {
-            format!("; the annotation {FORGET} has had its effect on {name} before: take it off, and set it anew")
+            format!("; the annotation {FORGET} was already applied to {name}: remove the annotation, then set it again")
         }
         _ => String::new(),
     };
@@ -61,9 +65,9 @@ pub(super) fn at_rest(
     let last = past
         .last_result
         .as_ref()
-        .map(|last| format!("; the last one, {last}"))
+        .map(|last| format!("; last operation, {last}"))
         .unwrap_or_default();
-    if wants_shrink && let Some(why) = explain::back_off(past.aborts, retry, last_id.unwrap_or_default()) {
+    if wants_scale_down && let Some(why) = explain::back_off(past.aborts, retry, last_id.unwrap_or_default()) {
         let reason = match retry {
             Retry::Held => reason::SHRINK_HELD,
             Retry::After(_) | Retry::Now => reason::BACKING_OFF,
@@ -77,35 +81,35 @@ pub(super) fn at_rest(
     )
 }
 
-/// An annotation that names another operation has no effect, and is said to have none (M14a).
+/// Returns a note for the status if an annotation is ignored because it does not name the operation `id` (M14a).
 fn ignored(written: Option<&str>, annotation: &str, id: Option<&str>) -> String {
     match (written, id) {
         (None, _) => String::new(),
         (Some(written), Some(id)) if written == id => String::new(),
         (Some(written), Some(id)) => {
-            format!("; the annotation {annotation}: {written} is ignored: the operation is {id}")
+            format!("; the annotation {annotation}: {written} is ignored, because the operation's ID is {id}")
         }
         (Some(written), None) => {
-            format!("; the annotation {annotation}: {written} is ignored: no operation is under way")
+            format!("; the annotation {annotation}: {written} is ignored: no operation is in progress")
         }
     }
 }
 
-/// The condition `MembershipHealthy` after a look.
-pub(super) fn healthy(look: &MemberCheck, operation: Option<&Operation>) -> Finding {
-    let MemberCheck { world, trouble, .. } = look;
+/// Returns the condition `MembershipHealthy` for a membership check.
+pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Finding {
+    let MemberCheck { world, trouble, .. } = check;
     let unhealthy = |reason, message| (Status::False, reason, message);
-    if let Some(message) = undrained(look, operation) {
+    if let Some(message) = undrained(check, operation) {
         return unhealthy(reason::UNDRAINED_REMOVAL, message);
     }
-    // A member on its way out or in is told by the other condition.
+    // Skip a joining or leaving member, because `MembershipStable` reports on it.
     let moves = operation.map(|operation| operation.member.ordinal);
     let others = || world.pods.iter().filter(|pod| Some(pod.ordinal) != moves);
     if others().next().is_none() {
         return (
             Status::Unknown,
             reason::NOT_PROBED,
-            "no pod of a member is there to be asked".to_owned(),
+            "there is no member pod to query".to_owned(),
         );
     }
     let view = |pod: &PodState| world.view(pod.ordinal);
@@ -125,7 +129,7 @@ pub(super) fn healthy(look: &MemberCheck, operation: Option<&Operation>) -> Find
             format!(": {}", trouble.join("; "))
         };
         let message = format!(
-            "{} of {} members did not tell: {}{why}",
+            "{} of {} members did not report their state: {}{why}",
             silent.len(),
             others().count(),
             silent.join(", ")
@@ -140,7 +144,7 @@ pub(super) fn healthy(look: &MemberCheck, operation: Option<&Operation>) -> Find
         (!missing.is_empty()).then(|| format!("{} does not list {}", pod.member, missing.join(", ")))
     });
     let faults: Vec<String> = [
-        (!sick.is_empty()).then(|| format!("not well by their own account: {}", sick.join(", "))),
+        (!sick.is_empty()).then(|| format!("members that report being unhealthy: {}", sick.join(", "))),
         (!unready.is_empty()).then(|| format!("pods not Ready: {}", unready.join(", "))),
         split,
     ]
@@ -148,23 +152,24 @@ pub(super) fn healthy(look: &MemberCheck, operation: Option<&Operation>) -> Find
     .flatten()
     .collect();
     if faults.is_empty() {
-        let message = format!("{} members answer, are well and list each other", others().count());
+        let message = format!("{} members respond, are healthy and list each other", others().count());
         return (Status::True, reason::MEMBERS_AGREE, message);
     }
     unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
 }
 
-/// Describes a member that was removed without a drain, with advice only if its data may still exist (M10).
-fn undrained(look: &MemberCheck, operation: Option<&Operation>) -> Option<String> {
-    let name = look.undrained.as_ref()?;
+/// Describes a member that was removed without a drain. Adds advice for the user only if the member's data may still
+/// exist (M10).
+fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<String> {
+    let name = check.undrained.as_ref()?;
     let own = operation.filter(|operation| operation.member.name == *name);
     let is_checked_member = operation.is_none() || own.is_some();
     let detail = match own.map(|operation| operation.work) {
-        // The others may list a drained member for a while after its pod is gone.
+        // The other members may still list a drained member for a while after its pod is gone, which is not an error.
         Some(Work::Leave(_)) => return None,
         Some(Work::Forget) => "the operator is making the cluster forget it",
         Some(Work::Join(_)) => "the operator is restoring its pod",
-        None if is_checked_member && look.world.subject.has_stale_claim.is_no() => "its data was deleted with its pod",
+        None if is_checked_member && check.world.subject.has_stale_claim.is_no() => "its data was deleted with its pod",
         None => return Some(explain::idle(&Idle::Undrained(name.clone()))),
     };
     Some(format!(
@@ -172,7 +177,7 @@ fn undrained(look: &MemberCheck, operation: Option<&Operation>) -> Option<String
     ))
 }
 
-/// What happened between two states of an operation.
+/// Returns an event if the operation has moved to another phase or drain step.
 pub(super) fn advanced(before: &Operation, after: &Operation) -> Option<EventNote> {
     let is_same = before.work.phase() == after.work.phase() && step(before) == step(after);
     if is_same {
@@ -192,27 +197,29 @@ fn step(operation: &Operation) -> Option<usize> {
     }
 }
 
-/// What a stored operation that cannot be read is told as.
+/// Returns the report for a stored operation that this version cannot parse.
 pub(super) fn unreadable(why: &str) -> MembershipReport {
-    let message = format!("{why}: it was written by another version of the operator, and nothing is done about it");
+    let message =
+        format!("{why}: another version of the operator wrote the operation, so this version leaves it unchanged");
     let finding = (Status::Unknown, reason::OPERATION_UNREADABLE, message.clone());
     MembershipReport::new((Status::Unknown, reason::NOT_PROBED, message), finding)
 }
 
-/// Why the members that are left may be unable to let anybody in, where the operator cannot bring the others back.
+/// Returns advice for the user if a join cannot finish because the cluster may have lost its majority, and the operator
+/// cannot restore the missing members.
 pub(super) fn without_majority(world: &World, quorum: Quorum, agreed: Option<Replicas>) -> Option<String> {
     let claim = &world.subject.has_stale_claim;
     let Some(agreed) = agreed else {
-        let advice = "this autoscaler has never seen the cluster whole: if the members wait for others whose claims are still there, \
-            scale the StatefulSet back up by hand";
+        let advice = "this autoscaler has never seen the complete cluster: if the members are waiting for others whose \
+                      volume claims still exist, scale the StatefulSet back up by hand";
         return claim.is_yes().then(|| advice.to_owned());
     };
     let here = world.pods.len();
     let is_lost = usize::try_from(agreed.get()).is_ok_and(|agreed| quorum.is_lost(here, agreed));
     (is_lost && claim.is_no()).then(|| {
         format!(
-            "only {here} of {agreed} members are left, which is no majority, and the claim of the next one is gone: restore the cluster as \
-             its own documentation says"
+            "only {here} of {agreed} members are left, which is not a majority, and the volume claim of the next \
+             member is gone: restore the cluster as its own documentation describes"
         )
     })
 }

@@ -1,52 +1,53 @@
-//! Credentials and certificates for members: files `<namespace>.<name>` of one directory, so that nobody has those of another
-//! namespace sent anywhere (design, section 4). The operator has no right to any Secret. All are read anew each time: they may
-//! have been rotated.
+//! Reads the credentials and certificates for members from the files `<namespace>.<name>` in `--credentials-dir`.
+//!
+//! The namespace in the file name keeps a tenant from using another namespace's credential. The operator has no RBAC
+//! permission to read Secrets. The files are read again for every check, because they may have been rotated.
 
 use std::fmt::Display;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use autoscaler_member_client::{Compiled, Credential, Tls, TlsError};
-use autoscaler_promql::typed;
+use autoscaler_promql::user_input;
 
-/// Longest credential in bytes.
+/// The maximum size of a credential file, in bytes.
 const MAX_CREDENTIAL: u64 = 4096;
-/// Longest file of certificates in bytes: some dozens of authorities.
+/// The maximum size of a PEM file, in bytes. It fits a few dozen CAs.
 const MAX_CERTIFICATES: u64 = 64 << 10;
 
-/// Behind the name, as the keys of a Secret of the type `kubernetes.io/tls` are called.
+/// The file name suffixes, which match the keys of a Secret of type `kubernetes.io/tls`.
 const AUTHORITIES: &str = ".ca.crt";
 const CERTIFICATE: &str = ".tls.crt";
 const KEY: &str = ".tls.key";
 
-/// Why there is none.
+/// The reason why a credential or certificate is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum CredentialError {
-    /// The operator was started without a directory.
+    /// The operator was started without `--credentials-dir`.
     #[error("the profile needs the credential {name}, and the operator runs without --credentials-dir")]
     NoDirectory {
-        /// As the profile names it.
+        /// The credential's name in the profile.
         name: String,
     },
-    /// There is no such file.
+    /// The file does not exist.
     #[error("the profile needs the credential {name}: there is no file {}", .path.display())]
     Missing {
-        /// As the profile names it.
+        /// The credential's name in the profile.
         name: String,
-        /// Where it is looked for.
+        /// The expected path of the file.
         path: PathBuf,
     },
-    /// It cannot be read, or is none.
+    /// The file is unreadable or its content is invalid.
     #[error("failed to read the credential {}: {why}", .path.display())]
     Unusable {
-        /// Where it is.
+        /// The path of the file.
         path: PathBuf,
-        /// A word or two, nothing of what it holds.
+        /// A short reason, which never quotes the file's content.
         why: String,
     },
 }
 
-/// The credential that a profile needs.
+/// Reads the profile's credential. Returns `None` if the profile has none, or if an optional one is missing.
 pub(super) async fn read(
     directory: Option<&Path>,
     namespace: &str,
@@ -56,9 +57,9 @@ pub(super) async fn read(
         return Ok(None);
     };
     let read = async {
-        let files = Files::of(directory, namespace, &rule.name)?;
+        let files = Files::new(directory, namespace, &rule.name)?;
         let content = files.read("", MAX_CREDENTIAL).await?;
-        let secret = typed::credential(&rule.header, &content).map_err(|why| files.unusable("", &why))?;
+        let secret = user_input::credential(&rule.header, &content).map_err(|why| files.unusable("", &why))?;
         Credential::new(&secret).map_err(|error| files.unusable("", &error))
     };
     match read.await {
@@ -71,7 +72,8 @@ pub(super) async fn read(
     }
 }
 
-/// The certificates that a profile needs: that of the operator is needed whole, or not at all.
+/// Reads the CA and the client certificate, if the profile uses TLS. The client certificate and its key must both
+/// exist, or neither.
 pub(super) async fn read_tls(
     directory: Option<&Path>,
     namespace: &str,
@@ -80,7 +82,7 @@ pub(super) async fn read_tls(
     let Some(rule) = profile.tls() else {
         return Ok(None);
     };
-    let files = Files::of(directory, namespace, &rule.name)?;
+    let files = Files::new(directory, namespace, &rule.name)?;
     let authorities = files.read_pem(AUTHORITIES).await?;
     let certificate = files.read_pem(CERTIFICATE).await;
     let key = files.read_pem(KEY).await;
@@ -92,15 +94,15 @@ pub(super) async fn read_tls(
         .as_ref()
         .map(|(certificate, key)| (certificate.as_bytes(), key.as_bytes()));
     Tls::new(authorities.as_bytes(), own).map(Some).map_err(|error| {
-        let ending = match error {
+        let suffix = match error {
             TlsError::Authorities => AUTHORITIES,
             TlsError::Certificate => CERTIFICATE,
         };
-        files.unusable(ending, &error)
+        files.unusable(suffix, &error)
     })
 }
 
-/// The files of one name.
+/// The files that belong to one credential name in one namespace.
 struct Files<'a> {
     directory: &'a Path,
     namespace: &'a str,
@@ -108,7 +110,7 @@ struct Files<'a> {
 }
 
 impl<'a> Files<'a> {
-    fn of(directory: Option<&'a Path>, namespace: &'a str, name: &'a str) -> Result<Self, CredentialError> {
+    fn new(directory: Option<&'a Path>, namespace: &'a str, name: &'a str) -> Result<Self, CredentialError> {
         let directory = directory.ok_or_else(|| CredentialError::NoDirectory { name: name.to_owned() })?;
         Ok(Self {
             directory,
@@ -117,26 +119,26 @@ impl<'a> Files<'a> {
         })
     }
 
-    fn path(&self, ending: &str) -> PathBuf {
-        self.directory.join(format!("{}.{}{ending}", self.namespace, self.name))
+    fn path(&self, suffix: &str) -> PathBuf {
+        self.directory.join(format!("{}.{}{suffix}", self.namespace, self.name))
     }
 
-    fn unusable(&self, ending: &str, why: &dyn Display) -> CredentialError {
+    fn unusable(&self, suffix: &str, why: &dyn Display) -> CredentialError {
         CredentialError::Unusable {
-            path: self.path(ending),
+            path: self.path(suffix),
             why: why.to_string(),
         }
     }
 
-    async fn read_pem(&self, ending: &str) -> Result<String, CredentialError> {
-        let content = self.read(ending, MAX_CERTIFICATES).await?;
-        typed::pem(&content).map_err(|why| self.unusable(ending, &why))
+    async fn read_pem(&self, suffix: &str) -> Result<String, CredentialError> {
+        let content = self.read(suffix, MAX_CERTIFICATES).await?;
+        user_input::pem(&content).map_err(|why| self.unusable(suffix, &why))
     }
 
-    async fn read(&self, ending: &str, most: u64) -> Result<Vec<u8>, CredentialError> {
-        let path = self.path(ending);
+    async fn read(&self, suffix: &str, max_bytes: u64) -> Result<Vec<u8>, CredentialError> {
+        let path = self.path(suffix);
         match tokio::fs::metadata(&path).await {
-            Ok(metadata) if metadata.len() > most => return Err(self.unusable(ending, &"it is too long")),
+            Ok(metadata) if metadata.len() > max_bytes => return Err(self.unusable(suffix, &"it is too long")),
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 return Err(CredentialError::Missing {
@@ -144,10 +146,10 @@ impl<'a> Files<'a> {
                     path,
                 });
             }
-            Err(error) => return Err(self.unusable(ending, &error.kind())),
+            Err(error) => return Err(self.unusable(suffix, &error.kind())),
         }
         let content = tokio::fs::read(&path).await;
-        content.map_err(|error| self.unusable(ending, &error.kind()))
+        content.map_err(|error| self.unusable(suffix, &error.kind()))
     }
 }
 
@@ -158,7 +160,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_credential_goes_through_the_cleaning_of_what_is_typed() {
+    async fn stray_whitespace_is_removed_from_a_credential_and_errors_do_not_reveal_it() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("shop.rabbitmq-sidecar");
         let read = async |content: &str| {
@@ -171,9 +173,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn certificates_go_through_the_same_cleaning() {
+    async fn pem_file_is_normalized_and_an_encrypted_key_is_rejected() {
         let directory = tempfile::tempdir().unwrap();
-        let files = Files::of(Some(directory.path()), "shop", "etcd-client").unwrap();
+        let files = Files::new(Some(directory.path()), "shop", "etcd-client").unwrap();
         std::fs::write(files.path(AUTHORITIES), "\u{feff}  -----BEGIN CERTIFICATE-----\r\n").unwrap();
         assert_eq!(
             files.read_pem(AUTHORITIES).await.unwrap(),

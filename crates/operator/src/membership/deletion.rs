@@ -1,4 +1,4 @@
-//! How an operation ends that cannot go on, when its autoscaler is being deleted (M13).
+//! Ends an operation that cannot finish while its autoscaler is being deleted (M13).
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership as explain;
@@ -12,12 +12,13 @@ use crate::autoscaler::membership::{CurrentOperation, MembershipReport};
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
 
-/// How long a deleted autoscaler is held where its profile is not known.
-const LONGEST_HELD: SignedDuration = SignedDuration::from_hours(1);
+/// How long the finalizer may block a deletion if the operation's profile is unknown. Otherwise the profile's
+/// `totalSeconds` applies.
+const DEFAULT_DELETION_DEADLINE: SignedDuration = SignedDuration::from_hours(1);
 
-/// The target is gone, and so is whatever was to be done about its members (M13).
+/// Aborts the operation because the target no longer exists (M13).
 pub(super) async fn end_without_target(context: &Context, parts: &mut MembershipParts<'_>) -> MembershipReport {
-    let mut report = MembershipReport::unknown("the StatefulSet does not exist any more");
+    let mut report = MembershipReport::unknown("the StatefulSet no longer exists");
     if let Some(operation) = parts.membership.operation().cloned() {
         let gone = Ended::Aborted(AbortCause::TargetGoing);
         end(context, parts, &operation, gone, &mut report).await;
@@ -25,12 +26,12 @@ pub(super) async fn end_without_target(context: &Context, parts: &mut Membership
     report
 }
 
-/// An autoscaler that is being deleted is not held for ever: at a deadline it is let go whatever became of its operation
-/// (M13).
+/// Abandons the operation once `totalSeconds` have passed since the autoscaler's deletion, so that the finalizer cannot
+/// block forever (M13). Returns `None` before that deadline.
 pub(super) async fn overdue(context: &Context, parts: &mut MembershipParts<'_>) -> Option<MembershipReport> {
     let deleted = parts.snapshot.deleted.filter(|_| parts.membership.is_busy())?;
-    let profile = parts.membership.own_profile();
-    let total = profile.map_or(LONGEST_HELD, |profile| {
+    let profile = parts.membership.load_profile();
+    let total = profile.map_or(DEFAULT_DELETION_DEADLINE, |profile| {
         profile.compiled.machine().times.total.duration()
     });
     let ends = deleted.saturating_add(total).ok()?;
@@ -39,36 +40,38 @@ pub(super) async fn overdue(context: &Context, parts: &mut MembershipParts<'_>) 
     }
     abandon(context, parts).await;
     Some(MembershipReport::unknown(
-        "the autoscaler is deleted, and its operation was given up at the deadline",
+        "the autoscaler is being deleted, and its operation was abandoned at the deadline",
     ))
 }
 
-/// Gives an operation up, with an event on the target: the autoscaler will not be there to be asked.
+/// Drops the operation and removes the finalizer. The warning event goes to the target, because the autoscaler is about
+/// to disappear.
 async fn abandon(context: &Context, parts: &mut MembershipParts<'_>) {
-    let what = match &parts.membership.current {
+    let what = match parts.membership.current() {
         CurrentOperation::Nothing => return,
         CurrentOperation::Operation(operation) => explain::operation(operation),
         CurrentOperation::Unreadable { why, .. } => why.clone(),
     };
     let note = format!(
-        "the MetricAutoscaler {} was deleted while an operation was under way, which is given up: {what}; look whether every \
+        "the MetricAutoscaler {} was deleted during an operation, which is now abandoned: {what}; check that every \
          pod is a member and every member has a pod",
         parts.snapshot.name
     );
     let is_stored = store_end(context, parts).await;
-    // What is refused would be refused for ever, and the autoscaler is let go all the same; everything else is tried again.
+    // If the API server rejects the status write, a retry would fail too, so the deletion proceeds. Other failures are
+    // retried.
     let is_refused = !parts.status.may_store(context.clock.boot());
     if !is_stored && !is_refused {
         return;
     }
     let now = parts.now(&context.clock);
     let event_note = EventNote::operation(reason::OPERATION_ABANDONED, true, note);
-    if let Some(reference) = parts.membership.reference.clone() {
+    if let Some(reference) = parts.membership.target().cloned() {
         let events = &context.events;
         events
             .send_on_target(&context.guard, parts.snapshot, &reference, event_note, now)
             .await;
     }
-    parts.membership.rest();
+    parts.membership.finish_operation();
     finalizer::release(context, parts).await;
 }

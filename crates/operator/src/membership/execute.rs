@@ -1,11 +1,13 @@
-//! What follows from one look: an operation begins, goes on, or ends. What is intended is stored before it is done; a write
-//! that is lost means that nothing is done. What is sent is guarded by what was true just before (M15); what is written, by what
-//! must still be true (M3).
+//! Begins, advances and ends operations, based on the result of a membership check.
+//!
+//! An act is a request to a member or a scale write. [`store_and_act`] stores each act in the status before performing
+//! it, and does not perform it if the status write fails. Just before a request is sent to a member, the leadership and
+//! the pod's identity are checked again (M15). A scale write carries a precondition on the target (M3).
 
 use std::time::Duration;
 
 use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
-use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_DOING, MAX_RECORD};
+use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{
@@ -27,147 +29,148 @@ use super::{conditions, finalizer, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
 use crate::autoscaler::membership::intent::Intent;
-use crate::autoscaler::membership::{CurrentOperation, MembershipReport, MembershipState};
+use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::own_metrics::ScaleWriteOutcome;
-use crate::status_store::{store, store_as_asked};
+use crate::status_store::{store, store_unless_edited};
 use crate::workload::scale_target::{compare_and_swap, only_at_version, patch_scale, replicas_of};
 
-/// Where the next look only confirms what this one found.
+/// The delay before the next membership check if the operation can continue without waiting for the cluster.
 const SOON: Duration = Duration::from_millis(100);
 
-/// Which operation begins, if any.
+/// Begins an operation if the check calls for one. Otherwise reports why none begins.
 pub(super) fn begin(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    look: &MemberCheck,
+    check: &MemberCheck,
     intent: &Intent,
 ) -> MembershipReport {
-    let (now, requests, membership) = (look.now, &parts.snapshot.requests, &mut *parts.membership);
-    let healthy = conditions::healthy(look, None);
-    let machine = look.profile.compiled.machine();
-    let name = |ordinal| Members::name(&look.profile.compiled, &look.live.cluster, ordinal);
-    let replicas = look.world.target.replicas;
-    let wanted = look.world.wish.desired;
+    let (now, requests, membership) = (check.now, &parts.snapshot.requests, &mut *parts.membership);
+    let healthy = conditions::healthy(check, None);
+    let machine = check.profile.compiled.machine();
+    let name = |ordinal| Members::name(&check.profile.compiled, &check.live.cluster, ordinal);
+    let replicas = check.world.target.replicas;
+    let wanted = check.world.wish.desired;
     let id = id_of(replicas, now);
-    let retry = membership.past.retry(intent.cooldown, now);
-    let at_rest = |past: &_, idle: &_| conditions::at_rest(idle, past, retry, wanted < replicas, requests);
+    let retry = membership.past().retry(intent.cooldown, now);
+    let stable_when_idle =
+        |past: &_, idle: &_| conditions::stable_when_idle(idle, past, retry, wanted < replicas, requests);
     if !intent.may_begin() {
         let idle = intent.idle();
-        return MembershipReport::new(healthy, at_rest(&membership.past, &idle));
+        return MembershipReport::new(healthy, stable_when_idle(membership.past(), &idle));
     }
-    let adopted = adopt(&look.world, machine, look.about, name, &id, now);
-    let begun = adopted.map_or_else(|| core_begin(&look.world, machine, name, &id, now), Ok);
+    let adopted = adopt(&check.world, machine, check.about, name, &id, now);
+    let begun = adopted.map_or_else(|| core_begin(&check.world, machine, name, &id, now), Ok);
     let operation = match begun {
-        Ok(operation) => look.profile.compiled.outliving().begun(operation, &look.world),
+        Ok(operation) => check.profile.compiled.outliving().begun(operation, &check.world),
         Err(idle) => {
             if matches!(idle, Idle::AtGoal | Idle::Held) {
-                membership.past.goal = None;
-                membership.satisfied = Some(intent.clone());
+                membership.record_satisfied(intent);
             }
-            return MembershipReport::new(healthy, at_rest(&membership.past, &idle));
+            return MembershipReport::new(healthy, stable_when_idle(membership.past(), &idle));
         }
     };
-    let is_shrink = operation.work == Work::Leave(Leave::Gating);
-    if is_shrink && retry != autoscaler_core::membership::Retry::Now {
-        return MembershipReport::new(healthy, at_rest(&membership.past, &Idle::AtGoal));
+    let is_scale_down = operation.work == Work::Leave(Leave::Gating);
+    if is_scale_down && retry != autoscaler_core::membership::Retry::Now {
+        return MembershipReport::new(healthy, stable_when_idle(membership.past(), &Idle::AtGoal));
     }
     if operation.encode().len() > MAX_RECORD {
-        let why = "the cluster has more members than can be remembered, so no operation begins";
+        let why = "no operation begins: the cluster has too many members to store an operation in the status";
         return MembershipReport::new(healthy, (Status::Unknown, reason::NOT_PROBED, why.to_owned()));
     }
-    membership.past.begins(&operation);
-    membership.profile = Some(look.profile.clone());
-    let (stable, doing) = conditions::under_way(&operation, None, requests);
+    let (stable, doing) = conditions::stable_during_operation(&operation, None, requests);
     let mut report = MembershipReport::new(healthy, stable);
     report
         .events
         .push(EventNote::operation(reason::OPERATION_BEGUN, false, doing.clone()));
     report.doing = Some(doing);
-    membership.current = CurrentOperation::Operation(Box::new(operation));
-    look_soon(context, membership);
+    membership.begin_operation(operation, check.profile.clone());
+    check_soon(context, membership);
     report
 }
 
-/// The size, and the time in milliseconds: unique, and short enough for an annotation.
+/// Builds an operation ID from the replica count and the time in milliseconds. It is unique, and short enough for an
+/// annotation.
 fn id_of(replicas: Replicas, now: Timestamp) -> String {
     format!("at-{replicas}-{:x}", now.as_millisecond())
 }
 
-/// An operation goes on.
+/// Steps the state machine with the check's result, and then waits, acts or ends the operation as it directs.
 pub(super) async fn advance(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    look: &MemberCheck,
+    check: &MemberCheck,
     before: Operation,
 ) -> MembershipReport {
-    let machine = look.profile.compiled.machine();
-    let next = look.step(&before);
+    let machine = check.profile.compiled.machine();
+    let next = check.step(&before);
     let after = next.operation;
     let wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),
         Then::Act(_) | Then::Look | Then::End(_) => None,
     };
-    let described = wait.as_ref().map(|wait| waits::describe(&after, wait, look));
-    let (stable, doing) = conditions::under_way(&after, described, &parts.snapshot.requests);
-    let mut report = MembershipReport::new(conditions::healthy(look, Some(&after)), stable);
-    if let Some(error) = parts.membership.act_error.as_ref().filter(|_| wait.is_some()) {
+    let described = wait.as_ref().map(|wait| waits::describe(&after, wait, check));
+    let (stable, doing) = conditions::stable_during_operation(&after, described, &parts.snapshot.requests);
+    let mut report = MembershipReport::new(conditions::healthy(check, Some(&after)), stable);
+    if let Some(error) = parts.membership.act_error().filter(|_| wait.is_some()) {
         report.add(format!("the last request failed: {error}"));
     }
     let is_join = matches!(after.work, Work::Join(_));
-    let kept_back = look.live.kept_back(after.member.ordinal).filter(|_| is_join);
+    let blocked_by_ordering = check.live.blocked_by_ordering(after.member.ordinal).filter(|_| is_join);
     let is_held = wait == Some(Wait::Agreement) && is_join;
-    let lost =
-        || conditions::without_majority(&look.world, machine.quorum, parts.membership.past.agreed).filter(|_| is_held);
-    if let Some(why) = kept_back.or_else(lost) {
+    let lost = || {
+        conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed).filter(|_| is_held)
+    };
+    if let Some(why) = blocked_by_ordering.or_else(lost) {
         report.add(&why);
         report.doing = Some(format!("{doing}; {why}"));
     } else {
         report.doing = Some(doing);
     }
-    if let Some(right) = &look.lacks {
-        report.healthy = (Status::False, reason::FORBIDDEN, right.to_string());
+    if let Some(permission) = &check.missing_permission {
+        report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
     }
     report.events.extend(conditions::advanced(&before, &after));
-    let is_stuck = wait.as_ref().is_some_and(waits::is_stalled);
-    let was_stuck = std::mem::replace(&mut parts.membership.is_stuck, is_stuck);
-    if is_stuck && !was_stuck {
+    if parts
+        .membership
+        .record_stall(wait.as_ref().is_some_and(waits::is_stalled))
+    {
         context.metrics.operation_stalled();
     }
     match next.then {
-        Then::Wait(_) => parts.membership.current = CurrentOperation::Operation(Box::new(after)),
+        Then::Wait(_) => parts.membership.update_operation(after),
         Then::Look => {
-            parts.membership.current = CurrentOperation::Operation(Box::new(after));
-            look_soon(context, parts.membership);
+            parts.membership.update_operation(after);
+            check_soon(context, parts.membership);
         }
         Then::End(ended) => end(context, parts, &after, ended, &mut report).await,
-        Then::Act(effect) => store_and_act(context, parts, Act::new(look, after, effect), &mut report).await,
+        Then::Act(effect) => store_and_act(context, parts, Act::new(check, after, effect), &mut report).await,
     }
     report
 }
 
-/// What is to be done on the strength of a look.
+/// A member request or scale write that the state machine has asked for, with the membership check that justifies it.
 pub(super) struct Act<'a> {
-    look: &'a MemberCheck,
-    /// As it is once this is intended.
+    check: &'a MemberCheck,
+    /// The state of the operation to store before the act is performed.
     operation: Operation,
     effect: Effect,
 }
 
 impl<'a> Act<'a> {
-    pub(super) fn new(look: &'a MemberCheck, operation: Operation, effect: Effect) -> Self {
+    pub(super) fn new(check: &'a MemberCheck, operation: Operation, effect: Effect) -> Self {
         Self {
-            look,
+            check,
             operation,
             effect,
         }
     }
 }
 
-/// What is intended is stored, and then done.
+/// Stores the next member request or scale write in the status, and performs it only if the status write succeeds.
 pub(super) async fn store_and_act(
     context: &Context,
     parts: &mut MembershipParts<'_>,
@@ -176,7 +179,8 @@ pub(super) async fn store_and_act(
 ) {
     let before = parts.membership.operation().cloned();
     let ready = take_finalizer(context, parts, &act.operation).await;
-    // It may be under way from now on: looking, and what came before this, took their time.
+    // Count `inFlightSeconds` from now, not from the start of the check, because the check and adding the finalizer
+    // took time.
     let (stamped, stored_at) = (parts.now(&context.clock), context.clock.boot());
     act.operation = act.operation.sent_at(stamped);
     let intended = &act.operation;
@@ -185,68 +189,70 @@ pub(super) async fn store_and_act(
         Err(why) => Err(why),
     };
     if let Err(why) = ready {
-        // Nothing is intended, but what was seen counts, such as load that has come back (M5); unless somebody else's is held now.
+        // Do not perform the step, but keep what the check observed, for example that the load has returned (M5). Keep
+        // nothing if another writer's operation has replaced the one in memory.
         if let Some(before) = before.filter(|before| parts.membership.operation() == Some(before)) {
-            parts.membership.current = CurrentOperation::Operation(Box::new(before.having_seen(intended)));
+            parts.membership.update_operation(before.having_seen(intended));
         }
-        // What is told is what is held, which may still be taken back, and not what was intended.
+        // Report the operation's unchanged state, not the step that was discarded. The user may still be able to abort.
         if let Some(current) = parts.membership.operation() {
-            let (stable, doing) = conditions::under_way(current, None, &parts.snapshot.requests);
+            let (stable, doing) = conditions::stable_during_operation(current, None, &parts.snapshot.requests);
             (report.stable, report.doing) = (stable, Some(doing));
         }
-        if let NotReady::Finalizer(ApiError::Forbidden(right)) = &why {
-            report.healthy = (Status::False, reason::FORBIDDEN, right.to_string());
+        if let NotReady::Finalizer(ApiError::Forbidden(permission)) = &why {
+            report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
         }
         report.add(why);
         report.events.clear();
         return;
     }
-    parts.membership.current = CurrentOperation::Operation(Box::new(intended.clone()));
+    parts.membership.update_operation(intended.clone());
     let (from, to, written) = match act.effect {
         Effect::Drain(_) | Effect::Undo(_) | Effect::Forget => {
-            parts.membership.flight = send(context, act, stored_at).await;
+            let task = send(context, act, stored_at).await;
+            parts.membership.record_act(task);
             return;
         }
         Effect::Lower { from, to } => (from, to, lower(context, &act, from, to).await),
-        Effect::Raise { from, to } => (from, to, raise(context, act.look, to).await),
+        Effect::Raise { from, to } => (from, to, raise(context, act.check, to).await),
     };
     if matches!(written, ScaleWrite::Written(_) | ScaleWrite::Unknown) {
-        look_soon(context, parts.membership);
+        check_soon(context, parts.membership);
     }
-    note_resize(parts, &act, (from, to), written, report);
+    report_scale_write(parts, &act, (from, to), written, report);
 }
 
-/// Why an act is not done yet.
+/// The reason why a member request or scale write was not performed.
 #[derive(Debug, thiserror::Error)]
 enum NotReady {
-    /// Our finalizer could not be put on.
+    /// The finalizer could not be added.
     #[error(transparent)]
     Finalizer(#[from] ApiError),
-    /// Somebody else wrote the status.
-    #[error("the autoscaler was changed by somebody else meanwhile, and is looked at anew")]
+    /// Another writer changed the status.
+    #[error("the step has not started: another writer changed the autoscaler; retrying")]
     Changed,
-    /// What is intended is not stored, or nobody knows.
-    #[error(
-        "what is intended could not be stored yet, or somebody has just asked for something else, so nothing was done"
-    )]
+    /// The act was not stored, or the outcome of the status write is unknown.
+    #[error("the step has not started: the status could not be saved, or the autoscaler was just edited; retrying")]
     NotStored,
 }
 
-/// Our finalizer is on before an act.
+/// Adds the finalizer, unless it is already set, before a step of an operation that removes or forgets a member (M13).
 async fn take_finalizer(
     context: &Context,
     parts: &mut MembershipParts<'_>,
     intended: &Operation,
 ) -> Result<(), NotReady> {
     let needs_finalizer = matches!(intended.work, Work::Leave(_) | Work::Forget);
-    // What the watch has told may be of the operation before this one, whose finalizer is off again.
-    let has_finalizer = parts.membership.has_finalizer;
+    // Do not trust the snapshot: a lagging watch may still show the previous operation's finalizer, which has been
+    // removed.
+    let has_finalizer = parts.membership.has_finalizer();
     let is_on =
         !needs_finalizer || has_finalizer || parts.snapshot.terminating || finalizer::set(context, parts, true).await?;
     is_on.then_some(()).ok_or(NotReady::Changed)
 }
 
-/// What is intended is stored: where a person could still call it off, only if nobody has.
+/// Stores the step that is about to be performed in `status.operation`. While the user can still abort the operation,
+/// the write fails if the autoscaler was edited in the meantime.
 async fn store_intent(
     context: &Context,
     parts: &mut MembershipParts<'_>,
@@ -256,17 +262,18 @@ async fn store_intent(
     let operation = Some(parts.membership.status_of(intended, report.doing.clone()));
     let mut next = status_with(parts, operation);
     refresh_stable_condition(&mut next, report);
-    let intent = parts.membership.intent.as_ref();
-    let is_as_decided = intent.is_some_and(|intent| intent.is_of(parts.snapshot));
+    let intent = parts.membership.intent();
+    let is_as_decided = intent.is_some_and(|intent| intent.is_current(parts.snapshot));
     let written = match parts.membership.operation().filter(|before| before.can_be_called_off()) {
         Some(_) if !is_as_decided => return Err(NotReady::NotStored),
-        Some(_) => store_as_asked(context, parts.snapshot, parts.status, &next).await,
+        Some(_) => store_unless_edited(context, parts.snapshot, parts.status, &next).await,
         None => store(context, parts.snapshot, parts.status, &next).await,
     };
     parts.note_write(written).then_some(()).ok_or(NotReady::NotStored)
 }
 
-/// Updates `MembershipStable` in the write that stores an act, so that the status does not offer `abort` after the commit.
+/// Updates `MembershipStable` in the same status write that stores the next step. Otherwise its message would still
+/// suggest the `abort` annotation after the commit.
 fn refresh_stable_condition(status: &mut MetricAutoscalerStatus, report: &MembershipReport) {
     let (_, reason, message) = &report.stable;
     let mut conditions = status.conditions.iter_mut();
@@ -276,7 +283,7 @@ fn refresh_stable_condition(status: &mut MetricAutoscalerStatus, report: &Member
     }
 }
 
-/// An operation is at its end.
+/// Removes `status.operation` and stores `status.membership`. Returns whether the write was accepted.
 pub(super) async fn store_end(context: &Context, parts: &mut MembershipParts<'_>) -> bool {
     let next = status_with(parts, None);
     let written = store(context, parts.snapshot, parts.status, &next).await;
@@ -286,33 +293,29 @@ pub(super) async fn store_end(context: &Context, parts: &mut MembershipParts<'_>
 fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) -> MetricAutoscalerStatus {
     MetricAutoscalerStatus {
         operation,
-        membership: parts.membership.past.status(),
+        membership: parts.membership.memory_status(),
         ..parts.status.newest().clone()
     }
 }
 
-/// Remembers and reports what came of a write of the size.
-fn note_resize(
+/// Passes the outcome of a scale write to the state machine, the history and the report.
+fn report_scale_write(
     parts: &mut MembershipParts<'_>,
-    Act { look, operation, .. }: &Act<'_>,
+    Act { check, operation, .. }: &Act<'_>,
     (from, to): (Replicas, Replicas),
     written: ScaleWrite,
     report: &mut MembershipReport,
 ) {
-    let now = look.now;
-    let refusals = &mut parts.membership.refusals;
-    *refusals = match &written {
-        ScaleWrite::Refused(_) => refusals.saturating_add(1),
-        ScaleWrite::Written(_) | ScaleWrite::NotSent | ScaleWrite::Unknown => 0,
-    };
-    let machine = look.profile.compiled.machine();
+    let now = check.now;
+    let machine = check.profile.compiled.machine();
     let replied = step(operation, &Event::Replied(written.reply()), machine, now);
-    parts.membership.current = CurrentOperation::Operation(Box::new(replied.operation));
+    let is_rejected = matches!(written, ScaleWrite::Refused(_));
+    let is_rejected_again = parts.membership.record_scale_write(replied.operation, is_rejected);
     let why = explain::operation(operation);
     let line = format!("{}: {from} -> {to}: {why}", whole_seconds(now));
     match written {
         ScaleWrite::Written(stored) if stored != from => {
-            // A change of ours is no change by somebody else (R14).
+            // Record the change as the operator's own, so that it is not mistaken for another writer's (R14).
             let (to, at, cause) = (stored, now, ChangeCause::Ours);
             parts.outcome.change = Some(Change { from, to, at, cause });
             report.events.push(EventNote::rescaled(from, stored, &why));
@@ -320,7 +323,7 @@ fn note_resize(
         }
         ScaleWrite::Unknown => {
             parts.outcome.unconfirmed = Some(ScaleAttempt {
-                target_uid: look.live.target.uid.clone(),
+                target_uid: check.live.target.uid.clone(),
                 from,
                 to,
                 at: now,
@@ -328,39 +331,43 @@ fn note_resize(
                 line,
             });
         }
-        // Told, and tried again at the usual pace: what refuses it is not gone in a moment.
+        // Report the API server's error, and retry only at the normal interval, because the cause is unlikely to
+        // disappear at once.
         ScaleWrite::Refused(why) => {
             report.add(&why);
             report.doing = report.doing.take().map(|doing| format!("{doing}; {why}"));
-            report.refused = (parts.membership.refusals > 1).then_some(why);
+            report.refused = is_rejected_again.then_some(why);
         }
         ScaleWrite::NotSent => {
-            report.add("what was seen was too old to change the replicas on it: somebody answers slowly");
+            report.add(
+                "replicas were not changed: the last membership check is too old, because a member or the API server \
+                 responds slowly",
+            );
         }
         ScaleWrite::Written(_) => {}
     }
 }
 
-/// When the next look is due that only confirms what this one found.
-pub(super) fn look_soon(context: &Context, membership: &mut MembershipState) {
-    membership.due = Some(context.clock.boot().plus(SOON));
+/// Schedules the next membership check after the short delay [`SOON`].
+pub(super) fn check_soon(context: &Context, membership: &mut MembershipState) {
+    membership.schedule_check(context.clock.boot().plus(SOON));
 }
 
-/// What came of a write of the size.
+/// The outcome of a scale write.
 #[derive(Debug, PartialEq, Eq)]
 enum ScaleWrite {
-    /// The size was written.
+    /// The write succeeded, and the target has this replica count.
     Written(Replicas),
-    /// It certainly was not: something is not as it was, or the API server does not let us, and this is what it says.
+    /// The API server rejected the write with this message, because a precondition failed or the write is not allowed.
     Refused(String),
-    /// Not sent: what it rests on is too old (M2), or this replica leads no more.
+    /// The write was not sent, because the proof is too old (M2) or this replica is no longer the leader.
     NotSent,
-    /// Nobody knows.
+    /// The write may or may not have been applied.
     Unknown,
 }
 
 impl ScaleWrite {
-    /// For the machine.
+    /// Converts the outcome to a reply for the state machine.
     fn reply(&self) -> Reply {
         match self {
             Self::Written(_) => Reply::Expected,
@@ -370,31 +377,34 @@ impl ScaleWrite {
     }
 }
 
-/// Sends an act to members. It goes on beside the looks, which alone tell what came of it: a reply may take minutes. None if
-/// it was not sent, for the pod is not the one any more that was looked at. It was intended at that time, and may be under way
-/// for as long as the profile says from then on.
+/// Sends a drain, undo or forget request to a member in a background task, because the reply may take minutes.
+/// Membership checks continue meanwhile, and only they show whether the request took effect.
 ///
-/// A member may give up what it began when whoever asked goes away: VerneMQ does, as long as it waits for the others to be
-/// ready. Then the member is found to be back, and told once more, which is no second commit.
-async fn send(context: &Context, act: Act<'_>, intended: BootTime) -> Option<AbortOnDropHandle<Acted>> {
-    let (look, operation, effect) = (act.look, &act.operation, act.effect);
-    let reader = &reader(context, &look.live.cluster.namespace, &look.live.cluster.target);
+/// Returns `None` without sending if the pod has changed since the check. `stored_at` is when the act was stored, which
+/// starts its `inFlightSeconds`.
+///
+/// A member may cancel its leave if the connection closes. VerneMQ does so while it waits for its peers to be ready.
+/// Checks then show that the member has not left, and the request is sent again. That is not a second commit, because
+/// the first request had no effect.
+async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -> Option<AbortOnDropHandle<Acted>> {
+    let (check, operation, effect) = (act.check, &act.operation, act.effect);
+    let reader = &reader(context, &check.live.cluster.namespace, &check.live.cluster.target);
     let is_as_seen = match effect {
-        _ if look.profile.compiled.outliving().is_undone_by(operation, effect) => true,
-        Effect::Drain(_) | Effect::Undo(_) => is_same_pod(reader, &look.live, operation).await,
-        // Whoever has a pod again is a member.
+        _ if check.profile.compiled.outliving().is_undone_by(operation, effect) => true,
+        Effect::Drain(_) | Effect::Undo(_) => is_same_pod(reader, &check.live, operation).await,
+        // A member whose pod exists again must not be forgotten.
         Effect::Forget => is_gone(reader, operation).await,
         Effect::Lower { .. } | Effect::Raise { .. } => true,
     };
     if !is_as_seen {
         return None;
     }
-    let (members, profile, guard) = (context.members.clone(), look.profile.clone(), context.guard.clone());
-    let (cluster, operation) = (look.live.cluster.clone(), operation.clone());
+    let (members, profile, guard) = (context.members.clone(), check.profile.clone(), context.guard.clone());
+    let (cluster, operation) = (check.live.cluster.clone(), operation.clone());
     let in_flight = Duration::from_secs(profile.compiled.machine().times.in_flight.get().into());
     let clock = context.clock.clone();
-    // What nobody waits for any more must not be on its way.
-    let is_in_time = move |timeout| clock.boot().since(intended) + timeout <= in_flight;
+    // The request must time out before `inFlightSeconds` end, because no leader waits for it after that (M15).
+    let is_in_time = move |timeout| clock.boot().since(stored_at) + timeout <= in_flight;
     let may_send = Box::new(move |timeout| guard.may_write() && is_in_time(timeout));
     Some(AbortOnDropHandle::new(tokio::spawn(async move {
         let request = ActRequest {
@@ -407,13 +417,13 @@ async fn send(context: &Context, act: Act<'_>, intended: BootTime) -> Option<Abo
     })))
 }
 
-/// Whether there is no pod of the member.
+/// Returns whether the API server confirms that the member has no pod.
 async fn is_gone(reader: &Reader<'_>, operation: &Operation) -> bool {
     let pod = format!("{}-{}", reader.name, operation.member.ordinal);
     matches!(reader.live_pod(&pod).await, Ok(None))
 }
 
-/// Whether the pod is still the one that was looked at: its UID, and the address that the act goes to.
+/// Returns whether the member's pod still has the UID and the IP that the check saw.
 async fn is_same_pod(reader: &Reader<'_>, live: &LiveTarget, operation: &Operation) -> bool {
     let ordinal = operation.member.ordinal;
     let Some(seen) = live.cluster.pods.iter().find(|pod| pod.ordinal == ordinal) else {
@@ -429,41 +439,41 @@ async fn is_same_pod(reader: &Reader<'_>, live: &LiveTarget, operation: &Operati
     live.metadata.uid.as_ref() == Some(&seen.uid) && ip == seen.ip && live.metadata.uid == operation.member.uid
 }
 
-/// Lowers the replicas by one, on a proof that is not too old.
-async fn lower(context: &Context, Act { look, operation, .. }: &Act<'_>, from: Replicas, to: Replicas) -> ScaleWrite {
+/// Lowers the replicas by one, unless the check's proof has expired (M2).
+async fn lower(context: &Context, Act { check, operation, .. }: &Act<'_>, from: Replicas, to: Replicas) -> ScaleWrite {
     let is_leave = matches!(operation.work, Work::Leave(_));
     let has_committed = is_leave && operation.plan.steps.iter().any(|step| step.commits);
     let patch = if has_committed {
-        // The leaver's own exit bumps the version between proof and patch (M3).
-        compare_and_swap(&look.live.target.uid, from, to)
+        // Compare UID and replicas only, because the leaving member's exit changes the target's resourceVersion (M3).
+        compare_and_swap(&check.live.target.uid, from, to)
     } else {
-        only_at_version(&look.live.resource_version, to)
+        only_at_version(&check.live.resource_version, to)
     };
-    let last = look.at.plus(Duration::try_from(PROOF_LIFETIME).unwrap_or_default());
-    let written = write(context, look, patch, Some(last)).await;
+    let deadline = check.at.plus(Duration::try_from(PROOF_LIFETIME).unwrap_or_default());
+    let written = write(context, check, patch, Some(deadline)).await;
     if matches!(written, ScaleWrite::Written(_)) {
-        context.metrics.proof_to_patch(context.clock.boot().since(look.at));
+        context.metrics.proof_to_patch(context.clock.boot().since(check.at));
     }
     written
 }
 
-/// Raises the replicas by one, if nothing of the target has changed since it was read.
-async fn raise(context: &Context, look: &MemberCheck, to: Replicas) -> ScaleWrite {
-    write(context, look, only_at_version(&look.live.resource_version, to), None).await
+/// Raises the replica count by one, unless the target's resourceVersion has changed since the check read it.
+async fn raise(context: &Context, check: &MemberCheck, to: Replicas) -> ScaleWrite {
+    write(context, check, only_at_version(&check.live.resource_version, to), None).await
 }
 
-/// Writes the size, if that can be sent until then.
-async fn write(context: &Context, look: &MemberCheck, patch: Patch<Value>, last: Option<BootTime>) -> ScaleWrite {
-    let cluster = &look.live.cluster;
+/// Patches the target's scale, unless the request cannot be sent before `deadline`.
+async fn write(context: &Context, check: &MemberCheck, patch: Patch<Value>, deadline: Option<BootTime>) -> ScaleWrite {
+    let cluster = &check.live.cluster;
     let api: Api<StatefulSet> = Api::namespaced(context.client.clone(), &cluster.namespace);
-    let written = patch_scale(&context.guard, &api, &cluster.target, &patch, last).await;
+    let written = patch_scale(&context.guard, &api, &cluster.target, &patch, deadline).await;
     let written = match written {
         Ok(scale) => ScaleWrite::Written(replicas_of(&scale)),
         Err(CallError::NotLeader { .. } | CallError::TooLate { .. }) => ScaleWrite::NotSent,
         Err(error) if error.is_unknown() => ScaleWrite::Unknown,
         Err(error) => {
             let (namespace, target) = (&cluster.namespace, &cluster.target);
-            tracing::warn!(%namespace, %target, %error, "failed to write the size");
+            tracing::warn!(%namespace, %target, %error, "failed to write the replicas");
             ScaleWrite::Refused(error.to_string())
         }
     };
@@ -475,7 +485,8 @@ async fn write(context: &Context, look: &MemberCheck, patch: Patch<Value>, last:
     written
 }
 
-/// One that is at its end.
+/// Stores the end of an operation, reports it and removes the finalizer. If the status write fails, the operation stays
+/// in progress.
 pub(super) async fn end(
     context: &Context,
     parts: &mut MembershipParts<'_>,
@@ -483,28 +494,25 @@ pub(super) async fn end(
     ended: Ended,
     report: &mut MembershipReport,
 ) {
-    let generation = parts.snapshot.generation;
-    let before = parts.membership.past.clone();
-    let past = &mut parts.membership.past;
-    past.ends(operation, ended, generation, parts.began);
     let error = parts
         .membership
-        .act_error
-        .as_ref()
+        .act_error()
         .filter(|_| matches!(ended, Ended::Aborted(_)));
     let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
-    past.last_result = past.last_result.take().map(|result| clip(result + &error, MAX_DOING));
-    past.let_forget(&parts.snapshot.requests.forget);
-    parts.membership.current = CurrentOperation::Operation(Box::new(operation.clone()));
+    let before = parts
+        .membership
+        .record_result(operation, ended, &error, parts.snapshot, parts.began);
     if !store_end(context, parts).await {
-        parts.membership.past = before;
-        report.add("its end could not be stored yet");
+        parts.membership.revert_result(before);
+        report.add("the end of the operation could not be saved in the status; retrying");
         return;
     }
-    parts.membership.rest();
+    parts.membership.finish_operation();
     if ended == Ended::Aborted(AbortCause::ReplicasChanged) {
-        // Somebody else has set the size: that is decided on before anything else begins (R20).
-        parts.membership.intent = Some(Intent::undecided(parts.snapshot, parts.spec));
+        // Another writer changed the replicas, so wait for a new decision before the next operation (R20).
+        parts
+            .membership
+            .replace_intent(Intent::undecided(parts.snapshot, parts.spec));
     }
     context.metrics.operation_ended(operation, ended);
     let sentence = explain::ended(operation, ended) + &error;
@@ -519,5 +527,5 @@ pub(super) async fn end(
     report.doing = None;
     report.stable = (Status::True, reason::STABLE, sentence);
     finalizer::release(context, parts).await;
-    look_soon(context, parts.membership);
+    check_soon(context, parts.membership);
 }

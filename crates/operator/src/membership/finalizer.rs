@@ -1,5 +1,7 @@
-//! Our finalizer: held only while a member is being made to leave or to be forgotten, so that what was begun is taken back or
-//! brought to its end before the autoscaler is gone (M13). It needs the one right to patch our own kind itself.
+//! Manages the autoscaler's finalizer, which is set only while a member leaves or is forgotten.
+//!
+//! The finalizer lets the operator undo or finish the operation before the autoscaler is deleted (M13). It needs the
+//! RBAC permission to patch `metricautoscalers`.
 
 use autoscaler_api::annotations::FINALIZER;
 use kube::ResourceExt;
@@ -14,22 +16,23 @@ use crate::api_server::{as_field_manager, resources};
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
 
-/// Puts it on, or takes it off. Returns whether it is as wanted now: not if somebody else has written the status meanwhile.
+/// Adds or removes the finalizer. Returns `false` if the autoscaler was recreated, or another writer has changed its
+/// status.
 pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, wanted: bool) -> Result<bool, ApiError> {
     let (namespace, name) = (parts.snapshot.namespace.clone(), parts.snapshot.name.clone());
     let api = resources::in_version(&context.client, parts.snapshot.version, Some(&namespace));
     let is_namespaced = context.settings.namespace.is_some();
-    let refused = |error: CallError| match MissingBinding::of(
+    let to_api_error = |error: CallError| match MissingBinding::from_error(
         &error,
         ("patch", "patch metricautoscalers"),
         &namespace,
         is_namespaced,
     ) {
-        Some(right) => ApiError::Forbidden(right),
+        Some(permission) => ApiError::Forbidden(permission),
         None => ApiError::Call(error),
     };
     let object = context.guard.read("read the autoscaler", api.get(&name)).await?;
-    let Some(present) = Snapshot::of(&object).filter(|present| present.uid == parts.snapshot.uid) else {
+    let Some(present) = Snapshot::from_object(&object).filter(|present| present.uid == parts.snapshot.uid) else {
         return Ok(false);
     };
     if !parts.status.is_ours(present.status()) {
@@ -50,18 +53,18 @@ pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, want
         let patched = api.patch(&name, &parameters, &patch);
         match context.guard.write("write the finalizer", patched).await {
             Ok(patched) => parts.status.resource_version = patched.metadata.resource_version.unwrap_or_default(),
-            // It was the last finalizer of an object that is being deleted.
+            // The object is gone, because it was being deleted and this was its last finalizer.
             Err(error) if error.is_not_found() && !wanted => {}
-            Err(error) => return Err(refused(error)),
+            Err(error) => return Err(to_api_error(error)),
         }
     }
-    parts.membership.has_finalizer = wanted;
+    parts.membership.record_finalizer(wanted);
     Ok(true)
 }
 
-/// Takes it off; a failure is tried again at the next turn.
+/// Removes the finalizer. A failure is logged, and the next run of `reconcile_members` retries.
 pub(super) async fn release(context: &Context, parts: &mut MembershipParts<'_>) {
     if let Err(error) = set(context, parts, false).await {
-        tracing::warn!(name = parts.snapshot.name, %error, "failed to release the autoscaler");
+        tracing::warn!(name = parts.snapshot.name, %error, "failed to remove the finalizer from the autoscaler");
     }
 }

@@ -1,5 +1,5 @@
-//! What the API server tells of a target and its pods: everything live, for a cache may lag behind what an operation has
-//! done (M3, M4). Reads only.
+//! Reads a target, its pods and related objects directly from the API server. A cache could lag behind the changes that
+//! an operation has made (M3, M4).
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -20,69 +20,70 @@ use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::newcomers::PodTimes;
 use crate::workload::scale_target::rolls;
 
-/// The taint by which a person says that a node is down for good (KEP-2268).
+/// The taint with which an administrator marks a node as shut down (KEP-2268).
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
-/// Why a look came to nothing.
+/// A failed request to the API server.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ApiError {
-    /// A right is missing.
+    /// The operator lacks an RBAC permission.
     #[error("{0}")]
     Forbidden(MissingBinding),
-    /// A call did not succeed.
+    /// Any other failure.
     #[error(transparent)]
     Call(#[from] CallError),
 }
 
-/// A target as it is now.
+/// The current state of a `StatefulSet` and its pods.
 #[derive(Debug)]
 pub(super) struct LiveTarget {
-    /// For the machine.
+    /// The input for the state machine.
     pub target: TargetState,
-    /// The version that this is of.
+    /// The resourceVersion of the `StatefulSet`.
     pub resource_version: String,
-    /// For whoever asks the members.
+    /// The input for the member client.
     pub cluster: Cluster,
-    /// The times of its pods, by UID.
+    /// The start and readiness times of the pods, by UID.
     pub times: BTreeMap<String, PodTimes>,
-    /// Labels of its pods.
+    /// The labels of each pod.
     labels: Vec<BTreeMap<String, String>>,
-    /// Its pods are made one after the other, each when those before it are Ready.
+    /// Whether `podManagementPolicy` is `OrderedReady`, so that a pod is created only when all lower ones are Ready.
     is_ordered: bool,
-    /// Names of its claim templates.
+    /// The names of the `volumeClaimTemplates`.
     templates: Vec<String>,
-    /// What its pods write may outlive them elsewhere than on such a claim.
-    keeps_elsewhere: bool,
+    /// Whether the pod template has another volume that may outlive the pod.
+    has_other_persistent_volume: bool,
 }
 
 impl LiveTarget {
-    /// Why Kubernetes makes no pod at an ordinal that the target should have, and what to do about it.
-    pub(super) fn kept_back(&self, ordinal: u32) -> Option<String> {
+    /// Returns an explanation and advice if `OrderedReady` keeps Kubernetes from creating the pod with this ordinal.
+    pub(super) fn blocked_by_ordering(&self, ordinal: u32) -> Option<String> {
         let Cluster { pods, target, .. } = &self.cluster;
         let is_missing = self.target.ordinals().contains(&ordinal) && pods.iter().all(|pod| pod.ordinal != ordinal);
         let unready = pods.iter().find(|pod| pod.ordinal < ordinal && !pod.is_ready)?;
         (self.is_ordered && is_missing).then(|| {
             format!(
-                "Kubernetes makes its pod only when {} is Ready, because podManagementPolicy is OrderedReady; if that pod waits for \
-                 the others, delete StatefulSet {target} with --cascade=orphan, and create it with podManagementPolicy: Parallel",
+                "Kubernetes creates its pod only when {} is Ready, because podManagementPolicy is OrderedReady; if \
+                 that pod waits for the others, delete StatefulSet {target} with --cascade=orphan, and create it with \
+                 podManagementPolicy: Parallel",
                 unready.name
             )
         })
     }
 }
 
-/// Who reads.
+/// Reads one target and its related objects from the API server.
 pub(super) struct Reader<'a> {
     pub(super) client: &'a Client,
     pub(super) guard: &'a ApiGuard,
     pub(super) namespace: &'a str,
     pub(super) name: &'a str,
-    /// The operator is installed for one namespace.
+    /// Whether the operator is installed for a single namespace.
     pub(super) is_namespaced: bool,
 }
 
 impl Reader<'_> {
-    /// Everything but what only some operations need. None if there is no such target.
+    /// Reads the `StatefulSet` and the pods that it owns. Returns `None` if it does not exist.
     pub(super) async fn live_target(
         &self,
         domain: &str,
@@ -98,7 +99,7 @@ impl Reader<'_> {
         } = *self;
         let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
         let found = guard.read("read the target", api.get_opt(name)).await;
-        let Some(target) = found.map_err(|error| self.refused(error, "get", "get statefulsets"))? else {
+        let Some(target) = found.map_err(|error| self.to_api_error(error, "get", "get statefulsets"))? else {
             return Ok(None);
         };
         let spec = target.spec.clone().unwrap_or_default();
@@ -106,7 +107,7 @@ impl Reader<'_> {
         let pods: Api<v1::Pod> = Api::namespaced(client.clone(), namespace);
         let own = ListParams::default().labels_from(&selector);
         let all = guard.read("list the pods of the target", pods.list(&own)).await;
-        let all = all.map_err(|error| self.refused(error, "list", "list pods"))?;
+        let all = all.map_err(|error| self.to_api_error(error, "list", "list pods"))?;
         let uid = target.uid().unwrap_or_default();
         let own: Vec<v1::Pod> = all.items.into_iter().filter(|pod| is_owned(pod, &uid)).collect();
         let mut known: Vec<Pod> = own.iter().filter_map(|pod| member_pod(pod, name)).collect();
@@ -129,7 +130,7 @@ impl Reader<'_> {
                 .filter_map(|pod| Some((pod.uid()?, times(pod.status.as_ref()?))))
                 .collect(),
             labels: own.iter().map(|pod| pod.labels().clone()).collect(),
-            keeps_elsewhere: spec.template.spec.iter().any(keeps_data),
+            has_other_persistent_volume: spec.template.spec.iter().any(keeps_data),
             templates: spec
                 .volume_claim_templates
                 .unwrap_or_default()
@@ -139,7 +140,8 @@ impl Reader<'_> {
         }))
     }
 
-    /// UID of the pod at an ordinal: of one that no list tells it is asked by name (M4).
+    /// Returns the UID of the pod with this ordinal. A pod that is missing from the list is also looked up by name
+    /// (M4).
     pub(super) async fn pod(&self, live: &LiveTarget, ordinal: u32) -> Result<Option<String>, ApiError> {
         if let Some(pod) = live.cluster.pods.iter().find(|pod| pod.ordinal == ordinal) {
             return Ok(Some(pod.uid.clone()));
@@ -148,23 +150,29 @@ impl Reader<'_> {
         Ok(pod.and_then(|pod| pod.metadata.uid))
     }
 
-    /// A pod as it is now.
+    /// Reads a pod by name.
     pub(super) async fn live_pod(&self, name: &str) -> Result<Option<v1::Pod>, ApiError> {
         let api: Api<v1::Pod> = Api::namespaced(self.client.clone(), self.namespace);
         let found = self.guard.read("read the pod", api.get_opt(name)).await;
-        found.map_err(|error| self.refused(error, "get", "get pods"))
+        found.map_err(|error| self.to_api_error(error, "get", "get pods"))
     }
 
-    /// Whether there is a claim for an ordinal on which an earlier pod may have left something (M16); not known while it is going.
+    /// Returns whether the ordinal has a PersistentVolumeClaim (PVC) that may hold an earlier pod's data (M16). Returns
+    /// `Unknown` while such a PVC is being deleted.
     pub(super) async fn claim(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
         let claims = self.claims(live, ordinal).await?;
         Ok(claims.iter().map(stays_with_data).max().unwrap_or(Fact::No))
     }
 
-    /// Whether data of a member without a pod is there still: on its claim, or where nobody can tell (M10).
+    /// Returns whether the data of a member without a pod still exists (M10): `Yes` if the member has a PVC, and
+    /// `Unknown` if the data may be on another volume.
     pub(super) async fn data(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
         let claims = self.claims(live, ordinal).await?;
-        let elsewhere = if live.keeps_elsewhere { Fact::Unknown } else { Fact::No };
+        let elsewhere = if live.has_other_persistent_volume {
+            Fact::Unknown
+        } else {
+            Fact::No
+        };
         Ok(elsewhere.max((!claims.is_empty()).into()))
     }
 
@@ -174,50 +182,57 @@ impl Reader<'_> {
         for template in &live.templates {
             let name = format!("{template}-{}-{ordinal}", self.name);
             let found = self.guard.read("read the claim", api.get_opt(&name)).await;
-            claims.extend(found.map_err(|error| self.refused(error, "get", "get persistentvolumeclaims"))?);
+            claims.extend(found.map_err(|error| self.to_api_error(error, "get", "get persistentvolumeclaims"))?);
         }
         Ok(claims)
     }
 
-    /// The disruption budgets of the pods, as gates before the first act: a soft leave itself uses a disruption up.
+    /// Returns the `PodDisruptionBudget`s that cover the pods, as gates. They apply only before the first drain step,
+    /// because the drain itself uses up an allowed disruption.
     pub(super) async fn budgets(&self, live: &LiveTarget) -> Result<Vec<Gate>, ApiError> {
         let api: Api<PodDisruptionBudget> = Api::namespaced(self.client.clone(), self.namespace);
         let all = self
             .guard
             .read("list disruption budgets", api.list(&ListParams::default()))
             .await;
-        let all = all.map_err(|error| self.refused(error, "list", "list poddisruptionbudgets"))?;
+        let all = all.map_err(|error| self.to_api_error(error, "list", "list poddisruptionbudgets"))?;
         let covers = |budget: &PodDisruptionBudget| {
             let selector = budget.spec.as_ref().and_then(|spec| spec.selector.clone());
             let selector = selector.and_then(|selector| Selector::try_from(selector).ok());
             selector.is_some_and(|selector| live.labels.iter().any(|labels| selector.matches(labels)))
         };
-        Ok(all.items.iter().filter(|budget| covers(budget)).map(room).collect())
+        Ok(all
+            .items
+            .iter()
+            .filter(|budget| covers(budget))
+            .map(budget_gate)
+            .collect())
     }
 
-    /// Returns the nodes on which a deleted pod may still run: those that are neither Ready nor tainted as out of service (M4).
+    /// Returns the nodes on which a deleted pod may still run: those that are neither Ready nor tainted as out of
+    /// service (M4).
     pub(super) async fn unreachable_nodes(&self) -> Result<Vec<String>, ApiError> {
         let api: Api<Node> = Api::all(self.client.clone());
         let nodes = self.guard.read("list nodes", api.list(&ListParams::default())).await;
         let nodes = nodes.map_err(|error| match MissingBinding::to_nodes(&error) {
-            Some(right) => ApiError::Forbidden(right),
+            Some(permission) => ApiError::Forbidden(permission),
             None => ApiError::Call(error),
         })?;
         let unreachable = nodes.iter().filter(|node| !is_ready(node) && !is_out_of_service(node));
         Ok(unreachable.map(ResourceExt::name_any).collect())
     }
 
-    /// Whether the namespace is being deleted (M13).
+    /// Returns whether the namespace is being deleted or is gone (M13).
     pub(super) async fn is_namespace_going(&self) -> Result<bool, ApiError> {
         let api: Api<Namespace> = Api::all(self.client.clone());
         let found = self.guard.read("read the namespace", api.get_opt(self.namespace)).await;
-        let found = found.map_err(|error| self.refused(error, "get", "get namespaces"))?;
+        let found = found.map_err(|error| self.to_api_error(error, "get", "get namespaces"))?;
         Ok(found.is_none_or(|found| found.metadata.deletion_timestamp.is_some()))
     }
 
-    fn refused(&self, error: CallError, verb: &str, what: &'static str) -> ApiError {
-        match MissingBinding::of(&error, (verb, what), self.namespace, self.is_namespaced) {
-            Some(right) => ApiError::Forbidden(right),
+    fn to_api_error(&self, error: CallError, verb: &str, what: &'static str) -> ApiError {
+        match MissingBinding::from_error(&error, (verb, what), self.namespace, self.is_namespaced) {
+            Some(permission) => ApiError::Forbidden(permission),
             None => ApiError::Call(error),
         }
     }
@@ -228,7 +243,7 @@ fn state(target: &StatefulSet) -> TargetState {
     let status = target.status.clone().unwrap_or_default();
     let start = spec.ordinals.and_then(|ordinals| ordinals.start).unwrap_or(0);
     let is_going = target.metadata.deletion_timestamp.is_some();
-    // With `--cascade=orphan`, as one does to make it anew (M14).
+    // A deletion with `--cascade=orphan` keeps the pods. Users do this to recreate the `StatefulSet` (M14).
     let leaves_pods = target.finalizers().iter().any(|finalizer| finalizer == "orphan");
     TargetState {
         uid: target.uid().unwrap_or_default(),
@@ -241,7 +256,8 @@ fn state(target: &StatefulSet) -> TargetState {
     }
 }
 
-/// Whether data is there, and stays: a claim that goes with its pod (`whenScaled: Delete`) belongs to it.
+/// Returns whether a PVC may hold data and will not be deleted. Returns `Unknown` if it may hold data but is about to
+/// be deleted, which includes a PVC owned by its pod (`whenScaled: Delete`).
 fn stays_with_data(claim: &PersistentVolumeClaim) -> Fact {
     let mut owners = claim.metadata.owner_references.iter().flatten();
     let is_going = claim.metadata.deletion_timestamp.is_some() || owners.any(|owner| owner.kind == "Pod");
@@ -251,7 +267,8 @@ fn stays_with_data(claim: &PersistentVolumeClaim) -> Fact {
     }
 }
 
-/// Nothing is on a claim that never had a volume, and is to have an empty one: its pod was never started, for want of room or of quota.
+/// Returns whether a PVC may hold data. A Pending PVC without a volume or a data source cannot, because its pod never
+/// started, for example for lack of capacity or quota.
 fn may_hold_data(claim: &PersistentVolumeClaim) -> bool {
     let phase = claim.status.as_ref().and_then(|status| status.phase.as_deref());
     let is_filled = claim
@@ -261,7 +278,7 @@ fn may_hold_data(claim: &PersistentVolumeClaim) -> bool {
     phase != Some("Pending") || is_filled
 }
 
-/// Whether a pod writes to a volume that outlives it, claims of templates aside.
+/// Returns whether a pod spec has a volume that may outlive the pod, apart from those of `volumeClaimTemplates`.
 fn keeps_data(pod: &v1::PodSpec) -> bool {
     let goes_with_pod = |volume: &v1::Volume| {
         volume.empty_dir.is_some()
@@ -286,7 +303,7 @@ fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
     let ordinal = name.strip_prefix(target)?.strip_prefix('-')?.parse().ok()?;
     let (spec, status) = (pod.spec.as_ref()?, pod.status.clone().unwrap_or_default());
     let is_terminating = pod.metadata.deletion_timestamp.is_some();
-    // The address of a pod that has ended may be somebody else's by now (kubernetes/kubernetes issue 109414).
+    // The IP of a terminated pod may already belong to another pod (kubernetes/kubernetes issue 109414).
     let has_ended = matches!(status.phase.as_deref(), Some("Failed" | "Succeeded"));
     let ip = status.pod_ip.as_deref().filter(|_| !has_ended);
     let ip: Option<IpAddr> = ip.and_then(|ip| ip.parse().ok());
@@ -331,7 +348,7 @@ fn container(status: &v1::ContainerStatus) -> Container {
     }
 }
 
-fn room(budget: &PodDisruptionBudget) -> Gate {
+fn budget_gate(budget: &PodDisruptionBudget) -> Gate {
     let status = budget.status.clone().unwrap_or_default();
     let is_current = status.observed_generation == budget.metadata.generation;
     let is_open = if is_current {
@@ -367,7 +384,7 @@ mod tests {
 
     /// Requests to members, and with them the credential, go only to the pods of `LiveTarget::cluster`.
     #[tokio::test]
-    async fn r10_a_pod_that_matches_only_the_selector_is_not_a_member() {
+    async fn r10_pod_that_the_target_does_not_own_is_not_a_member() {
         let pod = |name: &str, kind: &str, uid: &str, controller: bool| {
             let owner =
                 json!({"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": uid, "controller": controller});
@@ -399,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn m14_a_set_that_leaves_its_pods_to_the_next_is_not_going_as_they_would() {
+    fn m14_deletion_that_orphans_the_pods_does_not_count_as_target_removal() {
         let seen = |finalizers: &[&str]| {
             let metadata = json!({"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": finalizers});
             let state = state(&serde_json::from_value(json!({"metadata": metadata})).unwrap());
@@ -411,18 +428,21 @@ mod tests {
 
     #[rstest]
     #[case::kept(json!({}), Fact::Yes)]
-    #[case::goes_with_its_pod(
+    #[case::owned_by_its_pod(
         json!({"ownerReferences": [{"apiVersion": "v1", "kind": "Pod", "name": "broker-1", "uid": "u"}]}),
         Fact::Unknown
     )]
-    #[case::is_going(json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), Fact::Unknown)]
-    fn m10_a_claim_that_goes_brings_nobody_back(#[case] metadata: serde_json::Value, #[case] expected: Fact) {
+    #[case::terminating(json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), Fact::Unknown)]
+    fn m10_data_on_a_pvc_that_is_being_deleted_counts_as_unknown(
+        #[case] metadata: serde_json::Value,
+        #[case] expected: Fact,
+    ) {
         let claim = serde_json::from_value(json!({"metadata": metadata, "status": {"phase": "Bound"}})).unwrap();
         assert_eq!(stays_with_data(&claim), expected);
     }
 
     #[test]
-    fn m10_whom_kubernetes_keeps_back_is_told_with_the_pod_that_it_waits_for() {
+    fn m10_pod_blocked_by_ordered_ready_is_reported_with_its_blocker() {
         let pod = |ordinal: u32, is_ready: bool| Pod {
             name: format!("broker-{ordinal}"),
             ordinal,
@@ -453,15 +473,12 @@ mod tests {
             labels: Vec::new(),
             is_ordered,
             templates: Vec::new(),
-            keeps_elsewhere: false,
+            has_other_persistent_volume: false,
         };
-        let why = live(true, false).kept_back(1).unwrap();
-        assert!(
-            why.starts_with("Kubernetes makes its pod only when broker-0 is Ready"),
-            "{why}"
-        );
-        assert_eq!(live(false, false).kept_back(1), None);
-        assert_eq!(live(true, true).kept_back(1), None);
-        assert_eq!(live(true, false).kept_back(0), None);
+        let why = live(true, false).blocked_by_ordering(1).unwrap();
+        insta::assert_snapshot!(why);
+        assert_eq!(live(false, false).blocked_by_ordering(1), None);
+        assert_eq!(live(true, true).blocked_by_ordering(1), None);
+        assert_eq!(live(true, false).blocked_by_ordering(0), None);
     }
 }

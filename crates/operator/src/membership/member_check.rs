@@ -1,4 +1,5 @@
-//! One look at a target and the members of its cluster, or what stands in the way of one. Changes nothing.
+//! Runs one membership check: reads the target, queries the members and builds the state machine's `World`. It changes
+//! nothing.
 
 use std::sync::Arc;
 
@@ -8,7 +9,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
 };
-use autoscaler_member_client::{Found, LookRequest, Members};
+use autoscaler_member_client::{CheckRequest, Found, Members};
 use jiff::Timestamp;
 
 use super::credentials;
@@ -24,63 +25,64 @@ use crate::clock::BootTime;
 use crate::context::Context;
 use crate::profiles::{CheckedProfile, ProfileError};
 
-/// What was found.
+/// The result of a membership check.
 #[derive(Debug)]
 pub(super) struct MemberCheck {
-    /// When it began: the age of what it proves.
+    /// The monotonic time at which the check began. The age of its proof counts from here.
     pub at: BootTime,
-    /// The time that is decided at.
+    /// The current time for the state machine.
     pub now: Timestamp,
     pub live: LiveTarget,
     pub profile: Arc<CheckedProfile>,
     pub world: World,
-    /// The pod that it is about.
+    /// The ordinal of the member that the check examined: the operation's member, or the pod that was searched for
+    /// leftover drain effects.
     pub about: u32,
-    /// A member that nobody drained.
+    /// The name of a member that was removed without a drain.
     pub undrained: Option<String>,
-    /// What could not be answered, for people.
+    /// Messages for the user about failed requests and unreadable responses.
     pub trouble: Vec<String>,
-    /// The sentence about a member that rejected the credential.
+    /// The message about a member that rejected the credential.
     pub rejection: Option<String>,
-    /// A right that is missing.
-    pub lacks: Option<MissingBinding>,
+    /// An RBAC permission that the operator lacks, so that a part of the check could not run.
+    pub missing_permission: Option<MissingBinding>,
     /// The nodes on which a member that is to be forgotten may still run.
     pub unreachable_nodes: Vec<String>,
 }
 
 impl MemberCheck {
-    /// What follows from it for an operation.
+    /// Steps the state machine for `operation` with the result of this check.
     pub(super) fn step(&self, operation: &Operation) -> Step {
         let (profile, looked) = (&self.profile.compiled, Event::Looked(Box::new(self.world.clone())));
         step_with(operation, &looked, profile.machine(), &profile.outliving(), self.now)
     }
 }
 
-/// Why nothing was found.
+/// The reason why a membership check could not run.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Obstacle {
+pub(super) enum CheckError {
     /// The profile cannot be used.
     #[error(transparent)]
     Profile(#[from] ProfileError),
-    /// The credential is missing.
+    /// A credential or certificate is missing or invalid.
     #[error(transparent)]
     Credential(#[from] CredentialError),
-    /// The API server did not answer, or refused.
+    /// A request to the API server failed or was denied.
     #[error(transparent)]
     LiveTarget(#[from] ApiError),
-    /// There is no target.
+    /// The target does not exist.
     #[error("StatefulSet {0} does not exist")]
     NoTarget(String),
-    /// The spec cannot be read, and was never read before.
-    #[error("the spec cannot be read, so it is not known whose members these are")]
+    /// The target is unknown, because the spec has been unreadable since this leader started.
+    #[error("the spec cannot be read, so the operator does not know which target to check")]
     NoReference,
-    /// The target was stopped by a person (M11).
-    #[error("the target has spec.replicas 0, and nothing is done until all members are back")]
+    /// The user has scaled the target to zero (M11).
+    #[error("the target has spec.replicas 0, so no operation starts until you scale it up")]
     Stopped,
 }
 
-impl Obstacle {
-    /// The conditions.
+impl CheckError {
+    /// Returns the conditions that report this error.
     pub(super) fn report(&self) -> MembershipReport {
         let message = self.to_string();
         let reason = match self {
@@ -99,14 +101,15 @@ impl Obstacle {
     }
 }
 
-/// Looks: about the member of the operation under way, or else about one after the other, and then the highest.
+/// Runs a membership check. It examines the member of the operation in progress. Without an operation, it examines the
+/// next pod that must be searched for leftover drain effects or, if there is none, the pod with the highest ordinal.
 pub(super) async fn check_members(
     context: &Context,
     parts: &MembershipParts<'_>,
     reference: &ScaleTargetRef,
     profile: Arc<CheckedProfile>,
     intent: &Intent,
-) -> Result<MemberCheck, Obstacle> {
+) -> Result<MemberCheck, CheckError> {
     let at = context.clock.boot();
     let namespace = &parts.snapshot.namespace;
     let reader = reader(context, namespace, &reference.name);
@@ -114,31 +117,35 @@ pub(super) async fn check_members(
     let operation = parts.membership.operation();
     let about = match operation {
         Some(operation) => operation.member.ordinal,
-        None => (parts.membership.leftovers.next(&live.target.ordinals())).ok_or(Obstacle::Stopped)?,
+        None => (parts.membership.pods().leftovers.next(&live.target.ordinals())).ok_or(CheckError::Stopped)?,
     };
-    let questions = ProfileQueries::of(context, parts.memory.sources.first(), namespace);
-    let request = LookRequest {
+    let questions = ProfileQueries::new(context, parts.memory.sources.first(), namespace);
+    let request = CheckRequest {
         profile: &profile.compiled,
         cluster: &live.cluster,
         about: Some(about),
         operation,
     };
-    let asked = context.members.look(request, &questions);
-    let (found, extra) = tokio::join!(asked, extra(&reader, parts, &live, about));
+    let query_members = context.members.look(request, &questions);
+    let (found, extra) = tokio::join!(query_members, extra(&reader, parts, &live, about));
     let (trouble, rejection, mut extra) = (found.trouble.clone(), found.rejection.clone(), extra?);
-    let (lacks, unreachable_nodes) = (extra.lacks.take(), extra.unreachable_nodes.clone().unwrap_or_default());
+    let (missing_permission, unreachable_nodes) = (
+        extra.missing_permission.take(),
+        extra.unreachable_nodes.clone().unwrap_or_default(),
+    );
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
     let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas);
     let mut seen = world(&request, &live, found, extra, wish);
-    if operation.is_none() && !parts.membership.settled.is_new(about, &seen.target) {
+    if operation.is_none() && !parts.membership.pods().settled.is_new(about, &seen.target) {
         disregard(
             &mut seen.residue,
             profile.compiled.outliving().places(&profile.compiled.machine().drain),
         );
     }
-    // Who has left without a drain is known only now; what is left of it says whether it may be forgotten (M10).
+    // Only the members' responses show that a member was removed without a drain. Look up whether its data still
+    // exists, because that decides whether the cluster may forget it (M10).
     let left = undrained(&seen, |ordinal| {
         Members::name(&profile.compiled, &live.cluster, ordinal)
     });
@@ -161,7 +168,7 @@ pub(super) async fn check_members(
         about,
         trouble,
         rejection,
-        lacks,
+        missing_permission,
         unreachable_nodes,
     })
 }
@@ -172,15 +179,15 @@ async fn read_target(
     reader: &Reader<'_>,
     parts: &MembershipParts<'_>,
     profile: &CheckedProfile,
-) -> Result<LiveTarget, Obstacle> {
+) -> Result<LiveTarget, CheckError> {
     let (settings, profile) = (&context.settings, &profile.compiled);
     let directory = settings.credentials_dir.as_deref();
     let credential = credentials::read(directory, reader.namespace, profile).await?;
     let tls = credentials::read_tls(directory, reader.namespace, profile).await?;
     let has_credential = credential.is_some();
     let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
-    let mut live = live.ok_or_else(|| Obstacle::NoTarget(reader.name.to_owned()))?;
-    let (newcomers, leaving) = (&parts.membership.newcomers, parts.membership.leaving());
+    let mut live = live.ok_or_else(|| CheckError::NoTarget(reader.name.to_owned()))?;
+    let (newcomers, leaving) = (&parts.membership.pods().newcomers, parts.membership.leaving());
     for pod in &mut live.cluster.pods {
         let times = live.times.get(&pod.uid).copied().unwrap_or_default();
         pod.is_credential_withheld = has_credential
@@ -190,10 +197,11 @@ async fn read_target(
     Ok(live)
 }
 
-/// What members believe that are to come back: that they belong to the cluster, for nobody has drained them.
-fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &LookRequest<'_>) -> Vec<View> {
+/// Returns assumed member lists for the members whose pods are missing and are being restored by a join. Those members
+/// were not drained, so they would still list the whole cluster.
+fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &CheckRequest<'_>) -> Vec<View> {
     let first = seen.target.first_ordinal;
-    let agreed = membership.past.agreed.map_or(0, Replicas::get);
+    let agreed = membership.past().agreed.map_or(0, Replicas::get);
     let members = first..first.saturating_add(agreed);
     let names = members
         .clone()
@@ -208,7 +216,7 @@ fn missing(membership: &MembershipState, operation: &Operation, seen: &World, re
     missing.map(view).collect()
 }
 
-/// What only some operations need.
+/// Reads the Kubernetes objects that only some phases need: PVCs, nodes, disruption budgets and the namespace.
 async fn extra(
     reader: &Reader<'_>,
     parts: &MembershipParts<'_>,
@@ -224,10 +232,11 @@ async fn extra(
         Some(Work::Join(_)) => extra.claim = Some(reader.claim(live, about).await?),
         Some(Work::Forget) => {
             extra.claim = Some(reader.data(live, about).await?);
-            // Without the right it is not known, and the operation can still end otherwise.
+            // Without the RBAC permission to list nodes, their state stays unknown. The check continues anyway, because
+            // the operation can also end without that information.
             match reader.unreachable_nodes().await {
                 Ok(nodes) => extra.unreachable_nodes = Some(nodes),
-                Err(ApiError::Forbidden(right)) => extra.lacks = Some(right),
+                Err(ApiError::Forbidden(permission)) => extra.missing_permission = Some(permission),
                 Err(error) => return Err(error),
             }
         }
@@ -241,7 +250,7 @@ async fn extra(
     Ok(extra)
 }
 
-/// Reads a target and what belongs to it.
+/// Returns a [`Reader`] for the target with this name.
 pub(super) fn reader<'a>(context: &'a Context, namespace: &'a str, name: &'a str) -> Reader<'a> {
     Reader {
         client: &context.client,
@@ -252,29 +261,29 @@ pub(super) fn reader<'a>(context: &'a Context, namespace: &'a str, name: &'a str
     }
 }
 
-/// What neither the target nor the members tell.
+/// The facts of a check that come from neither the target nor the members.
 #[derive(Debug, Clone, Default)]
 struct Extra {
-    /// The number of this term.
+    /// The number of the leader's term.
     pub epoch: u64,
-    /// UID of the pod that the look is about.
+    /// The UID of the examined member's pod, if it exists.
     pub uid: Option<String>,
-    /// Whether a claim is there for its ordinal.
+    /// Whether data of an earlier pod exists for the examined member's ordinal.
     pub claim: Option<Fact>,
-    /// Disruption budgets.
+    /// The disruption budgets, as gates.
     pub budgets: Vec<Gate>,
     /// The nodes on which a deleted pod may still run, if the nodes were listed.
     pub unreachable_nodes: Option<Vec<String>>,
-    /// What was sent before the status was lost may still arrive.
+    /// Whether a request from before the status was lost may still arrive.
     pub is_record_lost: bool,
-    /// The namespace is being deleted.
+    /// Whether the namespace is being deleted.
     pub is_namespace_going: bool,
-    /// A right without which something of this is not known.
-    pub lacks: Option<MissingBinding>,
+    /// A missing RBAC permission that kept the check from reading a field of this struct.
+    pub missing_permission: Option<MissingBinding>,
 }
 
-/// Puts everything together.
-fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extra, wish: Wish) -> World {
+/// Combines the facts from Kubernetes and from the members into the state machine's `World`.
+fn world(request: &CheckRequest<'_>, live: &LiveTarget, found: Found, extra: Extra, wish: Wish) -> World {
     let pods: Vec<PodState> = pods(request);
     let is_ready = pods
         .iter()
@@ -306,10 +315,12 @@ fn world(request: &LookRequest<'_>, live: &LiveTarget, found: Found, extra: Extr
     }
 }
 
-/// Returns whether `mayStayReady` applies: the leaving member is idle, and every step of its drain is still in effect (M2).
+/// Returns whether the leaving member's pod may be removed although it is Ready (M2). The profile must set
+/// `mayStayReady`, the member must be idle, and every drain step must still be in effect.
 ///
-/// It ends with `Verifying`, where a pod that stays must count as Ready again, or the operation could not end.
-fn may_be_removed_while_ready(request: &LookRequest<'_>, found: &Found) -> bool {
+/// This does not apply in the phase `Verifying`. A pod that still exists then must count as Ready again, or the
+/// operation could not end.
+fn may_be_removed_while_ready(request: &CheckRequest<'_>, found: &Found) -> bool {
     let work = request.operation.map(|operation| operation.work);
     request.profile.may_stay_ready()
         && matches!(work, Some(Work::Leave(at)) if at != Leave::Verifying)
@@ -317,7 +328,7 @@ fn may_be_removed_while_ready(request: &LookRequest<'_>, found: &Found) -> bool 
         && found.done.iter().all(|done| done.is_yes())
 }
 
-fn pods(request: &LookRequest<'_>) -> Vec<PodState> {
+fn pods(request: &CheckRequest<'_>) -> Vec<PodState> {
     let state = |pod: &autoscaler_member_client::Pod| PodState {
         ordinal: pod.ordinal,
         uid: pod.uid.clone(),

@@ -1,10 +1,11 @@
-//! The PromQL of profiles, asked of the source of the autoscaler's first query: that one scrapes the members.
+//! Runs a profile's PromQL queries. They go to the same source as the autoscaler's first query, because that source is
+//! assumed to scrape the members.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_core::Reading;
-use autoscaler_member_client::Questions;
+use autoscaler_member_client::PromQlSource;
 use autoscaler_promql::{PlannedQuery, Prometheus};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -12,7 +13,7 @@ use tokio::time::Instant;
 
 use crate::context::Context;
 
-/// See the module.
+/// The Prometheus client and the timeout for a profile's queries.
 #[derive(Debug)]
 pub(super) struct ProfileQueries {
     prometheus: Option<Arc<Prometheus>>,
@@ -20,7 +21,7 @@ pub(super) struct ProfileQueries {
 }
 
 impl ProfileQueries {
-    pub(super) fn of(context: &Context, source: &str, namespace: &str) -> Self {
+    pub(super) fn new(context: &Context, source: &str, namespace: &str) -> Self {
         Self {
             prometheus: context.sources.client(source, namespace).ok(),
             limit: context.settings.query_timeout.min(Duration::from_secs(5)),
@@ -28,7 +29,7 @@ impl ProfileQueries {
     }
 }
 
-impl Questions for ProfileQueries {
+impl PromQlSource for ProfileQueries {
     fn ask<'a>(&'a self, query: &'a str) -> BoxFuture<'a, Option<f64>> {
         async move {
             let prometheus = self.prometheus.as_ref()?;

@@ -1,5 +1,5 @@
-//! The driver against a simulated API server and simulated members: the order of writes, and every point at which the operator
-//! can be killed.
+//! Tests the driver against a simulated API server and simulated members: the order of writes, and a crash at every
+//! point.
 
 mod brokers;
 mod cluster;
@@ -21,12 +21,12 @@ use serde_json::{Value, json};
 
 use crate::api_server::scripted::Cut;
 use crate::autoscaler::membership::CurrentOperation;
-use cluster::{TestCluster, WOULD_COMMIT, is_act, work_of, works_at};
+use cluster::{TestCluster, WOULD_COMMIT, in_phase, is_act, work_of};
 
 #[tokio::test(start_paused = true)]
-async fn m15_what_is_intended_is_stored_before_anything_is_done() {
+async fn m15_each_step_is_stored_in_the_status_before_it_is_performed() {
     let mut cluster = TestCluster::new(3);
-    cluster.until_rest(2).await;
+    cluster.until_steady(2).await;
     assert_eq!((cluster.replicas(), cluster.members()), (2, vec![0, 1]));
     let done = cluster.server.done();
     let acts: Vec<&String> = done.iter().filter(|line| is_act(line)).collect();
@@ -43,9 +43,9 @@ async fn m15_what_is_intended_is_stored_before_anything_is_done() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m13_the_finalizer_is_held_from_before_the_first_act_until_after_the_last_status() {
+async fn m13_finalizer_is_set_from_before_the_drain_until_after_the_last_status_write() {
     let mut cluster = TestCluster::new(3);
-    cluster.until_rest(2).await;
+    cluster.until_steady(2).await;
     let done = cluster.server.done();
     let at = |wanted: &str| done.iter().position(|line| line.starts_with(wanted)).unwrap();
     assert!(at("finalizers [\"") < at("act Drain(0)"), "{done:#?}");
@@ -54,9 +54,9 @@ async fn m13_the_finalizer_is_held_from_before_the_first_act_until_after_the_las
 }
 
 #[tokio::test(start_paused = true)]
-async fn m15_a_write_that_is_lost_means_that_nothing_is_done() {
+async fn m15_step_is_not_performed_if_the_status_write_fails() {
     let mut cluster = TestCluster::new(3);
-    cluster.server.refuse_writes("/status", 500);
+    cluster.server.reject_writes("/status", 500);
     for _ in 0..20 {
         cluster.turn(2).await;
     }
@@ -69,22 +69,22 @@ async fn m15_a_write_that_is_lost_means_that_nothing_is_done() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m5_decisions_count_while_nothing_can_be_stored() {
+async fn m5_load_that_returns_while_status_writes_fail_still_aborts_the_leave() {
     let mut cluster = TestCluster::new(3);
-    cluster.until(2, works_at(WOULD_COMMIT)).await;
-    cluster.server.refuse_writes("/status", 500);
+    cluster.until(2, in_phase(WOULD_COMMIT)).await;
+    cluster.server.reject_writes("/status", 500);
     for _ in 0..12 {
         cluster.turn(3).await;
     }
     cluster.server.cut(None);
-    cluster.until_rest(3).await;
+    cluster.until_steady(3).await;
     let done = cluster.server.done();
     assert!(done.contains(&"act Undo(0)".to_owned()), "{done:#?}");
     assert!(!done.contains(&"act Drain(1)".to_owned()), "{done:#?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn m15_whoever_leads_no_more_does_nothing() {
+async fn m15_leader_that_lost_its_lease_does_nothing() {
     let mut cluster = TestCluster::new(3);
     cluster.turn(2).await;
     cluster.depose();
@@ -95,13 +95,13 @@ async fn m15_whoever_leads_no_more_does_nothing() {
     assert_eq!(cluster.server.done(), before);
 }
 
-/// VerneMQ's profile says that an act is over after 90 s; here its reply is waited for at most 10 s of them.
+/// The VerneMQ profile has `inFlightSeconds: 90`, and the simulated request has a timeout of 10 s.
 #[tokio::test(start_paused = true)]
-async fn m15_an_act_that_could_go_on_after_its_time_is_not_sent() {
+async fn m15_request_is_not_sent_if_it_could_outlast_the_in_flight_limit() {
     for (seconds, is_sent) in [(79, true), (82, false)] {
         let mut cluster = TestCluster::new(3);
-        cluster.until(2, works_at(WOULD_COMMIT)).await;
-        cluster.hesitate(Duration::from_secs(seconds));
+        cluster.until(2, in_phase(WOULD_COMMIT)).await;
+        cluster.delay_acts(Duration::from_secs(seconds));
         for _ in 0..85 {
             cluster.turn(2).await;
         }
@@ -115,7 +115,7 @@ async fn m15_an_act_that_could_go_on_after_its_time_is_not_sent() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m15_an_operation_that_another_term_has_gone_on_with_is_left_to_it() {
+async fn m15_operation_continued_by_a_newer_leader_is_left_alone() {
     let mut cluster = TestCluster::new(3);
     cluster
         .until(
@@ -139,18 +139,19 @@ async fn m15_an_operation_that_another_term_has_gone_on_with_is_left_to_it() {
     );
 }
 
-/// Named by what is done there, each point is hit: the run without a cut says which there are.
+/// Runs a leave once without a crash, to list its writes. Then kills the operator just before and just after each
+/// write.
 #[tokio::test(start_paused = true)]
-async fn wherever_the_operator_is_killed_it_ends_as_if_it_had_not_been() {
+async fn leave_completes_wherever_the_operator_is_killed() {
     let mut whole = TestCluster::new(3);
-    whole.until_rest(2).await;
+    whole.until_steady(2).await;
     let points = points(&whole.server.done());
     assert!(points.len() > 8, "{:#?}", whole.server.done());
     for at in points {
         for cut in [Cut::Before(at), Cut::After(at)] {
             let mut cluster = TestCluster::new(3);
             cluster.until_taken_over(2, cut).await;
-            cluster.until_rest(2).await;
+            cluster.until_steady(2).await;
             let done = cluster.server.done();
             assert_eq!(
                 (cluster.replicas(), cluster.members()),
@@ -165,18 +166,18 @@ async fn wherever_the_operator_is_killed_it_ends_as_if_it_had_not_been() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_grows_one_member_at_a_time_without_a_rest_between_them() {
+async fn scale_up_adds_one_member_at_a_time_without_cooldown() {
     let mut cluster = TestCluster::new(3);
-    cluster.until_rest(6).await;
+    cluster.until_steady(6).await;
     let done = cluster.server.done();
     let scales: Vec<&String> = done.iter().filter(|line| line.starts_with("scale")).collect();
     assert_eq!(scales, ["scale 3 > 4", "scale 4 > 5", "scale 5 > 6"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_at_rest_nothing_is_written() {
+async fn r24_steady_state_causes_no_writes() {
     let mut cluster = TestCluster::new(3);
-    cluster.until_rest(3).await;
+    cluster.until_steady(3).await;
     let before = cluster.server.done().len();
     for _ in 0..1_000 {
         cluster.turn(3).await;
@@ -185,26 +186,26 @@ async fn r24_at_rest_nothing_is_written() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m14b_members_are_asked_at_once_and_then_every_five_minutes() {
+async fn m14b_members_are_checked_at_once_and_then_every_five_minutes() {
     let mut cluster = TestCluster::new(3);
     cluster.turn(3).await;
-    assert!(cluster.looks() > 0, "not first when a member is to leave");
-    cluster.until_rest(3).await;
+    assert!(cluster.checks() > 0, "the first check must not wait for a scale-down");
+    cluster.until_steady(3).await;
     for _ in 0..3 {
-        let before = cluster.looks();
+        let before = cluster.checks();
         let mut turns = 0;
-        while cluster.looks() == before {
+        while cluster.checks() == before {
             cluster.turn(3).await;
             turns += 1;
-            assert!(turns <= 305, "nobody was asked");
+            assert!(turns <= 305, "no check ran");
         }
-        // The first of them began before it was counted.
-        assert!(turns > 280, "asked after {turns} s");
+        // The first interval began before the count started, so it is a little shorter.
+        assert!(turns > 280, "checked after {turns} s");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn m14a_an_annotation_takes_back_the_operation_that_it_names_and_no_other() {
+async fn m14a_abort_annotation_affects_only_the_operation_that_it_names() {
     let mut cluster = TestCluster::new(3);
     cluster
         .until(
@@ -217,10 +218,10 @@ async fn m14a_an_annotation_takes_back_the_operation_that_it_names_and_no_other(
     cluster.turn(2).await;
     let report = cluster.autoscaler.membership.report().unwrap().stable.2.clone();
     assert!(
-        report.contains("the annotation metricautoscaler.dev/abort: another is ignored"),
+        report.contains("metricautoscaler.dev/abort: another") && report.contains("ignored"),
         "{report}"
     );
-    // The soft step alone can be taken back: the members are slow to leave.
+    // Only the reversible first step has run, so the operation can still be aborted.
     assert!(
         cluster
             .autoscaler
@@ -235,7 +236,7 @@ async fn m14a_an_annotation_takes_back_the_operation_that_it_names_and_no_other(
     assert_eq!(cluster.members(), [0, 1, 2]);
     let (_, reason, message) = &cluster.autoscaler.membership.report().unwrap().stable;
     assert_eq!(*reason, reason::STABLE, "{message}");
-    // Not again before five minutes have passed (M6), unless asked to.
+    // The next scale-down waits five minutes (M6), unless the user sets `retry`.
     for _ in 0..60 {
         cluster.turn(2).await;
     }
@@ -244,12 +245,12 @@ async fn m14a_an_annotation_takes_back_the_operation_that_it_names_and_no_other(
         reason::BACKING_OFF
     );
     cluster.annotate("retry", &id);
-    cluster.until_rest(2).await;
+    cluster.until_steady(2).await;
     assert_eq!((cluster.replicas(), cluster.members()), (2, vec![0, 1]));
 }
 
 #[tokio::test(start_paused = true)]
-async fn m10_a_member_that_was_removed_without_a_drain_is_told_of_and_kept() {
+async fn m10_removal_without_a_drain_is_reported_but_starts_no_forget_operation() {
     let mut cluster = TestCluster::new(3);
     cluster.turn(3).await;
     cluster.scale_by_hand(2);
@@ -268,9 +269,9 @@ async fn m10_a_member_that_was_removed_without_a_drain_is_told_of_and_kept() {
     assert!(!cluster.server.done().iter().any(|line| is_act(line)));
 }
 
-/// A growth that a quota stopped leaves a claim that never had a volume.
+/// If a quota blocked an earlier scale-up, it left a PVC that never had a volume.
 #[tokio::test(start_paused = true)]
-async fn m16_a_claim_keeps_whoever_comes_out_only_if_something_can_be_on_it() {
+async fn m16_old_pvc_blocks_a_join_only_if_it_may_hold_data() {
     let mut cluster = TestCluster::new(2);
     let claim = "/api/v1/namespaces/default/persistentvolumeclaims/data-web-2";
     let found = |phase: &str, spec: Value| json!({"metadata": {"name": "data-web-2"}, "spec": spec, "status": {"phase": phase}});
@@ -284,10 +285,11 @@ async fn m16_a_claim_keeps_whoever_comes_out_only_if_something_can_be_on_it() {
         assert_eq!((*reason, cluster.replicas()), (reason::STALE_CLAIM, 2));
     }
     cluster.server.serve(claim, found("Pending", json!({})));
-    cluster.until_rest(3).await;
+    cluster.until_steady(3).await;
 }
 
-/// Every act, and every status that stores another phase than the one before it.
+/// Returns the indexes of the logged writes at which to kill the operator. Skips status writes that repeat the previous
+/// phase.
 fn points(done: &[String]) -> Vec<usize> {
     let mut stored = String::new();
     let is_new = |(index, line): (usize, &String)| {
@@ -301,23 +303,21 @@ fn points(done: &[String]) -> Vec<usize> {
     done.iter().enumerate().filter_map(is_new).collect()
 }
 
-/// By a webhook, a policy or a missing right: whoever has left may serve clients alone meanwhile.
+/// A webhook, a policy or a missing RBAC permission may block the scale write. The user must be alerted, because the
+/// member that has left may meanwhile serve clients outside the cluster.
 #[tokio::test(start_paused = true)]
-async fn a_size_that_the_api_server_refuses_is_told_in_its_words_and_not_hammered() {
+async fn rejected_scale_write_is_reported_and_retried_at_the_normal_interval() {
     let mut cluster = TestCluster::new(3);
-    cluster.server.refuse_writes("/scale", 403);
+    cluster.server.reject_writes("/scale", 403);
     let is_patched = |current: &CurrentOperation| matches!(current, CurrentOperation::Operation(operation) if operation.work == Work::Leave(Leave::Patched));
     cluster.until(2, is_patched).await;
     for _ in 0..5 {
         cluster.turn(2).await;
     }
     let report = cluster.stable();
-    assert!(
-        report.ends_with("failed to write the scale of the target: HTTP 403: x"),
-        "{report}"
-    );
-    assert!(!cluster.is_in_a_hurry());
-    // Of which `AbleToScale` is told, and the alert.
+    assert!(report.ends_with("HTTP 403: x"), "{report}");
+    assert!(!cluster.is_next_check_early());
+    // `refused` feeds the condition `AbleToScale` and the alert.
     let refused = cluster.autoscaler.membership.report().unwrap().refused.as_deref();
     assert!(refused.is_some_and(|why| why.ends_with("HTTP 403: x")), "{refused:?}");
 }

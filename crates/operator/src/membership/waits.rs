@@ -1,6 +1,7 @@
-//! Describes what an operation waits for, with the facts of the last check. Pure.
+//! Describes what an operation waits for, using the facts of the last membership check.
 //!
-//! It replaces the core's general sentence where its advice does not fit those facts, and appends the cause where it is known.
+//! The description starts from the core's general message. It replaces that message if the advice does not fit the
+//! facts, and appends the cause if it is known.
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership as explain;
@@ -8,42 +9,42 @@ use autoscaler_core::membership::{Fact, Listed, Operation, Wait, Work};
 
 use super::member_check::MemberCheck;
 
-/// A wait, as the status shows it.
+/// The reason and the message with which the status reports a wait.
 pub(super) struct Described {
-    /// The reason of `MembershipStable`, if the wait has one of its own.
+    /// The reason for the condition `MembershipStable`, if this kind of wait has a specific one.
     pub reason: Option<&'static str>,
     pub sentence: String,
 }
 
-pub(super) fn describe(operation: &Operation, wait: &Wait, look: &MemberCheck) -> Described {
-    let (member, world) = (&operation.member, &look.world);
+pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) -> Described {
+    let (member, world) = (&operation.member, &check.world);
     let name = &member.name;
-    // Only a member that is known to be outside the cluster may be stopped or deleted.
+    // The status may advise stopping or deleting a member only if it is known to be outside the cluster.
     let is_member = world.listed_by_survivors(member.ordinal, name) != Listed::ByNone;
     let mut reason = reason_of(wait);
     let general = explain::wait(operation, wait);
     let sentence = match wait {
-        Wait::NodeLost if look.lacks.is_some() => {
+        Wait::NodeLost if check.missing_permission.is_some() => {
             reason = None;
             let why = "the operator lacks the RBAC permission to list nodes (see MembershipHealthy)";
             format!("cannot confirm that {name} has stopped: {why}")
         }
-        Wait::NodeLost => format!("{}; {general}", unreachable(&look.unreachable_nodes)),
+        Wait::NodeLost => format!("{}; {general}", unreachable(&check.unreachable_nodes)),
         Wait::LeaverServesAlone if is_member => {
             reason = Some(reason::NOT_PROVEN);
-            still_in_use(name, look)
+            still_in_use(name, check)
         }
         Wait::LeftAndStays if is_member => {
             format!("the pod of {name} stays, so the operator waits until it is a Ready member again")
         }
         Wait::StaleClaim if world.subject.has_stale_claim == Fact::Unknown => {
-            format!("waiting until Kubernetes has deleted the claim of the earlier {name}")
+            format!("waiting until Kubernetes has deleted the volume claim of the previous pod of {name}")
         }
-        Wait::Joined | Wait::JoinStalled => [vec![general], not_joined(operation, look), look.trouble.clone()]
+        Wait::Joined | Wait::JoinStalled => [vec![general], not_joined(operation, check), check.trouble.clone()]
             .concat()
             .join("; "),
-        // Errors that block a gate are reported here, and not in `MembershipHealthy`.
-        Wait::Gate(_) | Wait::Agreement => [vec![general], look.trouble.clone()].concat().join("; "),
+        // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
+        Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
         Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, world.progress) {
             (Work::Leave(_), Some(left @ 1..)) => format!("{general}; progress: {left} items remain on the member"),
             _ => general,
@@ -53,22 +54,23 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, look: &MemberCheck) -
     Described { reason, sentence }
 }
 
-/// Says why the pod of a drained member is kept, in a system that lists the member until its pod is gone.
-fn still_in_use(name: &str, look: &MemberCheck) -> String {
-    let subject = look.profile.compiled.spec().subject.as_ref();
+/// Explains why a drained member's pod is kept. Applies to applications whose member lists contain a member until its
+/// pod is gone.
+fn still_in_use(name: &str, check: &MemberCheck) -> String {
+    let subject = check.profile.compiled.spec().subject.as_ref();
     match subject.and_then(|subject| subject.idle.as_ref()) {
-        Some(idle) if !look.world.subject.is_idle.is_yes() => {
+        Some(idle) if !check.world.subject.is_idle.is_yes() => {
             format!(
                 "waiting until {name} is idle, which the profile defines as {}",
                 idle.expr
             )
         }
-        Some(_) if look.profile.compiled.may_stay_ready() => {
+        Some(_) if check.profile.compiled.may_stay_ready() => {
             format!("a drain step for {name} is no longer in effect, so its pod is kept")
         }
         Some(_) => format!(
-            "waiting until the pod of {name} is not Ready; if its readiness probe cannot fail and the member only forwards \
-             requests, set subject.mayStayReady in the profile"
+            "waiting until the pod of {name} is not Ready; if its readiness probe cannot fail and the member only \
+             forwards requests, set subject.mayStayReady in the profile"
         ),
         None => format!("waiting until {name} has stopped, because the profile has no subject.idle"),
     }
@@ -83,8 +85,8 @@ fn unreachable(nodes: &[String]) -> String {
 }
 
 /// Lists the conditions of a join that do not hold yet.
-fn not_joined(operation: &Operation, look: &MemberCheck) -> Vec<String> {
-    let (member, world) = (&operation.member, &look.world);
+fn not_joined(operation: &Operation, check: &MemberCheck) -> Vec<String> {
+    let (member, world) = (&operation.member, &check.world);
     let Some(pod) = world.pod(member.ordinal) else {
         return vec!["its pod does not exist".to_owned()];
     };
@@ -100,7 +102,7 @@ fn not_joined(operation: &Operation, look: &MemberCheck) -> Vec<String> {
     unmet.map(|(_, text)| text.to_owned()).collect()
 }
 
-/// Returns the reason of `MembershipStable`, if the wait has one of its own.
+/// Returns the reason for the condition `MembershipStable`, if this kind of wait has a specific one.
 fn reason_of(wait: &Wait) -> Option<&'static str> {
     Some(match wait {
         Wait::Agreement => reason::MEMBERS_DISAGREE,
@@ -131,7 +133,7 @@ fn reason_of(wait: &Wait) -> Option<&'static str> {
     })
 }
 
-/// Whether an operation is stuck, for the metrics.
+/// Returns whether this wait counts as a stalled operation in the operator's metrics.
 pub(super) fn is_stalled(wait: &Wait) -> bool {
     matches!(
         wait,

@@ -1,12 +1,13 @@
-//! Why an API does not answer, and what to do about it. What an adapter says itself is never shown: it may quote its backend.
+//! Converts errors of the metrics APIs into failures with advice for the user. An adapter's own error text is never
+//! shown, because it might reveal responses from the adapter's backend.
 
 use autoscaler_core::{Failure, FailureClass};
 
 use super::metric::{Api, ApiMetric};
 use crate::api_server::guard::CallError;
 
-/// What an error says of an API.
-pub(super) fn of(api: Api, error: &CallError) -> Failure {
+/// Converts a failed call to `api` into a failure with advice.
+pub(super) fn from_call_error(api: Api, error: &CallError) -> Failure {
     let (server, install) = match api {
         Api::Resources => ("metrics-server", "metrics-server"),
         Api::Custom | Api::External => (
@@ -17,7 +18,7 @@ pub(super) fn of(api: Api, error: &CallError) -> Failure {
     let code = match (error.code(), error) {
         (Some(code), _) => code,
         (None, CallError::Timeout { limit, .. }) => {
-            let why = format!("no answer within {} s, the limit for a metrics API", limit.as_secs());
+            let why = format!("no response within {} s, the limit for a metrics API", limit.as_secs());
             return Failure::of(FailureClass::Timeout).because(why);
         }
         (None, _) => return Failure::of(FailureClass::Unreachable).because(error.to_string()),
@@ -30,24 +31,26 @@ pub(super) fn of(api: Api, error: &CallError) -> Failure {
         403 => (
             FailureClass::Unauthorized,
             format!(
-                "the operator may not read {api}: bind the ClusterRole metric-autoscaler-metrics (config/rbac/metrics_role.yaml) to it"
+                "the operator is not allowed to read {api}: bind the ClusterRole metric-autoscaler-metrics \
+                 (config/rbac/metrics_role.yaml) to its service account"
             ),
         ),
         429 | 502..=504 => (
             FailureClass::Unavailable,
             format!(
-                "{server} is installed for {api} and does not answer: look at its pods, whose Service kubectl get apiservices shows"
+                "{server} is installed for {api} but does not respond: check its pods; to find its Service, run \
+                 kubectl get apiservices"
             ),
         ),
         _ => (
             FailureClass::HttpStatus,
-            format!("{server} answers with an error: see its log"),
+            format!("{server} returned an error: see its log"),
         ),
     };
     Failure::of(class).because(why).with_status(code)
 }
 
-/// The API is there, and the metric is not.
+/// Returns the failure for a metric name that the metrics API does not know, although the API itself is available.
 pub(super) fn no_such(metric: &ApiMetric) -> Failure {
     let what = match metric {
         ApiMetric::Resource(resource) => format!("{} of pods", resource.name),
@@ -59,15 +62,16 @@ pub(super) fn no_such(metric: &ApiMetric) -> Failure {
         ApiMetric::External(metric) => metric.name.clone(),
     };
     let why = format!(
-        "the adapter for {} has no metric {what}: compare name and selector with the adapter's rules",
+        "the adapter for {} has no metric {what}: check that the metric's name and selector match the adapter's rules",
         metric.api()
     );
     Failure::of(FailureClass::BadQuery).because(why).with_status(404)
 }
 
-/// The object that a metric describes is of no kind.
+/// Returns the failure for a `describedObject` whose kind the API server does not serve.
 pub(super) fn no_kind(kind: &str) -> Failure {
-    let why =
-        format!("the API server serves no kind {kind} in that group: correct apiVersion and kind of describedObject");
+    let why = format!(
+        "the API server serves no kind {kind} in that group: correct describedObject.apiVersion or describedObject.kind"
+    );
     Failure::of(FailureClass::BadQuery).because(why)
 }

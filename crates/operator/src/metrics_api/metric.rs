@@ -1,4 +1,4 @@
-//! A metric of one of the three APIs, ready to be asked for. Pure.
+//! Describes a metric of the resource, custom or external metrics API, and builds the parts of its request URL.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_e
 
 use super::resource::Resource;
 
-/// One of the APIs; shown as its group.
+/// One of the three metrics APIs. It is displayed as its API group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Api {
     Resources,
@@ -17,20 +17,20 @@ pub(super) enum Api {
     External,
 }
 
-/// See the module.
+/// A metric that is read from a Kubernetes metrics API instead of Prometheus.
 #[derive(Debug, Clone)]
 pub(crate) enum ApiMetric {
-    /// What the pods use.
+    /// The CPU or memory usage of the target's pods.
     Resource(Resource),
-    /// A metric of each pod.
+    /// A custom metric with one value for each of the target's pods.
     Pods(Identifier),
-    /// A metric of one object.
+    /// A custom metric of one Kubernetes object.
     Object(ObjectReference, Identifier),
     /// A metric of something outside the cluster.
     External(Identifier),
 }
 
-/// A name, and a selector of series as text.
+/// A metric's name, and its label selector in string form.
 #[derive(Debug, Clone)]
 pub(crate) struct Identifier {
     pub(super) name: String,
@@ -40,17 +40,20 @@ pub(crate) struct Identifier {
 impl From<HpaSource<'_>> for ApiMetric {
     fn from(source: HpaSource<'_>) -> Self {
         match source {
-            HpaSource::Resource(of) => Self::Resource(Resource {
-                name: of.name.clone(),
+            HpaSource::Resource(metric_source) => Self::Resource(Resource {
+                name: metric_source.name.clone(),
                 container: None,
             }),
-            HpaSource::ContainerResource(of) => Self::Resource(Resource {
-                name: of.name.clone(),
-                container: Some(of.container.clone()),
+            HpaSource::ContainerResource(metric_source) => Self::Resource(Resource {
+                name: metric_source.name.clone(),
+                container: Some(metric_source.container.clone()),
             }),
-            HpaSource::Pods(of) => Self::Pods(Identifier::of(&of.metric)),
-            HpaSource::Object(of) => Self::Object(of.described_object.clone(), Identifier::of(&of.metric)),
-            HpaSource::External(of) => Self::External(Identifier::of(&of.metric)),
+            HpaSource::Pods(metric_source) => Self::Pods(Identifier::new(&metric_source.metric)),
+            HpaSource::Object(metric_source) => Self::Object(
+                metric_source.described_object.clone(),
+                Identifier::new(&metric_source.metric),
+            ),
+            HpaSource::External(metric_source) => Self::External(Identifier::new(&metric_source.metric)),
         }
     }
 }
@@ -64,13 +67,13 @@ impl ApiMetric {
         }
     }
 
-    /// Whether it has one number for each pod.
-    pub(crate) fn is_of_pods(&self) -> bool {
+    /// Returns whether the metric has one value for each pod.
+    pub(crate) fn is_per_pod(&self) -> bool {
         matches!(self, Self::Resource(_) | Self::Pods(_))
     }
 
-    /// Returns a key that is equal for the metrics of a namespace that can share a request. A `pods` metric has none,
-    /// because its request has the selector of one target.
+    /// Returns a key that is equal for all metrics in a namespace that can share one request. Returns `None` for a
+    /// metric of type `pods`, because its request contains the selector of one target.
     pub(crate) fn request_key(&self) -> Option<[&str; 2]> {
         match self {
             Self::Resource(_) => Some(["", ""]),
@@ -79,8 +82,8 @@ impl ApiMetric {
         }
     }
 
-    /// The default of `maxSampleAgeSeconds`. metrics-server scrapes once a minute unless told otherwise; what clouds measure comes
-    /// minutes late.
+    /// Returns the default for the field `maxSampleAgeSeconds`. The defaults are long, because metrics-server scrapes
+    /// once a minute by default, and metrics from cloud providers arrive minutes late.
     pub(crate) fn max_sample_age(&self) -> SignedDuration {
         match self.api() {
             Api::Resources => SignedDuration::from_mins(3),
@@ -90,8 +93,8 @@ impl ApiMetric {
 }
 
 impl Identifier {
-    fn of(metric: &MetricIdentifier) -> Self {
-        // A spec with a selector that cannot be read has no policy, and nothing is asked for it.
+    fn new(metric: &MetricIdentifier) -> Self {
+        // An invalid selector can be ignored here, because it makes the whole spec invalid and no request is sent.
         let selector = Selector::try_from(metric.selector.clone().unwrap_or_default());
         Self {
             name: metric.name.clone(),
@@ -107,7 +110,7 @@ impl Identifier {
     }
 }
 
-/// Returns the query string of the parameters that are not empty, with its `?`.
+/// Returns a URL query string, including the leading `?`. Parameters with an empty value are left out.
 pub(super) fn query(parameters: &[(&str, &str)]) -> String {
     let set = parameters.iter().filter(|(_, value)| !value.is_empty());
     let set: Vec<_> = set.map(|(name, value)| format!("{name}={}", escaped(value))).collect();
@@ -118,7 +121,7 @@ pub(super) fn query(parameters: &[(&str, &str)]) -> String {
     }
 }
 
-/// A text as one part of a path or a query.
+/// Percent-encodes a path segment or query value.
 pub(super) fn escaped(text: &str) -> PercentEncode<'_> {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
     utf8_percent_encode(text, RESERVED)

@@ -1,62 +1,62 @@
-//! From an answer to the reading of one metric: a sample that is too old is none (R26). Pure.
+//! Converts a metrics API response into the reading of one metric. Stale samples are not used (R26).
 
 use autoscaler_core::per_pod::{PodSample, PodSamples};
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use jiff::{SignedDuration, Timestamp};
 
-use super::answer::{Answer, Item};
 use super::metric::ApiMetric;
-use crate::workload::pods::OwnPod;
+use super::metric_list::{Item, MetricList};
+use crate::workload::pods::TargetPod;
 
 impl ApiMetric {
-    /// What an answer says of it; and of each of these pods, if it is about them.
+    /// Returns the metric's reading from a response. For a per-pod metric, also returns the sample of each of `pods`.
     pub(super) fn read(
         &self,
-        answer: &Answer,
-        pods: &[OwnPod],
+        list: &MetricList,
+        pods: &[TargetPod],
         limit: SignedDuration,
         now: Timestamp,
     ) -> (Reading, Option<PodSamples>) {
         let read = match self {
             Self::Resource(_) | Self::Pods(_) => self
-                .of_pods(answer, pods, limit, now)
+                .read_per_pod(list, pods, limit, now)
                 .map(|(reading, samples)| (reading, Some(samples))),
-            Self::Object(..) if answer.items.len() > 1 => Ok((
+            Self::Object(..) if list.items.len() > 1 => Ok((
                 Reading::TooMany {
-                    series: answer.items.len(),
+                    series: list.items.len(),
                     pod: None,
                 },
                 None,
             )),
-            Self::Object(..) | Self::External(_) => total(&answer.items, limit, now).map(|reading| (reading, None)),
+            Self::Object(..) | Self::External(_) => total(&list.items, limit, now).map(|reading| (reading, None)),
         };
         read.unwrap_or_else(|failure| (Reading::Failed(failure), None))
     }
 
-    /// Returns the age of each sample in `answer` that belongs to this metric.
-    pub(super) fn ages(&self, answer: &Answer, pods: &[OwnPod], now: Timestamp) -> Vec<SignedDuration> {
+    /// Returns the age of each sample in `list` that belongs to this metric.
+    pub(super) fn ages(&self, list: &MetricList, pods: &[TargetPod], now: Timestamp) -> Vec<SignedDuration> {
         let age = |item: &Item| item.age(now);
-        if self.is_of_pods() {
+        if self.is_per_pod() {
             pods.iter()
-                .filter_map(|own| answer.of(&own.pod.name))
+                .filter_map(|own| list.item(&own.pod.name))
                 .map(age)
                 .collect()
         } else {
-            answer.items.iter().map(age).collect()
+            list.items.iter().map(age).collect()
         }
     }
 
-    fn of_pods(
+    fn read_per_pod(
         &self,
-        answer: &Answer,
-        pods: &[OwnPod],
+        list: &MetricList,
+        pods: &[TargetPod],
         limit: SignedDuration,
         now: Timestamp,
     ) -> Result<(Reading, PodSamples), Failure> {
         let staying = pods.iter().filter(|own| !own.pod.terminating);
-        let answered = staying.filter_map(|own| Some((own, answer.of(&own.pod.name)?)));
+        let measured = staying.filter_map(|own| Some((own, list.item(&own.pod.name)?)));
         let mut samples = PodSamples::new();
-        for (own, item) in answered.clone().filter(|(_, item)| item.age(now) <= limit) {
+        for (own, item) in measured.clone().filter(|(_, item)| item.age(now) <= limit) {
             let value = match self {
                 Self::Resource(resource) => resource.usage(own, item)?,
                 Self::Pods(_) | Self::Object(..) | Self::External(_) => item.value(),
@@ -64,9 +64,10 @@ impl ApiMetric {
             let since = item.since(now);
             samples.extend(value.map(|value| (own.pod.name.clone(), PodSample { value, since })));
         }
-        let reading = match answered.map(|(_, item)| item.age(now)).min() {
+        let reading = match measured.map(|(_, item)| item.age(now)).min() {
             Some(age) if age > limit => Reading::Stale { age, limit },
-            // A pod that runs has a sample: that none has one proves no idleness.
+            // Every running pod should have a sample. If no pod has one, data is missing, and the workload must not be
+            // treated as idle.
             _ if samples.is_empty() => Reading::Missing { source_proven: false },
             _ => fresh(samples.values().map(|sample| sample.value)),
         };
@@ -74,13 +75,15 @@ impl ApiMetric {
     }
 }
 
-/// The sum, as the HPA takes it; it is as old as its oldest part.
+/// Sums the values, as the HPA does. The sum is stale if any of its samples is stale.
 fn total(items: &[Item], limit: SignedDuration, now: Timestamp) -> Result<Reading, Failure> {
     let values: Option<Vec<Quantity>> = items.iter().map(Item::value).collect();
-    let values = values
-        .ok_or_else(|| Failure::of(FailureClass::MalformedAnswer).because("the adapter's answer has no number"))?;
+    let values = values.ok_or_else(|| {
+        Failure::of(FailureClass::MalformedAnswer).because("the adapter's response has no numeric value")
+    })?;
     Ok(match items.iter().map(|item| item.age(now)).max() {
-        // The adapter has answered: it would know.
+        // The adapter responded successfully, so an empty list means that the metric has no series, and not that data
+        // was lost.
         None => Reading::Missing { source_proven: true },
         Some(age) if age > limit => Reading::Stale { age, limit },
         Some(_) if values.iter().any(|value| value.nanos() <= NOT_A_NUMBER) => {
@@ -90,7 +93,8 @@ fn total(items: &[Item], limit: SignedDuration, now: Timestamp) -> Result<Readin
     })
 }
 
-/// What Go makes of NaN in thousandths, as prometheus-adapter does with external metrics: the smallest number of 64 bits.
+/// The value that prometheus-adapter reports for an external metric that is NaN, in billionths. Go converts NaN to
+/// `i64::MIN`, which the adapter sends as thousandths.
 const NOT_A_NUMBER: i128 = -(1 << 63) * 1_000_000;
 
 fn fresh(values: impl IntoIterator<Item = Quantity>) -> Reading {

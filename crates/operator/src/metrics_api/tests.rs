@@ -1,26 +1,26 @@
-//! Readings from answers as the servers write them.
+//! Tests that convert metrics API responses into readings.
 
 mod requests;
 
 use autoscaler_api::v1beta1::Metric;
-use autoscaler_core::explain;
+use autoscaler_core::Evidence;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::resource::Resource;
 use super::*;
-use crate::workload::pods::OwnPod;
+use crate::workload::pods::TargetPod;
 
 const NOW: &str = "2026-11-22T12:00:00Z";
 const LONG_AGO: &str = "2026-11-22T11:00:00Z";
 
-/// Returns a running pod whose containers `app` and `proxy` request this much CPU, and which has this pod-level request.
-fn pod(name: &str, containers: [&str; 2], pod_level: &str) -> OwnPod {
+/// Returns a running pod with the given CPU requests for its containers `app` and `proxy`, and for the pod level.
+fn pod(name: &str, containers: [&str; 2], pod_level: &str) -> TargetPod {
     let resources = |cpu: &str| json!({"requests": (!cpu.is_empty()).then(|| json!({"cpu": cpu}))});
     let container = |(name, cpu)| json!({"name": name, "resources": resources(cpu)});
     let containers: Value = ["app", "proxy"].into_iter().zip(containers).map(container).collect();
     let spec = json!({"containers": containers, "resources": resources(pod_level)});
-    OwnPod::from_json(json!({"metadata": {"name": name}, "spec": spec, "status": {"phase": "Running"}}))
+    TargetPod::from_json(json!({"metadata": {"name": name}, "spec": spec, "status": {"phase": "Running"}}))
 }
 
 fn used(pod: &str, at: &str, amounts: &[&str]) -> Value {
@@ -31,23 +31,40 @@ fn used(pod: &str, at: &str, amounts: &[&str]) -> Value {
     json!({"metadata": {"name": pod}, "timestamp": at, "window": "15.2s", "containers": containers})
 }
 
-fn read(source: Value, items: &Value) -> String {
+fn read(source: Value, items: &Value) -> Reading {
     let metric: Metric = serde_json::from_value(source).unwrap();
     let metric = ApiMetric::from(metric.hpa_sources().next().unwrap());
-    let answer = Answer::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap();
+    let list = MetricList::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap();
     let pods = ["a", "b"].map(|name| pod(name, ["1", "1"], ""));
-    let (reading, _) = metric.read(&answer, &pods, metric.max_sample_age(), NOW.parse().unwrap());
-    explain::reading(&reading)
+    let (reading, _) = metric.read(&list, &pods, metric.max_sample_age(), NOW.parse().unwrap());
+    reading
+}
+
+fn fresh(value: &str) -> Reading {
+    Reading::Fresh {
+        value: value.parse().unwrap(),
+        evidence: Evidence::Probed,
+    }
+}
+
+fn stale(age_seconds: i64, limit_seconds: i64) -> Reading {
+    Reading::Stale {
+        age: SignedDuration::from_secs(age_seconds),
+        limit: SignedDuration::from_secs(limit_seconds),
+    }
 }
 
 #[rstest]
-#[case::each_container_is_rounded_up(json!([used("a", NOW, &["1000001n", "1n"])]), "3m")]
-#[case::a_pod_of_others(json!([used("a", NOW, &["1", "2"]), used("job", NOW, &["7", "7"])]), "3")]
-#[case::a_container_is_not_there(json!([used("a", NOW, &["1", "2"]), used("b", NOW, &["7"])]), "3")]
-#[case::one_is_old(json!([used("a", NOW, &["1", "2"]), used("b", LONG_AGO, &["7", "7"])]), "3")]
-#[case::all_are_old(json!([used("a", LONG_AGO, &["1", "2"])]), "stale, its newest sample is 3600 s old, more than the 180 s allowed")]
-#[case::none(json!([]), "no series")]
-fn r26_only_whole_and_recent_samples_of_its_own_pods_count(#[case] items: Value, #[case] expected: &str) {
+#[case::each_container_is_rounded_up(json!([used("a", NOW, &["1000001n", "1n"])]), fresh("3m"))]
+#[case::pod_of_another_workload(json!([used("a", NOW, &["1", "2"]), used("job", NOW, &["7", "7"])]), fresh("3"))]
+#[case::container_without_a_sample(json!([used("a", NOW, &["1", "2"]), used("b", NOW, &["7"])]), fresh("3"))]
+#[case::one_is_stale(json!([used("a", NOW, &["1", "2"]), used("b", LONG_AGO, &["7", "7"])]), fresh("3"))]
+#[case::all_are_stale(json!([used("a", LONG_AGO, &["1", "2"])]), stale(3_600, 180))]
+#[case::none(json!([]), Reading::Missing { source_proven: false })]
+fn r26_cpu_reading_uses_only_complete_and_recent_samples_of_the_targets_pods(
+    #[case] items: Value,
+    #[case] expected: Reading,
+) {
     assert_eq!(
         read(json!({"resource": {"name": "cpu", "target": {}}}), &items),
         expected
@@ -55,45 +72,67 @@ fn r26_only_whole_and_recent_samples_of_its_own_pods_count(#[case] items: Value,
 }
 
 #[rstest]
-#[case::summed(json!([{"value": "1500m"}, {"value": "2", "timestamp": NOW}]), "3.5")]
-#[case::none(Value::Null, "no series")]
-#[case::old(json!([{"value": "1"}, {"value": "2", "timestamp": LONG_AGO}]), "stale, its newest sample is 3600 s old, more than the 600 s allowed")]
-#[case::nan(json!([{"value": "-9223372036854775808m"}]), "not a number")]
-#[case::a_part_without_a_number(json!([{"value": "1"}, {}]), "cannot be read: the adapter's answer has no number")]
-fn r26_an_external_metric_is_the_sum_of_all_its_values_or_none(#[case] items: Value, #[case] expected: &str) {
-    assert_eq!(
-        read(json!({"external": {"metric": {"name": "m"}, "target": {}}}), &items),
-        expected
-    );
+#[case::summed(json!([{"value": "1500m"}, {"value": "2", "timestamp": NOW}]), fresh("3.5"))]
+#[case::none(Value::Null, Reading::Missing { source_proven: true })]
+#[case::stale(json!([{"value": "1"}, {"value": "2", "timestamp": LONG_AGO}]), stale(3_600, 600))]
+#[case::nan(json!([{"value": "-9223372036854775808m"}]), Reading::NotANumber { source_proven: true })]
+fn r26_external_metric_is_summed_only_if_all_values_are_usable(#[case] items: Value, #[case] expected: Reading) {
+    assert_eq!(read_external(&items), expected);
 }
 
-#[rstest]
-#[case::all(None, "", ["1", "500m"], "1.5")]
-#[case::one_says_zero(None, "", ["1", "0"], "1")]
-#[case::of_the_whole_pod(None, "4", ["1", ""], "4")]
-#[case::of_one_container(Some("app"), "4", ["1", ""], "1")]
-#[case::a_sidecar_without(None, "", ["1", ""], "container proxy of pod a requests no cpu")]
-#[case::no_such_container(Some("web"), "", ["1", "1"], "pod a has no container web")]
-fn r26_requests_are_added_as_the_hpa_adds_them(
-    #[case] container: Option<&str>,
-    #[case] whole: &str,
-    #[case] each: [&str; 2],
-    #[case] expected: &str,
-) {
+#[test]
+fn r26_external_metric_fails_if_an_item_has_no_value() {
+    let Reading::Failed(failure) = read_external(&json!([{"value": "1"}, {}])) else {
+        panic!("expected a failure");
+    };
+    assert_eq!(failure.class, FailureClass::MalformedAnswer);
+    insta::assert_snapshot!(failure.detail.unwrap());
+}
+
+fn read_external(items: &Value) -> Reading {
+    read(json!({"external": {"metric": {"name": "m"}, "target": {}}}), items)
+}
+
+/// Returns the CPU request of pod `a`. The pod list also contains a terminating pod without resource requests.
+fn cpu_request(container: Option<&str>, pod_level: &str, containers: [&str; 2]) -> Result<String, Failure> {
     let resource = Resource {
         name: "cpu".to_owned(),
         container: container.map(str::to_owned),
     };
-    let mut going = pod("b", ["", ""], "");
-    going.pod.terminating = true;
-    let found = match resource.requests(&[going, pod("a", each, whole)]) {
-        Ok(pods) => pods[0].request.unwrap().to_string(),
-        Err(failure) => failure.detail.unwrap().to_string(),
-    };
-    assert_eq!(found.split(',').next(), Some(expected));
+    let mut terminating = pod("b", ["", ""], "");
+    terminating.pod.terminating = true;
+    let pods = resource.requests(&[terminating, pod("a", containers, pod_level)])?;
+    Ok(pods[0].request.unwrap().to_string())
+}
+
+#[rstest]
+#[case::all_containers(None, "", ["1", "500m"], "1.5")]
+#[case::one_request_is_zero(None, "", ["1", "0"], "1")]
+#[case::pod_level_request(None, "4", ["1", ""], "4")]
+#[case::one_container(Some("app"), "4", ["1", ""], "1")]
+fn r26_resource_requests_are_summed_like_the_hpa_does(
+    #[case] container: Option<&str>,
+    #[case] pod_level: &str,
+    #[case] containers: [&str; 2],
+    #[case] expected: &str,
+) {
+    assert_eq!(cpu_request(container, pod_level, containers).unwrap(), expected);
 }
 
 #[test]
-fn somebody_elses_json_is_no_empty_list() {
-    assert_eq!(Answer::parse("{}").unwrap_err().class, FailureClass::MalformedAnswer);
+fn r26_missing_request_or_container_fails_and_names_the_pod() {
+    let failures = [
+        cpu_request(None, "", ["1", ""]),
+        cpu_request(Some("web"), "", ["1", "1"]),
+    ];
+    let details = failures.map(|result| result.unwrap_err().detail.unwrap().to_string());
+    insta::assert_snapshot!(details.join("\n"));
+}
+
+#[test]
+fn unrelated_json_is_not_parsed_as_an_empty_list() {
+    assert_eq!(
+        MetricList::parse("{}").unwrap_err().class,
+        FailureClass::MalformedAnswer
+    );
 }

@@ -1,26 +1,27 @@
-//! The labels of our metrics: enums where the caller chooses, names that never change where a number is read.
+//! The label sets and label values of the operator's metrics. The values are stable, because dashboards and alerts
+//! depend on them.
 
 use autoscaler_core::membership::{Ended, Operation};
 use autoscaler_core::{Decision, Direction, LimitCause};
 use autoscaler_promql::{Outcome, RequestKind};
 use prometheus_client::encoding::EncodeLabelSet;
 
-/// How one evaluation ended.
+/// The outcome of one evaluation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EvaluationOutcome {
-    /// The size was changed.
+    /// The replica count was changed.
     Changed,
-    /// The size was left as it is.
+    /// The replica count was left unchanged.
     Unchanged,
-    /// Nothing may be done: paused, invalid, or somebody else's target.
+    /// The autoscaler is not allowed to scale: it is paused or invalid, or another autoscaler controls its target.
     Inert,
-    /// A change was wanted and could not be made.
+    /// The replica count should have changed, but the change failed.
     Failed,
-    /// A change was wanted, and still waited for the API server when the next evaluation was due.
+    /// The scale write was still waiting in the API queue when the next evaluation was due.
     Queued,
-    /// It ended early, because the term or the process did.
+    /// The evaluation was cancelled, because the leadership term or the process ended.
     Abandoned,
-    /// It panicked.
+    /// The evaluation panicked.
     Panicked,
 }
 
@@ -48,14 +49,14 @@ impl EvaluationOutcome {
     }
 }
 
-/// What became of a change of size.
+/// The outcome of an attempt to change a target's replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ScaleWriteOutcome {
-    /// The target has the new size.
+    /// The target has the new replica count.
     Written,
-    /// The target was no longer what was decided on.
+    /// The write was not applied, because the target changed after the decision.
     Superseded,
-    /// It could not be written, or nobody knows whether it was.
+    /// The write failed, or its result is unknown.
     Failed,
 }
 
@@ -71,14 +72,14 @@ impl ScaleWriteOutcome {
     }
 }
 
-/// What became of an event.
+/// The outcome of an attempt to send a Kubernetes event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EventOutcome {
-    /// It was created.
+    /// The event was created.
     Sent,
-    /// Its object has had too many.
+    /// The event was dropped by the per-object rate limit.
     Dropped,
-    /// It could not be created.
+    /// The request to create the event failed.
     Failed,
 }
 
@@ -106,7 +107,7 @@ pub(super) struct ByKind {
 }
 
 impl ByKind {
-    pub(super) fn of(source: &str, kind: RequestKind) -> Self {
+    pub(super) fn new(source: &str, kind: RequestKind) -> Self {
         let (source, kind) = (source.to_owned(), kind.as_str());
         Self { source, kind }
     }
@@ -120,7 +121,7 @@ pub(super) struct ByQuery {
 }
 
 impl ByQuery {
-    pub(super) fn of(source: &str, kind: RequestKind, outcome: Outcome) -> Self {
+    pub(super) fn new(source: &str, kind: RequestKind, outcome: Outcome) -> Self {
         Self {
             source: source.to_owned(),
             kind: kind.as_str(),
@@ -156,7 +157,7 @@ impl ByOperation {
 
     pub(super) const OUTCOMES: [&str; 4] = [Self::DONE, Self::ABORTED, Self::WITHDRAWN, Self::OVERTAKEN];
 
-    pub(super) fn of(operation: &Operation, ended: Ended) -> Self {
+    pub(super) fn new(operation: &Operation, ended: Ended) -> Self {
         let (outcome, cause) = match ended {
             Ended::Done => (Self::DONE, "none"),
             Ended::Aborted(cause) => (Self::ABORTED, cause.as_str()),
@@ -170,7 +171,8 @@ impl ByOperation {
         }
     }
 
-    /// One of them, for the reference.
+    /// Returns the labels of a completed leave. A series with these labels always exists, so that the metric appears in
+    /// the generated reference documentation.
     pub(super) fn done() -> Self {
         Self {
             operation: "Leave",
@@ -187,7 +189,7 @@ pub(super) struct ByDecision {
 }
 
 impl ByDecision {
-    /// Without a limit, in each direction.
+    /// Returns the label sets for decisions that no limit affected, one set for each direction.
     pub(super) fn unlimited() -> [Self; 3] {
         ["none", Direction::Up.as_str(), Direction::Down.as_str()].map(|direction| Self {
             direction,
@@ -195,7 +197,7 @@ impl ByDecision {
         })
     }
 
-    pub(super) fn of(decision: &Decision) -> Self {
+    pub(super) fn new(decision: &Decision) -> Self {
         Self {
             direction: Direction::between(decision.current, decision.desired).map_or("none", Direction::as_str),
             limit: decision.limit().map_or("none", |limit| limit_name(&limit.cause)),

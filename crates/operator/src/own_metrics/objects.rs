@@ -1,5 +1,5 @@
-//! Gauges that name an object. They are encoded from what is known at the scrape, so that nothing of an object can be
-//! left behind when it goes.
+//! The per-autoscaler gauges. They are encoded from the current state at each scrape, so that a deleted autoscaler
+//! leaves no series behind.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,12 +16,10 @@ use prometheus_client::registry::Unit;
 
 use crate::clock::Clock;
 
-/// Which autoscaler.
+/// The namespace and name of an autoscaler, used as labels.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ObjectName {
-    /// Its namespace.
     pub namespace: String,
-    /// Its name.
     pub name: String,
 }
 
@@ -31,63 +29,63 @@ impl ObjectName {
     }
 }
 
-/// What one autoscaler shows.
+/// The gauge values of one autoscaler.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Gauges {
-    /// Between which counts it may choose, if its spec can be used.
+    /// The minimum and maximum replicas, if the spec is valid.
     pub bounds: Option<Bounds>,
-    /// The count found, if the target was read.
+    /// The target's current replicas, if the target could be read.
     pub current: Option<Replicas>,
-    /// The count wanted, if there is a decision.
+    /// The desired replicas, if a decision was made.
     pub desired: Option<Replicas>,
-    /// What each metric told.
+    /// The latest reading of each metric.
     pub readings: Vec<ReadingGauges>,
-    /// Its conditions, as in its status.
+    /// The conditions from the autoscaler's status.
     pub conditions: Vec<ConditionGauge>,
 }
 
-/// The operation on a member that one autoscaler has under way.
+/// The gauge values of an autoscaler's membership operation in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OperationGauge {
-    /// What is done.
+    /// The kind of operation: `Leave`, `Join` or `Forget`.
     pub kind: &'static str,
-    /// How far it is.
+    /// The operation's current phase.
     pub phase: &'static str,
-    /// When it began.
+    /// The operation's start time.
     pub began: Timestamp,
 }
 
-/// What one metric told.
+/// The gauge values of one metric's reading.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ReadingGauges {
-    /// Its name.
+    /// The metric's name.
     pub metric: String,
-    /// Its state.
+    /// The state of the reading, such as fresh or stale.
     pub class: ReadingClass,
-    /// What is compared with the target, if there is a number.
+    /// The value that is compared with the metric's target value, if the reading has one.
     pub value: Option<f64>,
-    /// What it is compared with, if the kind of the metric is known.
+    /// The metric's target value, or `None` if the metric's type is unknown.
     pub target: Option<f64>,
 }
 
 /// A condition of an autoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConditionGauge {
-    /// Its type.
+    /// The condition's type.
     pub condition: String,
     /// True, False or Unknown.
     pub status: String,
-    /// One of the reasons in the table.
+    /// One of the reasons listed in `docs/reference/reasons.md`.
     pub reason: String,
 }
 
-/// All autoscalers that are looked after.
+/// The gauge values of all autoscalers that this replica handles.
 #[derive(Debug, Default)]
-pub(super) struct Objects(Mutex<BTreeMap<ObjectName, Shown>>);
+pub(super) struct Objects(Mutex<BTreeMap<ObjectName, ObjectSeries>>);
 
-/// What is shown, and the UID of the autoscaler that shows it.
+/// The gauge values of one autoscaler, with its UID to distinguish it from a recreated one of the same name.
 #[derive(Debug)]
-struct Shown {
+struct ObjectSeries {
     uid: String,
     gauges: Gauges,
     operation: Option<OperationGauge>,
@@ -97,24 +95,24 @@ impl Objects {
     pub(super) fn show(&self, object: ObjectName, uid: &str, mut gauges: Gauges, operation: Option<OperationGauge>) {
         gauges.readings.shrink_to_fit();
         let uid = uid.to_owned();
-        self.lock().insert(object, Shown { uid, gauges, operation });
+        self.lock().insert(object, ObjectSeries { uid, gauges, operation });
     }
 
-    pub(super) fn show_look(
+    pub(super) fn show_membership_check(
         &self,
         object: &ObjectName,
         conditions: Vec<ConditionGauge>,
         operation: Option<OperationGauge>,
     ) {
-        if let Some(shown) = self.lock().get_mut(object) {
-            shown.gauges.conditions = conditions;
-            shown.operation = operation;
+        if let Some(series) = self.lock().get_mut(object) {
+            series.gauges.conditions = conditions;
+            series.operation = operation;
         }
     }
 
     pub(super) fn forget(&self, object: &ObjectName, uid: &str) {
         let mut objects = self.lock();
-        if objects.get(object).is_some_and(|shown| shown.uid == uid) {
+        if objects.get(object).is_some_and(|series| series.uid == uid) {
             objects.remove(object);
         }
     }
@@ -123,13 +121,13 @@ impl Objects {
         self.lock().clear();
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<ObjectName, Shown>> {
-        // One statement per lock: nothing is half done when a holder panics.
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<ObjectName, ObjectSeries>> {
+        // Poisoning can be ignored, because no update leaves the map inconsistent.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Encodes them at each scrape, and the skew of the clock.
+/// A collector that encodes the per-autoscaler gauges and the clock skew at each scrape.
 #[derive(Debug)]
 pub(super) struct Live {
     objects: Arc<Objects>,
@@ -145,7 +143,7 @@ impl Live {
 impl Collector for Live {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let skew = ConstGauge::new(self.clock.skew().as_secs_f64());
-        let help = "How far the clock of the operator is ahead of the clock of the API server";
+        let help = "How far the operator's clock is ahead of the API server's clock";
         skew.encode(encoder.encode_descriptor("clock_skew", help, Some(&Unit::Seconds), MetricType::Gauge)?)?;
         let objects = self.objects.lock();
         let known = ConstGauge::new(objects.len());
@@ -157,21 +155,21 @@ impl Collector for Live {
         for (name, help, count) in COUNTS {
             counts(gauge(&mut encoder, name, help)?, &objects, count)?;
         }
-        let help = "1 for the current state of the reading of a metric";
+        let help = "1 for the current state of a metric's reading";
         states(gauge(&mut encoder, "reading_state", help)?, &objects)?;
-        let help = "Value of a metric, as it is compared with its target. Absent if there is no number";
+        let help = "Value of a metric, as it is compared with its target value. Absent if the reading has no value";
         numbers(gauge(&mut encoder, "reading_value", help)?, &objects, |reading| {
             reading.value
         })?;
-        let help = "Target that the value of a metric is compared with";
+        let help = "Target value that the value of a metric is compared with";
         numbers(gauge(&mut encoder, "reading_target", help)?, &objects, |reading| {
             reading.target
         })?;
         let help = "1 for the current status and reason of a condition";
         conditions(gauge(&mut encoder, "condition", help)?, &objects)?;
-        let help = "1 for the current phase of an operation on a member";
+        let help = "1 for the current phase of a membership operation";
         phases(gauge(&mut encoder, "operation_phase", help)?, &objects)?;
-        let help = "Time since the current operation on a member began";
+        let help = "Time since the current membership operation started";
         let unit = Some(&Unit::Seconds);
         ages(
             encoder.encode_descriptor("operation_age", help, unit, MetricType::Gauge)?,
@@ -183,9 +181,11 @@ impl Collector for Live {
 
 type Count = fn(&Gauges) -> Option<Replicas>;
 
-/// Name, help and value of what counts replicas.
+/// The name, help text and accessor of each replica count gauge.
 const COUNTS: [(&str, &str, Count); 4] = [
-    ("current_replicas", "Replicas of the target", |gauges| gauges.current),
+    ("current_replicas", "Current replicas of the target", |gauges| {
+        gauges.current
+    }),
     (
         "desired_replicas",
         "Replicas that the operator decided on, after all limits",
@@ -211,19 +211,19 @@ fn gauge<'a>(
     encoder.encode_descriptor(name, help, None, MetricType::Gauge)
 }
 
-fn counts(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>, count: Count) -> fmt::Result {
-    for (object, shown) in objects {
-        if let Some(count) = count(&shown.gauges) {
+fn counts(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectSeries>, count: Count) -> fmt::Result {
+    for (object, series) in objects {
+        if let Some(count) = count(&series.gauges) {
             encoder.encode_family(&object.labels())?.encode_gauge(&count.get())?;
         }
     }
     Ok(())
 }
 
-fn states(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>) -> fmt::Result {
-    for (object, shown) in objects {
+fn states(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectSeries>) -> fmt::Result {
+    for (object, series) in objects {
         let [namespace, name] = object.labels();
-        for ReadingGauges { metric, class, .. } in &shown.gauges.readings {
+        for ReadingGauges { metric, class, .. } in &series.gauges.readings {
             let labels = [namespace, name, ("metric", metric), ("state", state(*class))];
             encoder.encode_family(&labels)?.encode_gauge(&1_u32)?;
         }
@@ -233,12 +233,12 @@ fn states(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>)
 
 fn numbers(
     mut encoder: MetricEncoder<'_>,
-    objects: &BTreeMap<ObjectName, Shown>,
+    objects: &BTreeMap<ObjectName, ObjectSeries>,
     number: fn(&ReadingGauges) -> Option<f64>,
 ) -> fmt::Result {
-    for (object, shown) in objects {
+    for (object, series) in objects {
         let [namespace, name] = object.labels();
-        for reading in &shown.gauges.readings {
+        for reading in &series.gauges.readings {
             if let Some(number) = number(reading) {
                 let labels = [namespace, name, ("metric", &*reading.metric)];
                 encoder.encode_family(&labels)?.encode_gauge(&number)?;
@@ -248,14 +248,14 @@ fn numbers(
     Ok(())
 }
 
-fn conditions(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>) -> fmt::Result {
-    for (object, shown) in objects {
+fn conditions(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectSeries>) -> fmt::Result {
+    for (object, series) in objects {
         let [namespace, name] = object.labels();
         for ConditionGauge {
             condition,
             status,
             reason,
-        } in &shown.gauges.conditions
+        } in &series.gauges.conditions
         {
             let labels = [
                 namespace,
@@ -270,13 +270,13 @@ fn conditions(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Sho
     Ok(())
 }
 
-fn operations(objects: &BTreeMap<ObjectName, Shown>) -> impl Iterator<Item = (&ObjectName, &OperationGauge)> {
+fn operations(objects: &BTreeMap<ObjectName, ObjectSeries>) -> impl Iterator<Item = (&ObjectName, &OperationGauge)> {
     objects
         .iter()
-        .filter_map(|(object, shown)| Some((object, shown.operation.as_ref()?)))
+        .filter_map(|(object, series)| Some((object, series.operation.as_ref()?)))
 }
 
-fn phases(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>) -> fmt::Result {
+fn phases(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectSeries>) -> fmt::Result {
     for (object, operation) in operations(objects) {
         let [namespace, name] = object.labels();
         let labels = [
@@ -290,7 +290,7 @@ fn phases(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>)
     Ok(())
 }
 
-fn ages(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>, now: Timestamp) -> fmt::Result {
+fn ages(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectSeries>, now: Timestamp) -> fmt::Result {
     for (object, operation) in operations(objects) {
         let age = now.duration_since(operation.began).as_secs_f64().max(0.0);
         encoder.encode_family(&object.labels())?.encode_gauge(&age)?;
@@ -298,7 +298,7 @@ fn ages(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Shown>, n
     Ok(())
 }
 
-/// As a label, in the form of all our labels; a status has the same words as Kubernetes writes reasons.
+/// Returns the label value of a reading's state. Labels use snake case, whereas the status uses camel case.
 fn state(class: ReadingClass) -> &'static str {
     match class {
         ReadingClass::Fresh => "fresh",

@@ -1,4 +1,5 @@
-//! What the process uses, under the names that all Prometheus client libraries give it, without our prefix.
+//! The standard `process_*` metrics that all Prometheus client libraries export. They do not have the operator's
+//! prefix.
 
 use std::fmt;
 use std::fs;
@@ -13,7 +14,7 @@ use rustix::process::{Resource, getrlimit};
 
 use crate::clock::{Clock, cpu_time};
 
-/// Looks at each scrape. What the system does not tell is left out.
+/// A collector that reads the process's resource usage at each scrape. Values that the OS does not provide are omitted.
 #[derive(Debug)]
 pub(super) struct Process {
     clock: Clock,
@@ -40,7 +41,7 @@ impl Collector for Process {
             (
                 "resident_memory",
                 Some(Unit::Bytes),
-                "Memory that the process uses",
+                "Resident memory of the process",
                 resident_memory(),
             ),
             ("open_fds", None, "Number of open files and connections", open_files()),
@@ -68,7 +69,7 @@ impl Process {
     }
 }
 
-/// `VmRSS:  12345 kB` (`proc_pid_status(5)`).
+/// Returns the resident memory in bytes, from the line `VmRSS:  12345 kB` (`proc_pid_status(5)`).
 fn resident_memory() -> Option<u64> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;

@@ -1,4 +1,4 @@
-//! Answers: which metrics are there? For the reference page, and for whoever checks a dashboard or an alert against them.
+//! Lists the operator's metrics, to generate the reference page and to check dashboards and alerts against them.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,29 +15,32 @@ use super::{
 };
 use crate::clock::Clock;
 
-/// One metric.
+/// The description of one of the operator's metrics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MetricFamily {
-    /// As it is queried: a counter ends in `_total`, an info in `_info`; to a histogram come `_bucket`, `_sum` and `_count`.
+    /// The name used in queries. Counters end in `_total` and info metrics in `_info`. For a histogram, append
+    /// `_bucket`, `_sum` or `_count`.
     pub name: String,
-    /// In the words of `OpenMetrics`: counter, gauge, histogram or info.
+    /// The `OpenMetrics` type: counter, gauge, histogram or info.
     pub kind: String,
-    /// What it tells.
+    /// The help text.
     pub help: String,
-    /// What its series differ in.
+    /// The label names.
     pub labels: Vec<String>,
 }
 
-/// The most series that an autoscaler has, apart from its metrics: four counts of replicas and four conditions.
+/// The maximum number of series that the operator exports per autoscaler: four replica counts and four conditions. The
+/// series for the entries of `spec.metrics` are not included.
 pub const SERIES_OF_AN_AUTOSCALER: usize = 8;
 
-/// With `spec.membership`: two conditions more, and the phase and the age of an operation.
+/// The maximum number of series that the operator exports per autoscaler with `spec.membership`. Such an autoscaler
+/// also has two more conditions, and the phase and age of an operation.
 pub const SERIES_WITH_MEMBERSHIP: usize = 12;
 
-/// The most series of each of its metrics: state, value and target.
+/// The maximum number of series that the operator exports per entry of `spec.metrics`: state, value and target value.
 pub const SERIES_OF_A_METRIC: usize = 3;
 
-/// What the values of each label are.
+/// The name and description of each label.
 pub const METRIC_LABELS: [(&str, &str); 21] = [
     ("namespace", "namespace of the autoscaler"),
     ("name", "name of the autoscaler"),
@@ -53,16 +56,22 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
     ),
     ("status", "status of the condition: `True`, `False` or `Unknown`"),
     ("reason", "[reason](reasons.md) of the condition"),
-    ("outcome", "result of what is counted: see [outcomes](#outcomes)"),
-    ("source", "name of the source; `default` is that of `--prometheus-url`"),
+    ("outcome", "result of the counted action: see [outcomes](#outcomes)"),
+    (
+        "source",
+        "name of the source; `default` is the source set by `--prometheus-url`",
+    ),
     (
         "kind",
         "`query`: the query of an autoscaler. `probe`: a check of the age and coverage of its series. `proof`: a check whether a \
-         missing answer means no load",
+         missing result means no load",
     ),
-    ("operation", "what is done with the member: `Leave`, `Join` or `Forget`"),
+    (
+        "operation",
+        "kind of the membership operation: `Leave`, `Join` or `Forget`",
+    ),
     ("phase", "phase of the operation, as in `status.operation`"),
-    ("cause", "why the operation was taken back, or `none`"),
+    ("cause", "why the operation was aborted, or `none`"),
     ("direction", "`up`, `down` or `none`"),
     ("limit", "the last limit that applied, or `none`"),
     ("verb", "verb of the request, as in RBAC"),
@@ -70,7 +79,10 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
         "resource",
         "resource of the request, as in RBAC. `discovery` if the request is not for a resource",
     ),
-    ("code", "HTTP status of the answer, or `none` if there was no answer"),
+    (
+        "code",
+        "HTTP status of the response, or `none` if there was no response",
+    ),
     (
         "priority",
         "`restore` (from 0, or to `minReplicas`), `read`, `scale_up`, `scale_down`, `status` or `event`, the most urgent first",
@@ -79,18 +91,19 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
     ("commit", "commit that the operator was built from"),
 ];
 
-/// All metrics, in the order in which they are shown.
+/// Returns all metrics, in the order of the `/metrics` output.
 pub fn metric_families() -> Result<Vec<MetricFamily>, fmt::Error> {
     let clock = Clock::start();
     let (metrics, registry) = Metrics::new(&clock);
-    exercise(&metrics);
+    record_one_of_each(&metrics);
     let mut text = String::new();
     encode(&mut text, &registry)?;
     let blocks = text.split("# HELP ").skip(1);
     Ok(blocks.filter_map(family).collect())
 }
 
-/// The values of `outcome`, by the metric that has them. Of a status that was not written it is the kind of refusal.
+/// Returns the values of the `outcome` label for each metric. Status writes are omitted, because their failures are
+/// labelled with the error category.
 pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
     let queries = [Outcome::Answered, Outcome::Abandoned].into_iter();
     let queries = queries.chain(FailureClass::ALL.map(Outcome::Failed));
@@ -115,11 +128,11 @@ pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
     ]
 }
 
-/// Metrics without a series are not shown: one of each.
-fn exercise(metrics: &Metrics) {
+/// Records one sample of each metric, because metrics without a series are omitted from the output.
+fn record_one_of_each(metrics: &Metrics) {
     metrics.backlog([("status", 0)], Duration::ZERO);
     let took = Duration::from_millis(20);
-    let source = metrics.of_source("default");
+    let source = metrics.source_observer("default");
     source.finished(RequestKind::Query, Outcome::Answered, took);
     source.shared(RequestKind::Query);
     metrics.status_written(None);
@@ -154,7 +167,7 @@ fn exercise(metrics: &Metrics) {
     metrics.show(object, "uid", gauges, Some(operation));
 }
 
-/// `name help\n# TYPE name kind\n[# UNIT …]\nname_total{label="value"} 1\n`
+/// Parses the text after `# HELP `: `name help`, a `# TYPE` line, an optional `# UNIT` line, and the samples.
 fn family(block: &str) -> Option<MetricFamily> {
     let (first, _) = block.split_once('\n')?;
     let (name, help) = first.split_once(' ')?;
@@ -170,13 +183,13 @@ fn family(block: &str) -> Option<MetricFamily> {
     Some(MetricFamily {
         name: format!("{name}{suffix}"),
         kind: kind.to_owned(),
-        // The registry puts a full stop behind what it is given, a collector does not.
+        // The registry appends a full stop to help texts and collectors do not, so remove it for consistency.
         help: help.trim_end_matches('.').to_owned(),
         labels: labels(sample),
     })
 }
 
-/// Of one sample; no value of the exercise has a brace, a comma or a quote.
+/// Returns the label names of a sample line. Assumes that no label value contains a brace, a comma or a quote.
 fn labels(sample: &str) -> Vec<String> {
     let inner = sample.split_once('{').and_then(|(_, rest)| rest.split_once('}'));
     let pairs = inner.map_or("", |(inner, _)| inner).split(',');
@@ -191,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_family_has_the_name_that_is_queried_and_all_its_labels() {
+    fn metric_reference_lists_the_name_used_in_queries_and_all_labels() {
         let families = metric_families().unwrap();
         let shown = |name: &str| {
             let family = families.iter().find(|family| family.name == name).unwrap();
@@ -213,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn every_label_is_explained_and_no_other() {
+    fn documented_labels_match_the_labels_in_use() {
         let families = metric_families().unwrap();
         let used: BTreeSet<&str> = families
             .iter()
@@ -223,9 +236,9 @@ mod tests {
         assert_eq!(used, METRIC_LABELS.map(|(label, _)| label).into());
     }
 
-    /// Prometheus' own advice: base units, plural counters, one prefix.
+    /// Prometheus's naming conventions: one prefix, base units, and `_total` for counters.
     #[test]
-    fn names_follow_one_scheme() {
+    fn metric_names_follow_prometheus_conventions() {
         for MetricFamily {
             name,
             kind,

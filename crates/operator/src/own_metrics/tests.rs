@@ -56,7 +56,7 @@ fn decision(current: u32, desired: u32, cause: Option<LimitCause>) -> Decision {
 }
 
 #[test]
-fn every_family_has_its_name_and_unit() {
+fn metric_names_and_types_are_stable() {
     let shown: Vec<String> = metric_families()
         .unwrap()
         .into_iter()
@@ -105,7 +105,7 @@ fn every_family_has_its_name_and_unit() {
 }
 
 #[test]
-fn a_binary_tells_what_it_was_built_from() {
+fn build_info_reports_version_and_commit() {
     let (_, registry) = Metrics::new(&Clock::start());
     let build = samples_of(&registry, "metric_autoscaler_build_info");
     let version = concat!("version=\"", env!("CARGO_PKG_VERSION"), "\"");
@@ -113,7 +113,7 @@ fn a_binary_tells_what_it_was_built_from() {
 }
 
 #[test]
-fn the_process_tells_what_it_uses() {
+fn process_metrics_report_plausible_values() {
     let (_, registry) = Metrics::new(&Clock::start());
     let value = |name: &str| -> f64 {
         let sample = samples_of(&registry, name).pop().unwrap();
@@ -156,7 +156,7 @@ fn outcomes_are_counted_under_stable_names() {
     metrics.event(EventOutcome::Dropped);
     metrics.status_written(None);
     metrics.status_written(Some(CallError::NotLeader { what: "write" }.category()));
-    let source = metrics.of_source("default");
+    let source = metrics.source_observer("default");
     source.finished(
         RequestKind::Probe,
         Outcome::Failed(FailureClass::Timeout),
@@ -182,9 +182,9 @@ fn outcomes_are_counted_under_stable_names() {
     }
 }
 
-/// E97 and E98 of the HPA's own tests.
+/// Covers the cases E97 and E98 from the HPA's tests.
 #[test]
-fn e97_e98_the_duration_of_an_evaluation_is_recorded_whatever_came_of_it() {
+fn e97_e98_evaluation_duration_is_recorded_for_success_and_failure() {
     let (metrics, registry) = Metrics::new(&Clock::start());
     let late = Duration::from_secs(1);
     metrics.evaluated(EvaluationOutcome::Changed, late, Duration::from_millis(1500));
@@ -211,7 +211,7 @@ fn e97_e98_the_duration_of_an_evaluation_is_recorded_whatever_came_of_it() {
 }
 
 #[test]
-fn e100_all_series_of_an_object_vanish_with_it() {
+fn e100_deleting_an_autoscaler_removes_all_its_series() {
     let (metrics, registry) = Metrics::new(&Clock::start());
     let object = |name: &str| ObjectName {
         namespace: "shop".into(),
@@ -258,7 +258,7 @@ fn e100_all_series_of_an_object_vanish_with_it() {
         let name = format!("metric_autoscaler_{name}");
         assert_eq!(samples_of(&registry, &name), [format!("{name}{expected}")]);
     }
-    // The one of that name that was deleted before this one was created.
+    // Deleting an earlier autoscaler with the same name but another UID must not remove the series of the current one.
     metrics.forget(&object("web"), "0");
     assert_eq!(samples_of(&registry, "metric_autoscaler_desired_replicas").len(), 1);
     metrics.forget(&object("web"), "1");
@@ -270,7 +270,7 @@ fn e100_all_series_of_an_object_vanish_with_it() {
 }
 
 #[test]
-fn an_autoscaler_has_no_more_series_than_the_reference_says() {
+fn number_of_series_per_autoscaler_matches_the_documented_number() {
     let shown = |conditions: &[ConditionType], metrics: usize, operation: Option<OperationGauge>| {
         let (shown, registry) = Metrics::new(&Clock::start());
         let object = ObjectName {
@@ -313,7 +313,7 @@ fn an_autoscaler_has_no_more_series_than_the_reference_says() {
 }
 
 #[test]
-fn every_metric_with_outcomes_is_one_of_ours() {
+fn outcomes_are_documented_only_for_metrics_with_an_outcome_label() {
     let families = metric_families().unwrap();
     for (name, outcomes) in outcomes() {
         let family = families.iter().find(|family| family.name == name).unwrap();
@@ -323,9 +323,9 @@ fn every_metric_with_outcomes_is_one_of_ours() {
 }
 
 #[test]
-fn a_replica_that_stops_leading_shows_no_autoscalers() {
+fn operator_stops_exporting_per_autoscaler_series_when_it_stops_leading() {
     let (metrics, registry) = Metrics::new(&Clock::start());
-    metrics.leads(true);
+    metrics.set_leader(true);
     metrics.show(
         ObjectName {
             namespace: "shop".into(),
@@ -339,7 +339,7 @@ fn a_replica_that_stops_leading_shows_no_autoscalers() {
         samples_of(&registry, "metric_autoscaler_leader"),
         ["metric_autoscaler_leader 1"]
     );
-    metrics.leads(false);
+    metrics.set_leader(false);
     assert_eq!(
         samples_of(&registry, "metric_autoscaler_leader"),
         ["metric_autoscaler_leader 0"]

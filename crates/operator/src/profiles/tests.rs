@@ -8,7 +8,7 @@ use crate::api_server::scripted::ScriptedServer;
 
 const PATH: &str = "/apis/metricautoscaler.dev/v1alpha1/membershipprofiles";
 
-/// A profile of this name: what is built in for `VerneMQ`, with other fields in its spec.
+/// Returns a profile object with the built-in VerneMQ spec, overridden by the fields in `more`.
 fn profile(name: &str, version: &str, more: &Value) -> Value {
     let mut spec = serde_json::to_value(built_in("vernemq").unwrap().spec()).unwrap();
     for (field, value) in more.as_object().unwrap() {
@@ -32,7 +32,7 @@ fn watch(server: &ScriptedServer) -> (Profiles, tokio_util::sync::DropGuard) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_object_comes_before_what_is_built_in() {
+async fn object_overrides_the_built_in_profile() {
     let server = ScriptedServer::default();
     let shorter = json!({"drain": []});
     server.serve_list(PATH, &[profile("etcd", "1", &shorter)]);
@@ -48,14 +48,11 @@ async fn an_object_comes_before_what_is_built_in() {
         built_in("vernemq").unwrap().machine().digest
     );
     let unknown = profiles.get("mine").await.unwrap_err();
-    assert_eq!(
-        unknown.to_string(),
-        "there is no MembershipProfile mine, and none of this name is built in"
-    );
+    insta::assert_snapshot!(unknown.to_string());
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_object_that_cannot_be_used_hides_what_is_built_in_and_its_field_is_named() {
+async fn invalid_profile_object_is_an_error_even_if_a_built_in_profile_has_its_name() {
     let server = ScriptedServer::default();
     server.serve_list(PATH, &[profile("vernemq", "1", &wrong())]);
     let (profiles, _guard) = watch(&server);
@@ -68,7 +65,7 @@ async fn an_object_that_cannot_be_used_hides_what_is_built_in_and_its_field_is_n
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_built_in_serves_where_the_definition_is_not_installed_or_may_not_be_read() {
+async fn built_in_profiles_work_without_the_crd_or_rbac_permission() {
     for (status, hint) in [(404, false), (403, true)] {
         let server = ScriptedServer::default();
         server.refuse(PATH, status);
@@ -85,7 +82,7 @@ async fn what_is_built_in_serves_where_the_definition_is_not_installed_or_may_no
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_said_to_be_built_in_before_the_objects_are_known() {
+async fn built_in_profile_is_not_used_until_the_profile_objects_are_listed() {
     let server = ScriptedServer::default();
     server.refuse(PATH, 500);
     let (profiles, _guard) = watch(&server);
@@ -95,7 +92,7 @@ async fn nothing_is_said_to_be_built_in_before_the_objects_are_known() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m9_a_first_list_that_is_denied_for_a_moment_does_not_replace_a_profile() {
+async fn m9_profile_object_is_used_even_if_listing_is_briefly_denied_at_startup() {
     let server = ScriptedServer::default();
     server.refuse(PATH, 403);
     let (profiles, _guard) = watch(&server);
@@ -111,7 +108,7 @@ async fn m9_a_first_list_that_is_denied_for_a_moment_does_not_replace_a_profile(
 }
 
 #[tokio::test(start_paused = true)]
-async fn m9_a_profile_counts_as_changed_only_while_the_objects_can_be_listed() {
+async fn m9_profile_counts_as_changed_only_while_profile_objects_can_be_listed() {
     let server = ScriptedServer::default();
     server.refuse(PATH, 403);
     let (profiles, _guard) = watch(&server);
@@ -127,20 +124,20 @@ async fn m9_a_profile_counts_as_changed_only_while_the_objects_can_be_listed() {
 }
 
 #[test]
-fn an_answer_is_given_once() {
+fn profile_status_is_written_only_if_it_changes() {
     let clock = Clock::simulated(0);
-    let (said, mut told) = tokio::sync::mpsc::unbounded_channel();
-    let mut judged = |object: &Value| {
+    let (sender, mut updates) = tokio::sync::mpsc::unbounded_channel();
+    let mut update_for = |object: &Value| {
         let object: DynamicObject = serde_json::from_value(object.clone()).unwrap();
-        let _ = judge(&object, &clock, &said);
-        told.try_recv().ok()
+        let _ = validate(&object, &clock, &sender);
+        updates.try_recv().ok()
     };
     let mut object = profile("mine", "1", &wrong());
-    let answer = judged(&object).unwrap();
-    object["status"] = answer.status();
+    let update = update_for(&object).unwrap();
+    object["status"] = update.status();
     assert_eq!(object["status"]["conditions"][0]["status"], "False");
     assert_eq!(object["status"]["observedGeneration"], 1);
-    assert_eq!(judged(&object), None);
+    assert_eq!(update_for(&object), None);
     object["spec"] = profile("mine", "2", &json!({}))["spec"].clone();
-    assert_eq!(judged(&object).unwrap().status()["conditions"][0]["status"], "True");
+    assert_eq!(update_for(&object).unwrap().status()["conditions"][0]["status"], "True");
 }

@@ -1,4 +1,5 @@
-//! Status and events on their way to the API server: each in its turn, or kept until there is time for it (R28).
+//! Writes the status and events through the API request queue. A write that waits too long in the queue is kept for
+//! later (R28).
 
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::status::{self, ConditionChange, is_worth_writing};
-use super::{log, news, note_events};
+use super::{log, note_events, unreported_changes};
 use crate::act::Acted;
 use crate::api_server::events::{BURST, EventNote};
 use crate::api_server::queue::Priority;
@@ -21,21 +22,22 @@ use crate::own_metrics::EventOutcome;
 use crate::queueing;
 use crate::status_store;
 
-/// How long events may still wait for a place when the term ends: the next leader would not send them.
+/// The maximum time that events wait in the API request queue when leadership ends. Events that are not sent by then
+/// are lost, because the next leader does not know them.
 const LAST_EVENTS: Duration = Duration::from_secs(2);
 
-/// At the end of a term: stores what was withheld or has waited, so that the next leader can go on at once.
+/// Writes the unwritten status and events when leadership ends, so that the next leader can continue at once.
 pub(crate) async fn flush(context: &Context, autoscaler: &mut Autoscaler) {
     if autoscaler.is_deleted() {
         return;
     }
     if is_unsent(context, autoscaler) {
-        // As urgent as a read: the next leader waits for it.
-        let placed = context.through(context.guard.with_place(Priority::Read, Instant::now()).await);
+        // Give this write the same queue priority as a read, because the next leader waits for it.
+        let placed = context.through(context.guard.with_slot(Priority::Read, Instant::now()).await);
         Box::pin(send_last(&placed, autoscaler)).await;
     }
-    autoscaler.ticket = QueueEntry::default();
-    autoscaler.ticket.renew(context.clock.boot().plus(LAST_EVENTS));
+    autoscaler.queue_entry = QueueEntry::default();
+    autoscaler.queue_entry.renew(context.clock.boot().plus(LAST_EVENTS));
     send_events(context, autoscaler).await;
 }
 
@@ -43,28 +45,30 @@ fn is_unsent(context: &Context, autoscaler: &mut Autoscaler) -> bool {
     if autoscaler.status.is_flushed() {
         return autoscaler.status.withheld_since.is_some();
     }
-    // A memory that was found incomplete since then is whole only after another decision (R16).
+    // Do not send the status if the history was marked incomplete after the status was built. Only another decision can
+    // complete the history again (R16).
     let now = autoscaler.now(&context.clock);
-    autoscaler.ticket.age().is_some()
-        && status::after_look(autoscaler, now).history == autoscaler.status.newest().history
+    autoscaler.queue_entry.age().is_some()
+        && status::after_membership_check(autoscaler, now).history == autoscaler.status.newest().history
 }
 
 async fn send_last(context: &Context, autoscaler: &mut Autoscaler) {
     let now = autoscaler.now(&context.clock);
-    let last = status::after_look(autoscaler, now);
+    let last = status::after_membership_check(autoscaler, now);
     if is_unsent(context, autoscaler) {
         send(context, autoscaler, &last).await;
     }
 }
 
-/// First what is to be remembered, then the events. What finds no place in time waits for the next turn.
+/// Writes the status and then the events. The status comes first, because it holds the history. A write that waits too
+/// long in the API request queue is postponed until the next evaluation or membership check.
 pub(super) async fn deliver(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) {
     if autoscaler.status.is_due(context.clock.boot()) {
         let Some(placed) = queueing::wait(context, autoscaler, Priority::Status).await else {
             return;
         };
-        if let Some(Unsaid) = Box::pin(write(&placed, autoscaler)).await {
-            Box::pin(say_refused(&placed, autoscaler, now)).await;
+        if let Some(UnreportedRejection) = Box::pin(write(&placed, autoscaler)).await {
+            Box::pin(report_outdated_crd(&placed, autoscaler, now)).await;
         }
     }
     send_events(context, autoscaler).await;
@@ -80,29 +84,30 @@ async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
     autoscaler.events.shrink_to_fit();
 }
 
-/// Keeps it for delivery if there is news, or if the last attempt came to nothing. A status whose answer was lost may have been
-/// stored, so what equals the last one that was accepted may still be news to the API server.
+/// Queues the status `next` if it is worth a write. Also queues it if the last write did not succeed: that write may
+/// have been stored although its response was lost, so the stored status is unknown.
 pub(super) fn keep_status(stored: &mut StoredStatus, next: MetricAutoscalerStatus, now: Timestamp) {
-    if !stored.is_flushed() || is_news(stored, &next, now) {
+    if !stored.is_flushed() || is_worth_delivering(stored, &next, now) {
         stored.keep(next);
     }
 }
 
-/// While a bad reading is withheld, so is its trace in the memory.
-fn is_news(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+/// Returns whether `next` is worth a write. During the grace period before a bad reading is reported (R29), changes to
+/// the history do not count.
+fn is_worth_delivering(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
     let accepted = &stored.accepted;
     if stored.withheld_since.is_none() {
         return is_worth_writing(accepted, next, now);
     }
-    let without_it = MetricAutoscalerStatus {
+    let with_old_history = MetricAutoscalerStatus {
         history: accepted.history.clone(),
         idle_since: accepted.idle_since.clone(),
         ..next.clone()
     };
-    is_worth_writing(accepted, &without_it, now)
+    is_worth_writing(accepted, &with_old_history, now)
 }
 
-/// No more of them than may be sent at once: the oldest go.
+/// Queues events for delivery. Drops the oldest if there are more than `BURST`.
 pub(super) fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events: Vec<EventNote>, now: Timestamp) {
     autoscaler.events.reserve_exact(events.len());
     autoscaler.events.extend(events.into_iter().map(|event| (event, now)));
@@ -112,33 +117,34 @@ pub(super) fn keep_events(context: &Context, autoscaler: &mut Autoscaler, events
     }
 }
 
-/// A status was refused for what the definition lacks, and nobody has been told yet.
-struct Unsaid;
+/// Signals that the API server rejected a status write because the CRD is outdated, and that the conditions do not show
+/// this yet.
+struct UnreportedRejection;
 
-/// Writes the newest status, or what a definition that is too old takes of it.
-async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<Unsaid> {
+/// Writes the newest status or, if the CRD is outdated, the part of it that the CRD accepts.
+async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<UnreportedRejection> {
     let next = &autoscaler.status.newest().clone();
-    let Some(refused) = autoscaler.status.outdated_crd.take() else {
+    let Some(outdated) = autoscaler.status.outdated_crd.take() else {
         send(context, autoscaler, next).await;
-        return autoscaler.status.outdated_crd.is_some().then_some(Unsaid);
+        return autoscaler.status.outdated_crd.is_some().then_some(UnreportedRejection);
     };
-    // The definition may have been updated meanwhile.
-    if send(context, autoscaler, &refused.again(next)).await {
+    // The CRD may have been updated since the last attempt.
+    if send(context, autoscaler, &outdated.again(next)).await {
         return None;
     }
-    autoscaler.status.outdated_crd = Some(refused);
-    let said = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
-    (!said).then_some(Unsaid)
+    autoscaler.status.outdated_crd = Some(outdated);
+    let is_reported = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
+    (!is_reported).then_some(UnreportedRejection)
 }
 
-/// Returns whether it was accepted.
+/// Writes the status, and returns whether the API server accepted it.
 pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
     let written = status_store::send(context, &autoscaler.snapshot, &mut autoscaler.status, next).await;
     autoscaler.note_write(written)
 }
 
-/// Says that the status was refused, with what was accepted before.
-async fn say_refused(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) {
+/// Reports an outdated CRD: writes the last accepted status again, with conditions that explain the rejection.
+async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now: Timestamp) {
     let message = autoscaler
         .status
         .outdated_crd
@@ -150,10 +156,10 @@ async fn say_refused(context: &Context, autoscaler: &mut Autoscaler, now: Timest
         conditions: status::after(autoscaler, &acted, now).conditions,
         ..autoscaler.status.accepted.clone()
     };
-    let changes = news(&mut autoscaler.status, &accepted);
+    let changes = unreported_changes(&mut autoscaler.status, &accepted);
     log(autoscaler, &acted, &changes);
     send(context, autoscaler, &accepted).await;
-    // What matters is still to be stored.
-    autoscaler.status.owe();
+    // The rejected status still has to be written.
+    autoscaler.status.mark_pending();
     note_events(context, autoscaler, &acted, &changes);
 }

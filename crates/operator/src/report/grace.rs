@@ -1,5 +1,5 @@
-//! A reading that has only just turned bad is not told yet (R29): one late scrape would else rewrite the status of every autoscaler,
-//! twice. The decision knows of it all the same. Pure.
+//! Delays reporting a reading that has only just stopped being Fresh (R29). Otherwise one late scrape would cause two
+//! status writes for every autoscaler. Only the report is delayed: the decision uses the bad reading at once.
 
 use std::time::Duration;
 
@@ -9,21 +9,24 @@ use autoscaler_core::reading::ReadingClass;
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 
-/// With a longer interval, two of them are too long to say nothing.
+/// The longest evaluation interval for which a bad reading is reported with a delay. The delay is two intervals, so a
+/// longer interval would hide a problem for too long.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Whether the status stays as it is for now. Keeps the time since when.
+/// Returns whether to leave the status unchanged for now, because a reading has only just turned bad. Records when this
+/// delay began.
 pub(super) fn withhold(autoscaler: &mut Autoscaler, acted: &Acted) -> bool {
     let (now, interval) = (acted.at(), autoscaler.interval());
     let since = autoscaler.status.withheld_since.unwrap_or(now);
-    // A little less than two, so that the evaluation that falls on their end tells it.
+    // Slightly less than two intervals, so that the evaluation at the end of the second interval reports the reading.
     let is_brief = now.duration_since(since).unsigned_abs() < interval.mul_f64(1.9);
     let withholds = interval <= LONGEST_INTERVAL && is_brief && is_only_a_bad_reading(autoscaler, acted);
     autoscaler.status.withheld_since = withholds.then_some(since);
     withholds
 }
 
-/// Whether a reading that the status shows as Fresh is not, or has begun to lack pods, and nothing else has happened that people wait for.
+/// Returns whether the only change is a bad reading: a metric that the status shows as Fresh is no longer Fresh, or has
+/// begun to lack data from some pods.
 fn is_only_a_bad_reading(autoscaler: &Autoscaler, acted: &Acted) -> bool {
     let (Effect::Held, Some(decided)) = (acted.effect(), acted.decided()) else {
         return false;

@@ -1,4 +1,4 @@
-//! From what was done to the status that a user reads. Pure: what to write, and whether it is worth a write.
+//! Builds the status from the result of an evaluation, and decides whether it is worth a write. Does no I/O.
 
 mod change;
 mod conditions;
@@ -23,14 +23,14 @@ use crate::evaluate::observe::{Blocked, Seen};
 pub(crate) use change::is_worth_writing;
 pub(crate) use conditions::ConditionChange;
 
-/// The status after an evaluation.
+/// Builds the status after an evaluation.
 pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
     let mut status = match acted {
         Acted::Blocked { blocked, effect } => blocked_status(&autoscaler.status, blocked, effect),
         Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &autoscaler.status, decided, effect),
     };
-    conditions::judge(&mut status.conditions, autoscaler, acted, now);
-    of_membership(&mut status, autoscaler, now);
+    conditions::update(&mut status.conditions, autoscaler, acted, now);
+    set_membership(&mut status, autoscaler, now);
     status.observed_generation = Some(autoscaler.snapshot.generation);
     status.observed_at = Some(time(now));
     remember(&mut status, &autoscaler.memory);
@@ -38,19 +38,19 @@ pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> M
     status
 }
 
-/// The status after a look at the members between two evaluations: nothing else is new.
-pub(crate) fn after_look(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
+/// Builds the status after a membership check between two evaluations. Updates only membership and history fields.
+pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
     let mut status = autoscaler.status.newest().clone();
-    of_membership(&mut status, autoscaler, now);
+    set_membership(&mut status, autoscaler, now);
     remember(&mut status, &autoscaler.memory);
     status
 }
 
-/// What the next leader goes on with.
+/// Copies the state that the next leader needs into the status.
 fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
     let history = &memory.history;
     status.history = Some(history.encode());
-    // A write that had no answer may still take the last replica.
+    // A scale write that got no response may still have removed the last replica.
     let unanswered = memory
         .unconfirmed
         .as_ref()
@@ -63,9 +63,9 @@ fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
         (memory.stores_readiness && history.readiness != Readiness::default()).then(|| history.readiness.encode());
 }
 
-/// What concerns the members of a cluster.
-fn of_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
-    conditions::judge_membership(
+/// Sets the membership conditions and fields of the status.
+fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
+    conditions::update_membership(
         &mut status.conditions,
         &autoscaler.snapshot,
         &autoscaler.membership,
@@ -81,19 +81,23 @@ fn of_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, n
     status.summary = status.summary.take().map(|summary| with_members(&summary, status));
 }
 
-/// The summary, and where to look if it is the members that keep a change from being made: they come and go one by one, and only
-/// while they can be asked. The one before may have said so too.
+/// Appends to the summary a reference to the membership condition that delays a change, if there is one. Changes can be
+/// delayed because members join and leave one at a time, and only while they respond. Replaces the reference that an
+/// earlier call appended.
 fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
-    const FIRST: &str = "; its members come first: see ";
-    let summary = summary.split(FIRST).next().unwrap_or_default();
+    const POINTER: &str = "; the change waits for the cluster's members: see ";
+    let summary = summary.split(POINTER).next().unwrap_or_default();
     let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
     let is_carried_out = condition(ConditionType::ScalingActive).is_some_and(|active| active.status == "True");
     let is_wanted = is_carried_out && status.desired_replicas != status.current_replicas;
-    let of_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
-    let mut held = of_members.into_iter().filter_map(condition);
+    let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
+    let mut held = for_members.into_iter().filter_map(condition);
     let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
     match held.find(is_held).filter(|_| is_wanted) {
-        Some(held) => clip(format!("{summary}{FIRST}{} ({})", held.type_, held.reason), MAX_SUMMARY),
+        Some(held) => clip(
+            format!("{summary}{POINTER}{} ({})", held.type_, held.reason),
+            MAX_SUMMARY,
+        ),
         None => summary.to_owned(),
     }
 }
@@ -129,15 +133,18 @@ fn decided_status(
     }
 }
 
-/// What stands in the way of a decision; and of the minimum, where that was to be restored meanwhile.
-fn obstacle(blocked: &Blocked, effect: &Effect) -> String {
+/// Returns the summary of an autoscaler that cannot make a decision. Appends the error if scaling up to `minReplicas`
+/// has failed too.
+fn blocked_summary(blocked: &Blocked, effect: &Effect) -> String {
+    let summary = format!("not scaling: {}", blocked.message);
     match effect {
-        Effect::Failed(error) => format!("{}; {error}", blocked.message),
-        _ => blocked.message.clone(),
+        Effect::Failed(error) => format!("{summary}; {error}"),
+        _ => summary,
     }
 }
 
-/// Nothing was decided: of the target and its past what was known stays, under a summary that says why nothing new is.
+/// Builds the status when no decision is possible. Keeps the last replica count and past decisions, and clears the
+/// metrics.
 fn blocked_status(stored: &StoredStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
     let stored = stored.newest();
     let mut status = MetricAutoscalerStatus {
@@ -145,7 +152,7 @@ fn blocked_status(stored: &StoredStatus, blocked: &Blocked, effect: &Effect) -> 
         desired_replicas: None,
         next_change_time: None,
         not_ready_since: None,
-        summary: Some(clip(obstacle(blocked, effect), MAX_SUMMARY)),
+        summary: Some(clip(blocked_summary(blocked, effect), MAX_SUMMARY)),
         targets: None,
         ..stored.clone()
     };
@@ -163,7 +170,7 @@ fn blocked_status(stored: &StoredStatus, blocked: &Blocked, effect: &Effect) -> 
     status
 }
 
-/// The one sentence, with what is particular to this installation.
+/// Returns the full explanation of a decision, with the warnings and notes about the spec.
 pub(crate) fn summary(decided: &Decided) -> String {
     let text = match decided.seen.mode {
         EffectiveMode::DryRun => explain::dry_run(&decided.decision),
@@ -175,7 +182,7 @@ pub(crate) fn summary(decided: &Decided) -> String {
 }
 
 fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
-    let (words, since) = match step.part {
+    let (messages, since) = match step.part {
         Part::Counts => {
             let mut findings = decision.findings(&step.metric);
             let findings = findings.find(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
@@ -193,8 +200,8 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
         divided_twice(seen, step),
         not_picked(seen, step),
     ];
-    let words: Vec<String> = words.into_iter().chain(notes.into_iter().flatten()).collect();
-    let reason = (!words.is_empty()).then(|| clip(words.join("; "), MAX_METRIC_REASON));
+    let messages: Vec<String> = messages.into_iter().chain(notes.into_iter().flatten()).collect();
+    let reason = (!messages.is_empty()).then(|| clip(messages.join("; "), MAX_METRIC_REASON));
     MetricStatus {
         name: step.metric.clone(),
         proposal: step.proposal.map(|proposal| proposal.replicas.as_i32()),
@@ -214,28 +221,33 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
     }
 }
 
-/// Which series was looked for, if there is not exactly one.
+/// Returns a note that lists the labels in the field `prometheus.series`, if they do not select exactly one series.
 fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
     let metric = seen.spec.query(&step.metric)?;
     let Pick(labels) = metric.query.pick()?;
     matches!(step.reading, Reading::Missing { .. } | Reading::TooMany { .. }).then(|| {
         let labels: Vec<_> = labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
-        format!("only series with {} count (prometheus.series)", labels.join(", "))
+        format!(
+            "only series with {} are used, as set in prometheus.series",
+            labels.join(", ")
+        )
     })
 }
 
-/// That a target can hardly ever ask for more than a few replicas, because an average is divided by them again.
+/// Returns a warning if the query already computes an average, and the `averageValue` target divides it by the replica
+/// count again. Such a metric rarely recommends more than a few replicas.
 fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
     let metric = seen.spec.query(&step.metric)?;
     let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.checks.per_pod.is_none();
     let is_mean = metric.query.plan().ok()?.is_mean;
-    let hint = "the query answers with an average or a ratio, and averageValue divides it by the replicas once more: use value";
+    let hint = "the query returns an average or a ratio, and averageValue divides it by the replicas again: use value";
     (is_divided && is_mean).then(|| hint.to_owned())
 }
 
-/// Why age and coverage of a metric are never known, if so: nothing but a timed lock protects it from shrinking (R2).
+/// Returns a note on why the data checks cannot probe a query, if they cannot. The only protection is then to block
+/// scaling down for one lookback after a data gap (R2).
 fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
-    /// The sentence may name a selector of any length.
+    /// The maximum length of the cause, which can contain a selector of any length.
     const MAX_SENTENCE: usize = 256;
     let metric = seen
         .spec
@@ -244,10 +256,10 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     let query = &metric.query;
     let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
     match step.reading {
-        // A text that is not sent has said why.
+        // The failure already explains why the query was not sent.
         Reading::Failed(_) => None,
         Reading::Fresh { .. } => Some(format!(
-            "after a gap nothing scales down for {}, because the query cannot be probed: {why}",
+            "after a gap, scaling down is blocked for {}, because the query cannot be probed: {why}",
             explain::span(query.look_back())
         )),
         Reading::Stale { .. }
@@ -256,7 +268,8 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
         | Reading::TooMany { .. }
         | Reading::Partial { .. } => {
             let wants_zero = metric.checks.counts_as_zero(&step.reading);
-            let remedy = wants_zero.then_some("; so Zero applies only with dataChecks: Disabled");
+            let remedy =
+                wants_zero.then_some("; so whenMissing: Zero and whenNaN: Zero apply only with dataChecks: Disabled");
             Some(format!(
                 "the query cannot be probed: {why}{}",
                 remedy.unwrap_or_default()
@@ -265,7 +278,7 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     }
 }
 
-/// The last decisions that changed something, one line each.
+/// Returns `status.decisions`: one line for each of the most recent replica changes.
 fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: &Effect) -> Vec<String> {
     let mut lines = stored.newest().decisions.clone();
     let decision = &decided.decision;
@@ -274,10 +287,10 @@ fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: 
         lines.push(explain::foreign_change(foreign, decision.at, by));
     }
     lines.extend(memory.confirmed.iter().map(|attempt| attempt.line.clone()));
-    let would = decided.seen.mode == EffectiveMode::DryRun
+    let is_new_dry_run_change = decided.seen.mode == EffectiveMode::DryRun
         && decision.change().is_some()
         && stored.newest().desired_replicas != Some(decision.desired.as_i32());
-    if would {
+    if is_new_dry_run_change {
         lines.push(explain::change_of_dry_run(decision));
     }
     if let Effect::Scaled { from: _, to } = effect {
@@ -286,7 +299,7 @@ fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: 
     newest(lines)
 }
 
-/// As many lines as there is room for.
+/// Keeps the newest lines, and clips them to the limits of the schema.
 fn newest(mut lines: Vec<String>) -> Vec<String> {
     let surplus = lines.len().saturating_sub(MAX_DECISIONS);
     lines.drain(..surplus);

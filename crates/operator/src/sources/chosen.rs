@@ -1,4 +1,5 @@
-//! The sources of one autoscaler, chosen once for an evaluation: a number and its probe come from the same one.
+//! Resolves an autoscaler's sources once per evaluation, so that a query and its probe use the same source even if the
+//! sources file is reloaded between them.
 
 use std::sync::Arc;
 
@@ -14,22 +15,25 @@ const USUAL_ADDRESSES: &str = "usual addresses are http://prometheus-operated.mo
     https://thanos-querier.openshift-monitoring.svc:9091 (OpenShift), http://mimir-query-frontend.mimir:8080/prometheus (Mimir), \
     http://vmsingle-NAME.monitoring:8428 (VictoriaMetrics)";
 
-const OUTDATED: &str = "the operator cannot use its file of sources and keeps the last good one: its log says why";
+const OUTDATED: &str =
+    "the operator's sources file is invalid, so its last good version is in use: see the operator's log";
 
 type Client = Result<Arc<Prometheus>, Failure>;
 
-/// See the module.
+/// The sources that one evaluation of an autoscaler uses.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Chosen {
+pub(crate) struct ResolvedSources {
     clients: Box<[(String, Client)]>,
-    /// As `status.sources` has them: they differ if the numbers may come from elsewhere.
+    /// The identity of each source, as stored in `status.sources`. An identity changes whenever the source's data might
+    /// come from a different server or tenant.
     pub identities: Vec<String>,
-    /// For the end of the summary.
+    /// A hint about the source configuration, appended to the status summary.
     pub note: Option<&'static str>,
 }
 
-impl Chosen {
-    /// Those that a status remembers.
+impl ResolvedSources {
+    /// Restores the source identities from a stored status. The result has no clients, so it cannot be used for
+    /// queries.
     pub(crate) fn remembered(identities: Vec<String>) -> Self {
         Self {
             identities,
@@ -37,7 +41,7 @@ impl Chosen {
         }
     }
 
-    /// The name of the first query's source; without a query, the default.
+    /// Returns the name of the first query's source, or the default source if there is no query.
     pub(crate) fn first(&self) -> &str {
         self.identities
             .first()
@@ -45,7 +49,7 @@ impl Chosen {
             .unwrap_or(DEFAULT)
     }
 
-    /// The client of one of them.
+    /// Returns the client of the named source, or the reason why it is unusable.
     pub(crate) fn client(&self, name: &str) -> Client {
         match self.clients.iter().find(|(source, _)| source == name) {
             Some((_, client)) => client.clone(),
@@ -55,14 +59,14 @@ impl Chosen {
 }
 
 impl Sources {
-    /// The sources of these names, as a namespace has them now.
-    pub(crate) fn choose<'a>(&self, names: impl Iterator<Item = &'a str>, namespace: &str) -> Chosen {
+    /// Resolves the named sources for a namespace, using the current configuration.
+    pub(crate) fn choose<'a>(&self, names: impl Iterator<Item = &'a str>, namespace: &str) -> ResolvedSources {
         let list = self.list();
-        let (mut chosen, mut clients) = (Chosen::default(), Vec::new());
+        let (mut chosen, mut clients) = (ResolvedSources::default(), Vec::new());
         for name in names {
             let (source, client) = (list.source(name, namespace), list.client(name, namespace));
             let config = source.and_then(|source| source.entry.config.as_ref());
-            if name == DEFAULT && source.is_some() && self.of_flags.is_none() {
+            if name == DEFAULT && source.is_some() && self.default_source.is_none() {
                 chosen.note = Some(USUAL_ADDRESSES);
             } else if list.is_outdated {
                 chosen.note = Some(OUTDATED);
@@ -81,7 +85,8 @@ impl Sources {
     }
 }
 
-/// Of what decides whose numbers are answered. Credentials can, so the names of their files count; rotating them changes nothing.
+/// Returns a checksum of the settings that determine which data a source returns. Credentials can select a tenant, so
+/// their file names are included. Their contents are not, so that rotating a credential does not change the checksum.
 fn checksum(config: &SourceConfig) -> u32 {
     let SourceConfig {
         url,

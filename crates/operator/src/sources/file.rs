@@ -1,4 +1,4 @@
-//! The administrator's file of sources (`--sources`): what it says, or what is wrong with it. Never shows the value of a header.
+//! Reads and validates the administrator's sources file (`--sources`). Error messages never contain a header's value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -6,27 +6,28 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use autoscaler_api::limits::MAX_SOURCE_NAME;
-use autoscaler_promql::{ClientCertificate, NAMESPACE, SourceConfig, typed};
+use autoscaler_promql::{ClientCertificate, NAMESPACE, SourceConfig, user_input};
 use serde::Deserialize;
 
 use super::{DEFAULT, flags};
 use crate::args::Args;
 
-/// What a `ConfigMap` holds.
+/// The maximum file size, which equals the size limit of a `ConfigMap`.
 const MAX_BYTES: usize = 1 << 20;
-/// Each has connections and metrics of its own. Many tenants of one server are one source.
+/// The maximum number of sources, because each has its own connections and metric series. One source can serve many
+/// tenants.
 const MAX_SOURCES: usize = 256;
 const EVERY_NAMESPACE: &str = "*";
 
-/// One source of the file.
+/// One validated source from the file.
 #[derive(Debug, PartialEq)]
 pub(super) struct Entry {
     pub namespaces: Namespaces,
-    /// None for the source of the flags.
+    /// The connection settings, or `None` for the default source, which the flags configure.
     pub config: Option<SourceConfig>,
 }
 
-/// Who may use a source.
+/// The namespaces that may use a source.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Namespaces(BTreeSet<String>);
@@ -47,7 +48,7 @@ struct Document {
     sources: Vec<Fields>,
 }
 
-/// The aliases are the words of Prometheus' own configuration.
+/// The fields of one source as written in the file. The aliases match Prometheus's own configuration keys.
 #[derive(Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 struct Fields {
@@ -68,23 +69,23 @@ struct Fields {
     client_key_file: Option<PathBuf>,
 }
 
-/// The text of the file. Blocks.
+/// Reads the file as text. Performs blocking I/O.
 pub(super) fn read(path: &Path) -> Result<String, String> {
     let mut content = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAX_BYTES as u64 + 1).read_to_end(&mut content));
     if read.map_err(|error| error.to_string())? > MAX_BYTES {
-        return Err("it is larger than 1 MiB".to_owned());
+        return Err("the file is larger than 1 MiB".to_owned());
     }
-    let text = typed::decoded(&content).ok_or("it is not text: save it as UTF-8")?;
+    let text = user_input::decoded(&content).ok_or("the file is not text: save it as UTF-8")?;
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-/// The sources of a text, by their names.
+/// Parses and validates the file's text, and returns the sources by name.
 pub(super) fn parse(text: &str, args: &Args) -> Result<BTreeMap<String, Entry>, String> {
-    let Document { sources } = serde_saphyr::from_str(text).map_err(|error| explained(&error, text))?;
+    let Document { sources } = serde_saphyr::from_str(text).map_err(|error| describe_yaml_error(&error, text))?;
     if sources.len() > MAX_SOURCES {
         return Err(format!(
-            "it has more than {MAX_SOURCES} sources: with {NAMESPACE}, one source serves many tenants"
+            "the file has more than {MAX_SOURCES} sources: with {NAMESPACE}, one source serves many tenants"
         ));
     }
     let mut entries = BTreeMap::new();
@@ -96,7 +97,7 @@ pub(super) fn parse(text: &str, args: &Args) -> Result<BTreeMap<String, Entry>, 
             ));
         }
         let entry = fields
-            .checked(&name, args)
+            .validate(&name, args)
             .map_err(|why| format!("source {name}: {why}"))?;
         if entries.insert(name.clone(), entry).is_some() {
             return Err(format!("two sources have the name {name}"));
@@ -105,8 +106,8 @@ pub(super) fn parse(text: &str, args: &Args) -> Result<BTreeMap<String, Entry>, 
     Ok(entries)
 }
 
-/// What the parser says, and how to write what people usually mean there.
-fn explained(error: &serde_saphyr::Error, text: &str) -> String {
+/// Formats a YAML error, with advice for common mistakes.
+fn describe_yaml_error(error: &serde_saphyr::Error, text: &str) -> String {
     let number = error.location().and_then(|at| usize::try_from(at.line()).ok());
     let line = number
         .and_then(|number| text.lines().nth(number.checked_sub(1)?))
@@ -131,21 +132,27 @@ fn explained(error: &serde_saphyr::Error, text: &str) -> String {
 }
 
 impl Fields {
-    fn checked(mut self, name: &str, args: &Args) -> Result<Entry, String> {
+    fn validate(mut self, name: &str, args: &Args) -> Result<Entry, String> {
         let namespaces = self
             .namespaces
             .take()
-            .ok_or(r#"say which namespaces may use it: [shop, blog], or ["*"] for all"#)?;
-        if let Some(odd) = namespaces
+            .ok_or(r#"list the namespaces that may use it: [shop, blog], or ["*"] for all"#)?;
+        if let Some(invalid) = namespaces
             .0
             .iter()
             .find(|name| *name != EVERY_NAMESPACE && !is_label(name))
         {
-            return Err(format!(r#"{odd:?} is no namespace: list whole names, or "*" for all"#));
+            return Err(format!(
+                r#"{invalid:?} is not a namespace name: list full names, or "*" for all"#
+            ));
         }
         let config = match name {
             DEFAULT if self == Self::default() => None,
-            DEFAULT => return Err("it is the source of --prometheus-url, and has only namespaces here".to_owned()),
+            DEFAULT => {
+                return Err(
+                    "this source is configured by --prometheus-url, so only namespaces may be set here".to_owned(),
+                );
+            }
             _ => Some(self.config(args)?),
         };
         Ok(Entry { namespaces, config })
@@ -160,10 +167,10 @@ impl Fields {
             return Err("Authorization is a secret: name its file in headerFiles, or use bearerTokenFile".to_owned());
         }
         let directory = args.sources.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
-        let beside = |file: PathBuf| directory.join(file);
+        let resolve = |file: PathBuf| directory.join(file);
         let client_certificate = match (
-            self.client_certificate_file.map(beside),
-            self.client_key_file.map(beside),
+            self.client_certificate_file.map(resolve),
+            self.client_key_file.map(resolve),
         ) {
             (Some(certificate_file), Some(key_file)) => Some(ClientCertificate {
                 certificate_file,
@@ -175,15 +182,15 @@ impl Fields {
         Ok(SourceConfig {
             headers: self.headers.into_iter().collect(),
             query_parameters: self.parameters.into_iter().collect(),
-            bearer_token_file: self.bearer_token_file.map(beside),
+            bearer_token_file: self.bearer_token_file.map(resolve),
             header_files: self
                 .header_files
                 .into_iter()
-                .map(|(name, file)| (name, beside(file)))
+                .map(|(name, file)| (name, resolve(file)))
                 .collect(),
-            certificate_authority_file: self.ca_file.map(beside),
+            certificate_authority_file: self.ca_file.map(resolve),
             client_certificate,
-            ..flags::limited(self.url.ok_or("it needs a url")?, args)
+            ..flags::limited(self.url.ok_or("url is required")?, args)
         })
     }
 }

@@ -1,10 +1,10 @@
-//! The source that the flags describe.
+//! Builds the configuration of the default source from the `--prometheus-*` flags.
 
-use autoscaler_promql::{ClientCertificate, SourceConfig, typed};
+use autoscaler_promql::{ClientCertificate, SourceConfig, user_input};
 
 use crate::args::Args;
 
-/// A source at this URL, with the limits that the flags give every source.
+/// Returns a configuration for `url` with the response size limit and query timeout that apply to every source.
 pub(super) fn limited(url: String, args: &Args) -> SourceConfig {
     SourceConfig {
         max_answer_bytes: args.max_answer_bytes,
@@ -13,7 +13,7 @@ pub(super) fn limited(url: String, args: &Args) -> SourceConfig {
     }
 }
 
-/// None if no URL is given.
+/// Returns the configuration of the default source, or `None` if `--prometheus-url` is not set.
 pub(super) fn config(args: &Args) -> Option<SourceConfig> {
     let mut config = limited(args.prometheus_url.clone()?, args);
     config.bearer_token_file.clone_from(&args.prometheus_bearer_token_file);
@@ -26,7 +26,7 @@ pub(super) fn config(args: &Args) -> Option<SourceConfig> {
             certificate_file,
             key_file,
         });
-    let pairs = |texts: &[String]| texts.iter().flat_map(|text| typed::pairs(text)).collect();
+    let pairs = |texts: &[String]| texts.iter().flat_map(|text| user_input::pairs(text)).collect();
     config.headers = pairs(&args.prometheus_header);
     config.query_parameters = pairs(&args.prometheus_query_parameter);
     let files = pairs(&args.prometheus_header_file).into_iter();

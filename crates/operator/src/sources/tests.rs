@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::clock::Clock;
 
-/// Nothing is sent to these addresses.
+/// A sources file for tests. No request is sent to its URLs.
 const FILE: &str = r#"sources:
 - name: default
   namespaces: [platform]
@@ -35,30 +35,34 @@ fn open(content: impl AsRef<[u8]>) -> Result<(Sources, TempDir), String> {
         file.to_str().unwrap(),
     ]);
     let sources = Sources::open(Arc::new(args), Metrics::new(&Clock::start()).0);
-    Ok((sources.map_err(|error| error.to_string())?, directory))
+    Ok((
+        sources.map_err(|error| error.to_string().replace(file.to_str().unwrap(), "FILE"))?,
+        directory,
+    ))
 }
 
-fn refusal(sources: &Sources, name: &str, namespace: &str) -> String {
+fn denial(sources: &Sources, name: &str, namespace: &str) -> String {
     let failure = sources.client(name, namespace).unwrap_err();
     assert_eq!(failure.class, FailureClass::SourceNotConfigured);
     failure.detail.unwrap().to_string()
 }
 
 #[test]
-fn r27_a_namespace_has_only_the_sources_that_list_it() {
+fn r27_namespace_can_use_only_the_sources_that_list_it() {
     let (sources, _) = open(FILE).unwrap();
     assert!(sources.client(DEFAULT, "platform").is_ok() && sources.client("team-a", "shop").is_ok());
-    assert!(refusal(&sources, DEFAULT, "shop").contains("set prometheus.source to mimir or team-a, or ask"));
+    let with_alternatives = denial(&sources, DEFAULT, "shop");
     assert_eq!(
-        refusal(&sources, "team-a", "wiki").replace("team-a", "typo"),
-        refusal(&sources, "typo", "wiki")
+        denial(&sources, "team-a", "wiki").replace("team-a", "typo"),
+        denial(&sources, "typo", "wiki")
     );
     sources.load("sources: []").unwrap();
-    assert!(refusal(&sources, DEFAULT, "platform").contains("no source default: ask the administrator"));
+    let without_alternatives = denial(&sources, DEFAULT, "platform");
+    insta::assert_snapshot!([with_alternatives, without_alternatives].join("\n"));
 }
 
 #[test]
-fn r27_only_those_who_send_the_same_share_a_client() {
+fn r27_namespaces_share_a_prometheus_client_only_if_their_requests_are_identical() {
     let (sources, _) = open(FILE).unwrap();
     let share = |name, other| {
         Arc::ptr_eq(
@@ -75,7 +79,7 @@ fn r27_only_those_who_send_the_same_share_a_client() {
 #[case("http://127.0.0.1:1", "broken", true)]
 #[case("127.0.0.1:1", "127.0.0.1:4", false)]
 #[case("007", "7", false)]
-fn r27_a_source_stays_the_same_unless_its_own_settings_change(
+fn r27_reload_replaces_a_sources_client_only_if_its_connection_settings_changed(
     #[case] old: &str,
     #[case] new: &str,
     #[case] stays: bool,
@@ -83,7 +87,7 @@ fn r27_a_source_stays_the_same_unless_its_own_settings_change(
     let (sources, _) = open(FILE).unwrap();
     let choose = || sources.choose(["team-a"].into_iter(), "shop");
     let before = choose();
-    assert_eq!(Chosen::remembered(before.identities.clone()).first(), "team-a");
+    assert_eq!(ResolvedSources::remembered(before.identities.clone()).first(), "team-a");
     sources.reload(Ok(FILE.replace(old, new)));
     assert_eq!(before.identities == choose().identities, stays);
     assert_eq!(
@@ -93,10 +97,10 @@ fn r27_a_source_stays_the_same_unless_its_own_settings_change(
 }
 
 #[test]
-fn r27_a_source_without_its_credentials_stops_no_other_and_works_when_they_come() {
+fn r27_missing_credentials_file_disables_only_the_source_that_needs_it() {
     let text = format!("{FILE}  bearerTokenFile: token\n");
     let (sources, directory) = open(&text).unwrap();
-    assert!(refusal(&sources, "mimir", "shop").contains("token: No such file"));
+    assert!(denial(&sources, "mimir", "shop").contains("token: No such file"));
     assert!(sources.client("team-a", "shop").is_ok() && sources.list().awaits_credentials());
     fs::write(directory.path().join("token"), "secret").unwrap();
     sources.load(&text).unwrap();
@@ -104,8 +108,8 @@ fn r27_a_source_without_its_credentials_stops_no_other_and_works_when_they_come(
 }
 
 #[test]
-fn the_file_is_read_as_editors_save_it() {
-    let marked = format!("\u{feff}---\n# ours\n{FILE}\n\n").replace('\n', " \r\n");
+fn sources_file_may_use_utf16_a_byte_order_mark_crlf_or_key_aliases() {
+    let marked = format!("\u{feff}---\n# a comment\n{FILE}\n\n").replace('\n', " \r\n");
     let wide = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let sources = |content: Vec<u8>| open(content).unwrap().0.list().sources;
     for content in [
@@ -118,55 +122,73 @@ fn the_file_is_read_as_editors_save_it() {
     }
 }
 
-#[rstest]
-#[case(FILE, "", "begin the file with sources:")]
-#[case("sources:\n", "", "begin the file with sources:")]
-#[case("  namespaces: [platform]\n", "", "source default: say which namespaces")]
-#[case("[platform]", "[platform]\n  url: http://x", "has only namespaces here")]
-#[case("[platform]", "platform, shop", "write namespaces: [shop, blog]")]
-#[case(r#"["*"]"#, "[*]", r#"["*"] for all"#)]
-#[case("[platform]", "[team-*]", "list whole names")]
-#[case("name: ", "name:\u{a0}", "no-break spaces")]
-#[case("team-a", "Team_A", "source 2 needs a name")]
-#[case("team-a", "mimir", "two sources have the name mimir")]
-#[case("headers", "header", "unknown field `header`")]
-#[case(r#""{namespace}""#, "{namespace}", "in quotes")]
-#[case(
-    "{namespace}",
-    "{{ .Namespace }}",
-    "write the namespace in X-Scope-OrgID as {namespace}"
-)]
-#[case("{namespace}", "${namespace}", "as {namespace}")]
-#[case(":2", ":2/{namespace}", "for headers and parameters only")]
-#[case("X-Scope-OrgID", "Authorization: hunter2\n    A", "name its file in headerFiles")]
-#[case("X-Scope-OrgID", "Key: [hunter2]\n    A", "line 12")]
-#[case("http://127", "http://me:hunter2@127", "it holds credentials")]
-#[case("  url: http://127.0.0.1:1\n", "", "source team-a: it needs a url")]
-#[case("  headers", "  clientKeyFile: key\n  headers", "set both")]
-#[case("dedup", "query", "not for a configuration to set")]
-fn a_mistake_is_refused_with_its_cause(#[case] right: &str, #[case] wrong: &str, #[case] cause: &str) {
+/// Replaces `right` with `wrong` in [`FILE`], and returns the error from loading it. Also checks that the error does
+/// not contain the password.
+fn error_after(right: &str, wrong: &str) -> String {
     let error = open(FILE.replace(right, wrong)).unwrap_err();
-    assert!(error.contains(cause) && !error.contains("hunter2"), "{error}");
+    assert!(!error.contains("hunter2"), "{error}");
+    error
 }
 
 #[test]
-fn a_file_past_its_limits_is_refused() {
-    assert!(open("#".repeat(2 << 20)).unwrap_err().contains("larger than 1 MiB"));
+fn invalid_file_is_rejected_with_advice() {
+    let mistakes = [
+        ("empty file", FILE, ""),
+        ("no top-level key", "sources:\n", ""),
+        ("no namespaces", "  namespaces: [platform]\n", ""),
+        (
+            "URL for the default source",
+            "[platform]",
+            "[platform]\n  url: http://x",
+        ),
+        ("namespaces as a string", "[platform]", "platform, shop"),
+        ("unquoted wildcard", r#"["*"]"#, "[*]"),
+        ("namespace pattern", "[platform]", "[team-*]"),
+        ("no-break space", "name: ", "name:\u{a0}"),
+        ("invalid name", "team-a", "Team_A"),
+        ("duplicate name", "team-a", "mimir"),
+        ("unknown field", "headers", "header"),
+        ("unquoted placeholder", r#""{namespace}""#, "{namespace}"),
+        ("inline Authorization", "X-Scope-OrgID", "Authorization: hunter2\n    A"),
+        ("header value as a list", "X-Scope-OrgID", "Key: [hunter2]\n    A"),
+        ("no URL", "  url: http://127.0.0.1:1\n", ""),
+        (
+            "key without a certificate",
+            "  headers",
+            "  clientKeyFile: key\n  headers",
+        ),
+    ];
+    let errors = mistakes.map(|(case, right, wrong)| format!("# {case}\n{}", error_after(right, wrong)));
+    insta::assert_snapshot!(errors.join("\n"));
+}
+
+/// These messages come from `autoscaler-promql`, so only their key terms are checked here.
+#[rstest]
+#[case::helm_placeholder("{namespace}", "{{ .Namespace }}", &["source mimir", "X-Scope-OrgID", "{namespace}"])]
+#[case::shell_placeholder("{namespace}", "${namespace}", &["source mimir", "X-Scope-OrgID", " {namespace}"])]
+#[case::placeholder_in_the_url(":2", ":2/{namespace}", &["source mimir", "headers", "parameters"])]
+#[case::password_in_the_url("http://127", "http://me:hunter2@127", &["credentials"])]
+#[case::reserved_parameter("dedup", "query", &["source team-a", "parameter", "query"])]
+fn invalid_connection_settings_are_rejected(#[case] right: &str, #[case] wrong: &str, #[case] terms: &[&str]) {
+    let error = error_after(right, wrong);
+    assert!(terms.iter().all(|term| error.contains(term)), "{error}");
+}
+
+#[test]
+fn file_over_1_mib_or_256_sources_is_rejected() {
+    let too_large = open("#".repeat(2 << 20)).unwrap_err();
     let mut text = FILE.to_owned();
     for number in 3..256 {
         writeln!(text, "- {{name: s{number}, url: 'http://127.0.0.1', namespaces: [a]}}").unwrap();
     }
     assert_eq!(open(&text).unwrap().0.list().sources.len(), 256);
-    assert!(
-        open(text + "- {name: last}")
-            .unwrap_err()
-            .contains("more than 256 sources")
-    );
+    let too_many = open(text + "- {name: last}").unwrap_err();
+    insta::assert_snapshot!([too_large, too_many].join("\n"));
 }
 
 proptest! {
     #[test]
-    fn r27_no_slip_of_the_hand_opens_a_source_to_a_stranger(at in 0..FILE.len() - 8, length in 0..8_usize, typed in "[ -)+-~\n\t]{0,4}") {
+    fn r27_typo_in_the_sources_file_never_gives_an_unlisted_namespace_access(at in 0..FILE.len() - 8, length in 0..8_usize, typed in "[ -)+-~\n\t]{0,4}") {
         let mut text = FILE.to_owned();
         text.replace_range(at..at + length, &typed);
         if let Ok((sources, _)) = open(text) {

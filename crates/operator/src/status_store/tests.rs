@@ -18,12 +18,15 @@ fn object(uid: &str) -> DynamicObject {
 }
 
 #[rstest]
-#[case::it_is_there(Ok("u-1"), false)]
-#[case::another_has_its_name(Ok("u-2"), true)]
-#[case::it_is_not_there(Err(404), true)]
-#[case::nobody_knows(Err(500), false)]
+#[case::exists(Ok("u-1"), false)]
+#[case::recreated_with_another_uid(Ok("u-2"), true)]
+#[case::not_found(Err(404), true)]
+#[case::server_error(Err(500), false)]
 #[tokio::test]
-async fn an_autoscaler_is_gone_only_if_it_is_not_found_itself(#[case] found: Result<&str, u16>, #[case] gone: bool) {
+async fn autoscaler_counts_as_deleted_only_if_not_found_or_recreated(
+    #[case] found: Result<&str, u16>,
+    #[case] gone: bool,
+) {
     let server = ScriptedServer::default();
     let path = "/apis/metricautoscaler.dev/v1alpha1/namespaces/default/metricautoscalers/web";
     match found {
@@ -31,9 +34,9 @@ async fn an_autoscaler_is_gone_only_if_it_is_not_found_itself(#[case] found: Res
         Err(code) => server.refuse(path, code),
     }
     let (client, (_, guard)) = (server.client(), ScriptedServer::clock_and_guard());
-    let known = Snapshot::of(&object("u-1")).unwrap();
+    let known = Snapshot::from_object(&object("u-1")).unwrap();
     assert_eq!(is_gone(&client, &guard, &known).await, gone);
-    assert_eq!(server.asked(&format!("get {path}")), 1);
+    assert_eq!(server.request_count(&format!("get {path}")), 1);
 }
 
 fn status(history: &str, desired: i32) -> MetricAutoscalerStatus {
@@ -46,7 +49,7 @@ fn status(history: &str, desired: i32) -> MetricAutoscalerStatus {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r21_a_status_is_applied_whole_with_the_version_it_belongs_to() {
+async fn r21_status_write_contains_the_whole_status_and_its_resource_version() {
     let server = ScriptedServer::default();
     let context = server.context();
     let (mut autoscaler, _newest) = server.create("web", &context.clock);
@@ -54,14 +57,14 @@ async fn r21_a_status_is_applied_whole_with_the_version_it_belongs_to() {
         let next = status("1 acting", desired);
         assert!(send(&context, &mut autoscaler, &next).await);
         let sent = server.statuses().pop().unwrap();
-        assert_eq!(sent["status"], json!(next), "what stays the same is not left out");
+        assert_eq!(sent["status"], json!(next), "unchanged fields must be sent too");
         assert_eq!(sent["metadata"]["resourceVersion"], version);
         assert_eq!(server.object("web")["status"], json!(next));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn r21_a_status_that_somebody_else_wrote_is_not_overwritten_unseen() {
+async fn r21_status_from_another_client_is_overwritten_only_after_a_new_evaluation() {
     let server = ScriptedServer::default();
     let context = server.context();
     let (mut autoscaler, _newest) = server.create("web", &context.clock);
@@ -72,7 +75,8 @@ async fn r21_a_status_that_somebody_else_wrote_is_not_overwritten_unseen() {
     assert!(!send(&context, &mut autoscaler, &status("1 acting", 5)).await);
     assert_eq!(server.object("web")["status"]["history"], theirs);
     assert!(!autoscaler.status.is_flushed());
-    // Only what is decided with the knowledge that memory may not be whole is written over it.
+    // The history is now marked as possibly incomplete. Only a status that contains this mark may overwrite the other
+    // client's status.
     assert!(autoscaler.memory.history.uncertain_since.is_some());
     let next = status(&autoscaler.memory.history.encode(), 5);
     assert!(send(&context, &mut autoscaler, &next).await);
@@ -80,7 +84,7 @@ async fn r21_a_status_that_somebody_else_wrote_is_not_overwritten_unseen() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r21_where_only_the_version_is_old_the_same_status_is_applied_with_the_present_one() {
+async fn r21_status_write_is_retried_if_an_unrelated_edit_changed_the_resource_version() {
     let server = ScriptedServer::default();
     let context = server.context();
     let (mut autoscaler, _newest) = server.create("web", &context.clock);

@@ -1,7 +1,7 @@
-//! Who else writes the size of a target (R22).
+//! Detects conflicting autoscalers: other controllers that write the replicas of the same target (R22).
 //!
-//! An HPA or a KEDA `ScaledObject` wins over ours. Among ours the older one wins, then the smaller UID. Who merely
-//! reports (`DryRun`, `Paused`) conflicts with nobody.
+//! An HPA or a KEDA `ScaledObject` takes precedence over a MetricAutoscaler. Among MetricAutoscalers the oldest wins,
+//! and then the smallest UID. An autoscaler in `DryRun` or `Paused` mode causes no conflict.
 
 mod claim;
 
@@ -21,24 +21,25 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api_server::cache::{Cache, Listing, WatchFailure};
 use crate::api_server::guard::ApiGuard;
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 use crate::api_server::snapshot::Snapshot;
 use claim::Claim;
 
-/// KEDA may be installed after us: how often we look.
-const LOOK_FOR_KEDA: Duration = Duration::from_mins(5);
+/// The interval between discovery requests for KEDA, which may be installed after the operator.
+const KEDA_DISCOVERY_INTERVAL: Duration = Duration::from_mins(5);
 
-/// How soon we look again when the API server has not told whether KEDA is there.
-const ASK_AGAIN: Duration = Duration::from_secs(5);
+/// The retry delay after the discovery of KEDA has failed, or the watch of its objects has ended.
+const KEDA_RETRY_DELAY: Duration = Duration::from_secs(5);
 
-/// How long a first evaluation waits to learn of conflicts.
-const FIRST_LIST: Duration = Duration::from_secs(10);
+/// How long an evaluation waits for the initial list of each kind of autoscaler.
+const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A target, whatever version it is named in.
+/// The identity of a scale target within a namespace. It ignores the API version.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct TargetKey {
-    /// A hash of `name`. It comes first, so that `==` rejects most keys at once: each evaluation scans its namespace.
+    /// A hash of `name`. It is the first field, so that `==` rejects most keys quickly. Speed matters here, because
+    /// each evaluation scans all autoscalers in its namespace.
     hash: u64,
     group: String,
     kind: String,
@@ -46,8 +47,8 @@ pub(crate) struct TargetKey {
 }
 
 impl TargetKey {
-    /// The target that a reference names.
-    pub(crate) fn of(reference: &ScaleTargetRef) -> Self {
+    /// Returns the key of the referenced target.
+    pub(crate) fn from_reference(reference: &ScaleTargetRef) -> Self {
         Self::new(&reference.api_version, &reference.kind, &reference.name)
     }
 
@@ -62,22 +63,21 @@ impl TargetKey {
     }
 }
 
-/// One of our autoscalers that wants to act on a target.
+/// An active MetricAutoscaler, with its target and the data that decides which autoscaler wins a conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Contender {
-    /// What it points at.
     pub target: TargetKey,
-    /// When it was created.
+    /// The autoscaler's creation time. The oldest autoscaler wins a conflict.
     pub created: Timestamp,
-    /// Its UID.
+    /// The autoscaler's UID, which breaks ties.
     pub uid: String,
 }
 
 impl Contender {
-    /// An autoscaler, as one that wants to act on its target.
-    pub(crate) fn of(snapshot: &Snapshot, reference: &ScaleTargetRef) -> Self {
+    /// Creates the entry for an autoscaler that scales the referenced target.
+    pub(crate) fn new(snapshot: &Snapshot, reference: &ScaleTargetRef) -> Self {
         Self {
-            target: TargetKey::of(reference),
+            target: TargetKey::from_reference(reference),
             created: snapshot.created,
             uid: snapshot.uid.clone(),
         }
@@ -88,19 +88,19 @@ impl Contender {
     }
 }
 
-/// Another writer that has precedence.
+/// A conflicting autoscaler that takes precedence, with its name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Writer {
     /// An HPA.
     HorizontalPodAutoscaler(String),
     /// A KEDA `ScaledObject`.
     ScaledObject(String),
-    /// An older one of ours.
+    /// An older MetricAutoscaler.
     MetricAutoscaler(String),
 }
 
 impl Writer {
-    /// Kind and name, for a message.
+    /// Returns the kind and name, for use in a message.
     pub(crate) fn describe(&self) -> String {
         match self {
             Self::HorizontalPodAutoscaler(name) => format!("HorizontalPodAutoscaler {name}"),
@@ -110,34 +110,36 @@ impl Writer {
     }
 }
 
-/// What is known of conflicts.
+/// The result of checking a target for conflicting autoscalers.
 #[derive(Debug)]
 pub(crate) enum Conflict {
-    /// Nobody else has precedence.
+    /// No other autoscaler takes precedence.
     None,
-    /// The same, but this HPA corrects a count outside these bounds.
+    /// No other autoscaler takes precedence. However, the named HPA has scaling disabled and still keeps the replica
+    /// count within these bounds.
     KeptWithin(String, Bounds),
-    /// Somebody has.
+    /// Another autoscaler takes precedence.
     Writer(Writer),
-    /// It is not known yet: the first list of this kind has not come, and why, if that is known.
+    /// The result is unknown, because the initial list of the named kind has not arrived. Contains the watch failure,
+    /// if any.
     Pending(String, Option<WatchFailure>),
-    /// It is not known any more: the watch of this kind keeps failing.
+    /// The result is unknown, because the watch of the named kind keeps failing and its cache might be stale.
     Stale(String, WatchFailure),
-    /// It may not be known: the operator has no right to list and watch them.
-    Forbidden(MissingRight),
+    /// The result is unknown, because the operator lacks the RBAC permission to list and watch one kind of autoscaler.
+    Forbidden(MissingPermission),
 }
 
-/// All writers that are known.
+/// The caches of all HPAs, `ScaledObject`s and active MetricAutoscalers.
 #[derive(Debug)]
 pub(crate) struct Conflicts {
     horizontal_pod_autoscalers: Cache<Claim>,
     scaled_objects: Cache<Claim>,
-    ours: Cache<Contender>,
+    metric_autoscalers: Cache<Contender>,
     began: Instant,
 }
 
 impl Conflicts {
-    /// Watches HPAs, and `ScaledObject`s as soon as the API server serves them, until `stop`.
+    /// Starts watching HPAs, and `ScaledObject`s whenever the API server serves them, until `stop` is cancelled.
     pub(crate) fn watch(
         client: &Client,
         guard: &ApiGuard,
@@ -145,9 +147,9 @@ impl Conflicts {
         stop: &CancellationToken,
     ) -> Arc<Self> {
         let conflicts = Arc::new(Self {
-            horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
-            scaled_objects: Cache::new(Claim::of_scaled_object),
-            ours: Cache::new(|_| None),
+            horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
+            scaled_objects: Cache::new(Claim::from_scaled_object),
+            metric_autoscalers: Cache::new(|_| None),
             began: Instant::now(),
         });
         let hpas = ApiResource::from_gvk(&hpa());
@@ -172,68 +174,78 @@ impl Conflicts {
     async fn watch_keda(&self, client: &Client, guard: &ApiGuard, namespace: Option<&str>) {
         let wanted = scaled_object();
         loop {
-            let discovered = guard.read("look for KEDA", discovery::pinned_kind(client, &wanted));
-            let look_again = match discovered.await {
+            let discovered = guard.read("discover KEDA", discovery::pinned_kind(client, &wanted));
+            let delay = match discovered.await {
                 Ok((resource, _)) => {
                     let api = dynamic(client, &resource, namespace);
                     let (watched, config) = (&self.scaled_objects, watcher::Config::default());
                     watched.follow_while_served(&resource, api, config).await;
-                    ASK_AGAIN
+                    KEDA_RETRY_DELAY
                 }
-                // Not there, or not there any more.
+                // KEDA is not installed, or has been removed.
                 Err(error) if error.is_unknown_kind() => {
                     self.scaled_objects.clear();
-                    LOOK_FOR_KEDA
+                    KEDA_DISCOVERY_INTERVAL
                 }
-                // Nothing is decided before it is known.
+                // Record the failure, because no autoscaler may act until it is known whether KEDA is installed.
                 Err(error) => {
-                    self.scaled_objects.note(error.to_string());
-                    ASK_AGAIN
+                    self.scaled_objects.record_unavailable(error.to_string());
+                    KEDA_RETRY_DELAY
                 }
             };
-            tokio::time::sleep(look_again).await;
+            tokio::time::sleep(delay).await;
         }
     }
 
-    /// One of ours wants to act.
+    /// Registers an active MetricAutoscaler.
     pub(crate) fn enter(&self, namespace: &str, name: &str, contender: Contender) {
-        self.ours.put(namespace, name, contender);
+        self.metric_autoscalers.put(namespace, name, contender);
     }
 
-    /// It no longer does.
+    /// Removes a MetricAutoscaler that was deleted or is no longer active.
     pub(crate) fn leave(&self, namespace: &str, name: &str) {
-        self.ours.remove(namespace, name);
+        self.metric_autoscalers.remove(namespace, name);
     }
 
-    /// All of ours that there were at the beginning have entered.
+    /// Records that all MetricAutoscalers from the initial list have been registered.
     pub(crate) fn complete(&self) {
-        self.ours.complete();
+        self.metric_autoscalers.complete();
     }
 
-    /// Waits for that, but only in the first seconds of the term: the list may never end.
+    /// Waits for the initial list of MetricAutoscalers. Waits only during the first seconds of the leadership term,
+    /// because the list might never complete.
     pub(crate) async fn completed(&self) {
-        self.ours.settled(FIRST_LIST.saturating_sub(self.began.elapsed())).await;
+        self.metric_autoscalers
+            .settled(INITIAL_LIST_TIMEOUT.saturating_sub(self.began.elapsed()))
+            .await;
     }
 
-    /// Who has precedence over `me` on the target. Nobody is said to have it before all conflicts are known: right after a
-    /// start an autoscaler may be evaluated before the list has come to the one that is older.
-    pub(crate) async fn of(&self, namespace: &str, me: &Contender) -> Conflict {
+    /// Returns the autoscaler that takes precedence over `me` on its target, if any. The result is unknown until all
+    /// kinds of autoscalers are listed. Otherwise, `me` could scale the target right after startup, before an older
+    /// autoscaler has been seen.
+    pub(crate) async fn check(&self, namespace: &str, me: &Contender) -> Conflict {
         let settled = [
-            (self.ours.settled(FIRST_LIST).await, ours()),
-            (self.horizontal_pod_autoscalers.settled(FIRST_LIST).await, hpa()),
-            (self.scaled_objects.settled(FIRST_LIST).await, scaled_object()),
+            (
+                self.metric_autoscalers.settled(INITIAL_LIST_TIMEOUT).await,
+                metric_autoscaler(),
+            ),
+            (
+                self.horizontal_pod_autoscalers.settled(INITIAL_LIST_TIMEOUT).await,
+                hpa(),
+            ),
+            (self.scaled_objects.settled(INITIAL_LIST_TIMEOUT).await, scaled_object()),
         ];
         for (listing, kind) in settled {
             match listing {
-                Listing::Pending(trouble) => return Conflict::Pending(kind.kind, trouble),
-                Listing::Stale(trouble) => return Conflict::Stale(kind.kind, trouble),
+                Listing::Pending(failure) => return Conflict::Pending(kind.kind, failure),
+                Listing::Stale(failure) => return Conflict::Stale(kind.kind, failure),
                 Listing::Forbidden => {
-                    return Conflict::Forbidden(MissingRight::to_read(&ApiResource::from_gvk(&kind)));
+                    return Conflict::Forbidden(MissingPermission::to_read(&ApiResource::from_gvk(&kind)));
                 }
                 Listing::Done => {}
             }
         }
-        // KEDA owns an HPA of its own making: naming the ScaledObject helps more.
+        // Check `ScaledObject`s first. KEDA also creates an HPA, but the `ScaledObject` is what the user must change.
         let keda = || {
             let points_here = |claim: &Claim| claim.target == me.target;
             self.scaled_objects
@@ -244,24 +256,30 @@ impl Conflicts {
         let scales = |claim: &Claim| claim.target == me.target && claim.keeps_within.is_none();
         let hpa = || hpas.find(namespace, scales).map(Writer::HorizontalPodAutoscaler);
         let older = |other: &Contender| other.target == me.target && other.beats(me);
-        let ours = || self.ours.find(namespace, older).map(Writer::MetricAutoscaler);
-        if let Some(rival) = keda().or_else(hpa).or_else(ours) {
-            return Conflict::Writer(rival);
+        let older_autoscaler = || {
+            self.metric_autoscalers
+                .find(namespace, older)
+                .map(Writer::MetricAutoscaler)
+        };
+        if let Some(writer) = keda().or_else(hpa).or_else(older_autoscaler) {
+            return Conflict::Writer(writer);
         }
         let keeps = hpas.find(namespace, |claim| claim.target == me.target);
         let kept = keeps.and_then(|name| Some((hpas.get(namespace, &name)?.keeps_within?, name)));
         kept.map_or(Conflict::None, |(bounds, name)| Conflict::KeptWithin(name, bounds))
     }
 
-    /// Whether an HPA or KEDA may have taken the last replica of the target.
+    /// Returns whether an HPA or KEDA may have scaled the target to zero.
     pub(crate) fn may_write_zero(&self, namespace: &str, me: &Contender) -> bool {
-        let sleeps = |claim: &Claim| claim.target == me.target && claim.sleeps;
+        let scales_to_zero = |claim: &Claim| claim.target == me.target && claim.scales_to_zero;
         let kinds = [&self.horizontal_pod_autoscalers, &self.scaled_objects];
-        kinds.iter().any(|claims| claims.find(namespace, sleeps).is_some())
+        kinds
+            .iter()
+            .any(|claims| claims.find(namespace, scales_to_zero).is_some())
     }
 }
 
-fn ours() -> GroupVersionKind {
+fn metric_autoscaler() -> GroupVersionKind {
     GroupVersionKind::gvk(GROUP, VERSION, KIND)
 }
 

@@ -1,11 +1,12 @@
-//! The pods of targets, for metrics of every pod (R10): watched once per namespace, while some target there has such a
-//! metric and no longer. Kept are only those that the selector of such a target finds.
+//! Finds the pods of targets that have per-pod metrics (R10). Each namespace has one pod watch, which runs only while
+//! such a target exists there. It caches only the pods that match those targets' selectors.
 //!
-//! The pods of two workloads may have the same labels, so the operator follows the owners of each selected pod
-//! ([`Ownership`]). If it cannot read an owner, it trusts the selector of a custom resource, as the HPA does. The pods
-//! that this module returns are therefore for reading metrics only: never patch them, and never send them credentials.
+//! The pods of two workloads can have the same labels, so the operator follows the owner references of each selected
+//! pod ([`Ownership`]). If the target is a custom resource and an owner cannot be read, the operator trusts the
+//! selector, as the HPA does. A returned pod might therefore belong to another workload. Use these pods only for
+//! reading metrics: never patch them, and never send them credentials.
 
-mod kept;
+mod cached_pod;
 mod namespace;
 mod owner;
 mod requests;
@@ -22,56 +23,57 @@ use autoscaler_core::Replicas;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-use self::kept::Kept;
-pub(crate) use self::kept::OwnPod;
-use self::namespace::{Follower, Namespace};
+use self::cached_pod::CachedPod;
+pub(crate) use self::cached_pod::TargetPod;
+use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::requests::Container;
 use self::selector::SelectorError;
 use super::scale_target::Shape;
 use crate::api_server::cache::WatchFailure;
-use crate::api_server::guard::{ApiGuard, CallError, shown};
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::guard::{ApiGuard, CallError, truncated};
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 use crate::clock::{BootTime, Clock};
 
-/// The minimum time for which the ownership of a pod's owner is cached. A workload may adopt or release that owner.
-const BELIEVED: Duration = Duration::from_mins(1);
-/// The longest chain of owners between a pod and its target.
+/// The minimum time for which the operator caches whether a pod's owner belongs to the target. That can change,
+/// because a workload can adopt or release a `ReplicaSet`.
+const OWNERSHIP_TTL: Duration = Duration::from_mins(1);
+/// The maximum number of owner references that are followed from a pod to its target.
 const LONGEST_CHAIN: usize = 4;
 
-/// Why the pods of a target are not known.
+/// The reason why a target's pods could not be determined.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PodsError {
-    /// The target tells no selector (`status.selector` of its scale).
-    #[error("the scale of the target has no selector to find its pods by")]
+    /// The target's scale subresource has no `status.selector`.
+    #[error("the target's scale subresource has no selector, so its pods cannot be found")]
     NoSelector,
-    /// What the target tells as its selector is none; the API server checks only those of kinds of its own.
-    #[error("{selector:?}, the selector in the scale of the target, cannot be read: {error}")]
+    /// The target's selector is invalid. The API server validates the selectors of built-in kinds only.
+    #[error("the selector {selector:?} in the target's scale subresource is invalid: {error}")]
     BadSelector {
-        /// As the target tells it, or how that begins.
+        /// The selector, truncated if it is long.
         selector: String,
-        /// What is wrong with it.
+        /// The parse error.
         error: SelectorError,
     },
-    /// The first list has not arrived, and why, if that is known.
-    #[error("waiting for the first list of pods{}", .0.as_ref().map_or(String::new(), |trouble| format!("; {trouble}")))]
+    /// The initial list of pods has not arrived. Contains the watch failure, if there is one.
+    #[error("waiting for the first list of pods{}", .0.as_ref().map_or(String::new(), |failure| format!("; {failure}")))]
     NotListed(Option<WatchFailure>),
     /// The watch keeps failing.
-    #[error("it is not known any more which pods there are: the watch of them is broken; {0}")]
+    #[error("the cached list of pods is stale; {0}")]
     Stale(WatchFailure),
-    /// The operator has no right to them.
+    /// The operator lacks the RBAC permission to list and watch pods.
     #[error("{0}")]
-    Forbidden(MissingRight),
-    /// Whose a pod is could not be found out; the next evaluation tries again.
+    Forbidden(MissingPermission),
+    /// The request for a pod's owner failed. The next evaluation retries it.
     #[error(transparent)]
     Call(#[from] CallError),
     /// The selector matches only pods that belong to another workload, or to none.
     #[error("{} the selector, but none belongs to the target: {example}", matching(*.found))]
     NoneOwned {
-        /// How many are found.
+        /// The number of matching pods.
         found: usize,
-        /// Whose one of them is instead.
+        /// A description of one matching pod and its actual owner.
         example: String,
     },
 }
@@ -83,7 +85,7 @@ fn matching(pods: usize) -> String {
     }
 }
 
-/// All pod watches of one term.
+/// The pod watches of one leadership term, by namespace.
 pub(crate) struct Pods {
     client: Client,
     guard: ApiGuard,
@@ -99,7 +101,7 @@ impl fmt::Debug for Pods {
 }
 
 impl Pods {
-    /// No watches yet; none outlives `end`.
+    /// Creates an instance without watches. Watches start on demand, and stop when `end` is cancelled.
     pub(crate) fn new(client: Client, guard: ApiGuard, clock: Clock, end: CancellationToken) -> Self {
         Self {
             client,
@@ -110,8 +112,8 @@ impl Pods {
         }
     }
 
-    /// Starts to follow the pods of a target. All targets of a namespace share one watch.
-    pub(crate) fn of_target(
+    /// Starts tracking the pods of a target. All targets in a namespace share one watch.
+    pub(crate) fn track_target(
         &self,
         namespace: &str,
         reference: &ScaleTargetRef,
@@ -119,11 +121,11 @@ impl Pods {
         selector: &str,
     ) -> Result<TargetPods, PodsError> {
         let parsed = selector::parse(selector).map_err(|error| PodsError::BadSelector {
-            selector: shown(selector),
+            selector: truncated(selector),
             error,
         })?;
         Ok(TargetPods {
-            follower: self.namespace(namespace).follow(selector, parsed),
+            subscriber: self.namespace(namespace).subscribe(selector, parsed),
             target: uid.to_owned(),
             group: reference.group_version().0.to_owned(),
             kind: reference.kind.clone(),
@@ -131,53 +133,60 @@ impl Pods {
         })
     }
 
-    /// Returns the pods whose metrics count for a target that should have `replicas` pods (R10). Some of them may match
-    /// only by selector, so the caller must not write to them.
+    /// Returns the pods whose metrics are used for a target that should have `replicas` pods (R10). Some of them might
+    /// match the selector without belonging to the target, so the caller must not write to them.
     pub(crate) async fn for_metrics(
         &self,
         target: &mut TargetPods,
         replicas: Replicas,
-    ) -> Result<Vec<OwnPod>, PodsError> {
-        let found = target.follower.find().await?;
+    ) -> Result<Vec<TargetPod>, PodsError> {
+        let found = target.subscriber.find().await?;
         self.resolve_owners(target, &found, replicas).await?;
         let weakest = if replicas != Replicas::ZERO && is_enough(target.count(&found, Ownership::Owned), replicas) {
             Ownership::Owned
-        } else if found.iter().any(|kept| target.ownership(kept) <= Ownership::Unknown) {
+        } else if found
+            .iter()
+            .any(|cached| target.ownership(cached) <= Ownership::Unknown)
+        {
             Ownership::Unknown
         } else {
             Ownership::Unlikely
         };
-        let (counted, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|kept| target.ownership(kept) <= weakest);
-        match others.iter().min_by_key(|kept| &kept.own.pod.name) {
+        let (counted, others): (Vec<_>, Vec<_>) = found
+            .into_iter()
+            .partition(|cached| target.ownership(cached) <= weakest);
+        match others.iter().min_by_key(|cached| &cached.own.pod.name) {
             Some(first) if counted.is_empty() => Err(PodsError::NoneOwned {
                 found: others.len(),
-                example: first.whose(),
+                example: first.describe_owner(),
             }),
-            Some(_) | None => Ok(counted.into_iter().map(|kept| kept.own).collect()),
+            Some(_) | None => Ok(counted.into_iter().map(|cached| cached.own).collect()),
         }
     }
 
-    /// Looks up the ownership of each new owner of the pods, and of cached owners that may have changed.
+    /// Looks up whether the owners of the pods belong to the target. Covers new owners, and cached owners whose result
+    /// might have changed.
     async fn resolve_owners(
         &self,
         target: &mut TargetPods,
-        found: &[Kept],
+        found: &[CachedPod],
         replicas: Replicas,
     ) -> Result<(), PodsError> {
-        let owners = found.iter().filter_map(|kept| kept.owner.as_ref());
+        let owners = found.iter().filter_map(|cached| cached.owner.as_ref());
         let owners: HashMap<&str, &Owner> = owners.map(|owner| (owner.uid.as_str(), owner)).collect();
         target.owners.retain(|known, _| owners.contains_key(known.as_str()));
         let (known, new): (Vec<_>, Vec<_>) = owners
             .into_values()
             .partition(|owner| target.owners.contains_key(&owner.uid));
-        let doubt = Doubt {
-            of_own: !new.is_empty(),
-            of_strange: !is_enough(target.count(found, Ownership::Unknown), replicas),
+        let recheck = Recheck {
+            owned: !new.is_empty(),
+            foreign: !is_enough(target.count(found, Ownership::Unknown), replicas),
         };
         let now = self.clock.boot();
-        // New owners come last: if a request fails, they are still new in the next evaluation, and the doubt remains.
+        // Look up new owners last. If a request fails, the next evaluation then still sees a new owner, and so checks
+        // the cached owners again.
         for owner in known.into_iter().chain(new) {
-            if !target.knows(owner, doubt, now) {
+            if !target.has_valid_ownership(owner, recheck, now) {
                 let ownership = self.follow_owners(target, owner).await?;
                 target.owners.insert(owner.uid.clone(), (ownership, now));
             }
@@ -185,7 +194,7 @@ impl Pods {
         Ok(())
     }
 
-    /// A namespace: that of the targets which are there already, or a new one.
+    /// Returns the shared watch state of a namespace, and creates it if no other target uses it.
     fn namespace(&self, name: &str) -> Arc<Namespace> {
         let mut namespaces = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(namespace) = namespaces.get(name).and_then(Weak::upgrade) {
@@ -197,7 +206,8 @@ impl Pods {
         namespace
     }
 
-    /// Follows the chain of owners upwards from the owner of a pod.
+    /// Follows the owner references upwards from a pod's direct owner, and returns whether the pod belongs to the
+    /// target.
     async fn follow_owners(&self, target: &TargetPods, first: &Owner) -> Result<Ownership, PodsError> {
         let mut owner = first.clone();
         let mut is_controlled = true;
@@ -210,19 +220,19 @@ impl Pods {
                     target.unproven(Ownership::Unknown)
                 });
             }
-            // Another object of the target's kind is another workload.
+            // The owner has the target's kind but is not the target, so the pod belongs to another workload.
             if owner.is_of_kind(&target.group, &target.kind) {
                 break;
             }
             let Some(resource) = owner.resource() else {
                 return Ok(target.unproven(owner.unread_ownership()));
             };
-            let api = dynamic(&self.client, &resource, Some(target.follower.namespace()));
+            let api = dynamic(&self.client, &resource, Some(target.subscriber.namespace()));
             let found = self
                 .guard
                 .read("read the owner of a pod", api.get_metadata_opt(&owner.name))
                 .await?;
-            // Another object with the same name may have replaced the owner.
+            // Compare the UID, because the owner might have been deleted and recreated with the same name.
             let found = found.filter(|found| found.metadata.uid.as_ref() == Some(&owner.uid));
             match found.and_then(|found| Owner::from_metadata(&found.metadata)) {
                 Some(above) => owner = above,
@@ -237,67 +247,72 @@ fn is_enough(pods: usize, replicas: Replicas) -> bool {
     u32::try_from(pods).unwrap_or(u32::MAX) >= replicas.get()
 }
 
-/// Reasons to ask again whose the controllers of pods are.
+/// Which of the cached pod owners must be looked up again.
 #[derive(Debug, Clone, Copy)]
-struct Doubt {
-    /// There is a new one, which may be in the place of one that the target has released.
-    of_own: bool,
-    /// The target has fewer pods than it should: it may have adopted some.
-    of_strange: bool,
+struct Recheck {
+    /// Whether to recheck the owners that belong to the target. True if a new owner has appeared, because it might
+    /// replace one that the target has released.
+    owned: bool,
+    /// Whether to recheck the owners that do not belong to the target. True if the target has too few pods, because it
+    /// might have adopted one of these owners.
+    foreign: bool,
 }
 
-/// The pods of one target. The watch behind them ends with the last that follows it.
+/// A handle to the pods of one target. The namespace's watch stops when its last handle is dropped.
 #[derive(Debug)]
 pub(crate) struct TargetPods {
-    /// What its selector finds.
-    follower: Follower,
+    /// The subscription to the pods that match the target's selector.
+    subscriber: Subscriber,
     /// The UID of the target.
     target: String,
     /// The API group of the target.
     group: String,
     /// The kind of the target.
     kind: String,
-    /// The ownership of each direct owner of a pod, by UID, and the time of its lookup.
+    /// For each direct owner of a pod, by UID: whether it belongs to the target, and when that was looked up.
     owners: HashMap<String, (Ownership, BootTime)>,
 }
 
 impl TargetPods {
-    /// Whether they are those of the target with this UID and this selector. Another target of the same name may have
-    /// adopted what the old one left behind.
-    pub(crate) fn are_of(&self, uid: &str, selector: &str) -> bool {
-        self.target == uid && self.follower.selector() == selector
+    /// Returns whether this handle is for the given target UID and selector. The UID matters, because a recreated
+    /// target may have adopted the old target's pods.
+    pub(crate) fn is_for(&self, uid: &str, selector: &str) -> bool {
+        self.target == uid && self.subscriber.selector() == selector
     }
 
-    fn ownership(&self, kept: &Kept) -> Ownership {
-        let known = kept.owner.as_ref().and_then(|owner| self.owners.get(&owner.uid));
+    fn ownership(&self, cached: &CachedPod) -> Ownership {
+        let known = cached.owner.as_ref().and_then(|owner| self.owners.get(&owner.uid));
         known.map_or(Ownership::Foreign, |(ownership, _)| *ownership)
     }
 
-    /// Counts the pods that are not terminating and whose ownership is at least as certain as `weakest`.
-    fn count(&self, found: &[Kept], weakest: Ownership) -> usize {
-        let staying = found.iter().filter(|kept| !kept.own.pod.terminating);
-        staying.filter(|kept| self.ownership(kept) <= weakest).count()
+    /// Counts the pods that belong to the target with at least the certainty `weakest`. Terminating pods are not
+    /// counted.
+    fn count(&self, found: &[CachedPod], weakest: Ownership) -> usize {
+        let staying = found.iter().filter(|cached| !cached.own.pod.terminating);
+        staying.filter(|cached| self.ownership(cached) <= weakest).count()
     }
 
-    /// Returns `ownership` for a custom resource. A built-in workload controls its pods directly or through a `ReplicaSet`,
-    /// so any other chain of owners proves that the pod is foreign.
+    /// Classifies a pod whose controller references do not lead to the target. Returns `ownership` if the target is a
+    /// custom resource, and `Foreign` otherwise. A built-in workload always controls its pods directly or through a
+    /// `ReplicaSet`, so such a pod cannot be its own.
     fn unproven(&self, ownership: Ownership) -> Ownership {
-        match Shape::of(&self.group, &self.kind) {
+        match Shape::from_kind(&self.group, &self.kind) {
             Shape::Custom => ownership,
             Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => Ownership::Foreign,
         }
     }
 
-    /// Returns whether the cached ownership of `owner` is recent, or nothing suggests that it has changed.
-    fn knows(&self, owner: &Owner, doubt: Doubt, now: BootTime) -> bool {
-        let Some((ownership, asked)) = self.owners.get(&owner.uid) else {
+    /// Returns whether the cached lookup result for `owner` can still be used. It can if it is recent, or if nothing
+    /// suggests that it has changed.
+    fn has_valid_ownership(&self, owner: &Owner, recheck: Recheck, now: BootTime) -> bool {
+        let Some((ownership, looked_up_at)) = self.owners.get(&owner.uid) else {
             return false;
         };
-        let is_in_doubt = match ownership {
-            Ownership::Owned | Ownership::Unknown => doubt.of_own,
-            Ownership::Unlikely | Ownership::Foreign => doubt.of_strange,
+        let needs_recheck = match ownership {
+            Ownership::Owned | Ownership::Unknown => recheck.owned,
+            Ownership::Unlikely | Ownership::Foreign => recheck.foreign,
         };
-        !is_in_doubt || now < asked.plus(BELIEVED)
+        !needs_recheck || now < looked_up_at.plus(OWNERSHIP_TTL)
     }
 }
 

@@ -1,6 +1,7 @@
-//! The workloads: any kind with a scale subresource, watched once per kind, read live where the watch may be behind.
+//! Access to scale targets, which can be of any kind with a scale subresource. Each kind has one watch. A target is
+//! read directly from the API server when the watch may be behind.
 //!
-//! At rest a target costs no request: its kind is watched, and of each object only a few numbers are kept.
+//! In the steady state a target costs no requests, and only a few of its fields are cached.
 
 mod kind;
 mod rollout;
@@ -22,83 +23,86 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::{ApiGuard, CallError};
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 use crate::clock::{BootTime, Clock};
 pub(crate) use kind::{Kind, KindError};
 pub(crate) use rollout::rolls;
 use scale::TargetApi;
 pub(crate) use scale::{ScaleOutcome, compare_and_swap, only_at_version, patch_scale, replicas_of};
-pub(crate) use view::{Shape, TargetView, deadline_of, last_progress};
+pub(crate) use view::{Shape, TargetView, last_progress, with_default_deadline};
 
-/// The same where nobody said what the kind is, doubled up to [`ASK_AGAIN`].
-const ASK_SOON: Duration = Duration::from_secs(5);
+/// The initial retry delay after a discovery request has failed. It doubles up to [`UNUSABLE_KIND_RETRY`].
+const DISCOVERY_RETRY: Duration = Duration::from_secs(5);
 
-/// How long a kind that cannot be used is not asked for again: doubled with every refusal.
-const ASK_AGAIN: Duration = Duration::from_secs(30);
+/// The initial retry delay for a kind that is unknown or cannot be scaled. It doubles with each attempt.
+const UNUSABLE_KIND_RETRY: Duration = Duration::from_secs(30);
 
-/// At most so long; a refused kind that nobody has asked for since then is forgotten.
-const ASK_SELDOM: Duration = Duration::from_mins(10);
+/// The maximum retry delay for a kind that is unknown or cannot be scaled. If no autoscaler retries the kind for this
+/// long, the operator forgets it.
+const MAX_RETRY: Duration = Duration::from_mins(10);
 
-/// Kinds that are discovered at once: an API that hangs takes places away from other kinds, but not from writes.
+/// The maximum number of concurrent discovery requests. They bypass the shared request queue, so that a hanging
+/// aggregated API cannot delay writes. It can only delay the discovery of other kinds.
 const DISCOVERIES: usize = 2;
 
-/// Why a target cannot be scaled.
+/// The reason why a target cannot be read or scaled.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TargetError {
-    /// A zero that no status tells of would be taken for a pause (R25).
-    #[error("the last replica stays until the status can be written")]
+    /// The target was not scaled to zero, because the status that records this step could not be stored. Without that
+    /// status, zero replicas would later be mistaken for a manual pause (R25).
+    #[error("the target is not scaled to zero until the status can be written")]
     SleepNotStored,
-    /// There is no such object.
+    /// The target does not exist.
     #[error("{kind} {name} does not exist{}", .similar.as_ref().map_or_else(
         || ": correct spec.scaleTargetRef, or create it".to_owned(),
         |similar| format!("; did you mean {similar}? Then correct spec.scaleTargetRef.name")
     ))]
     NotFound {
-        /// Its kind.
+        /// The target's kind.
         kind: String,
-        /// Its name.
+        /// The target's name.
         name: String,
-        /// One whose name is almost the same.
+        /// The name of an existing object that the user may have meant.
         similar: Option<String>,
     },
-    /// Its kind cannot be used.
+    /// The target's kind is unknown or cannot be scaled.
     #[error(transparent)]
     Kind(#[from] KindError),
-    /// The operator has no right to it.
+    /// The operator lacks an RBAC permission for the target.
     #[error("{0}")]
-    Forbidden(MissingRight),
-    /// A call did not succeed; the next evaluation tries again.
+    Forbidden(MissingPermission),
+    /// An API call failed. The next evaluation retries it.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// A write was sent, and may have been carried out all the same.
+    /// A write failed with an unknown outcome, so it may have been applied.
     #[error(transparent)]
-    Unanswered(CallError),
-    /// A write was answered well, and the count is what it was.
-    #[error("{wanted} replicas were written, and admission control made {stored} of them, as many as there were")]
+    OutcomeUnknown(CallError),
+    /// The write succeeded, but admission control reset the replicas to their previous value.
+    #[error("the operator wrote {wanted} replicas, but admission control changed the value back to {stored}")]
     Undone {
-        /// What was written.
+        /// The replica count that the operator sent.
         wanted: Replicas,
-        /// What was stored.
+        /// The replica count that the API server stored.
         stored: Replicas,
     },
-    /// The object changed between every two questions about it.
-    #[error("{kind} kept changing while its scale was read")]
+    /// The target and its scale subresource were read several times, and their `resourceVersion`s differed each time.
+    #[error("{kind} kept changing while the operator read its scale subresource")]
     Unsettled {
-        /// As given.
+        /// The target's kind.
         kind: String,
     },
-    /// The watch of the kind has not delivered its first list yet.
-    #[error("waiting for the first list of {kind}{}", .trouble.as_ref().map_or(String::new(), |it| format!("; {it}")))]
+    /// The watch of the target's kind has not delivered its initial list yet.
+    #[error("waiting for the first list of {kind}{}", .failure.as_ref().map_or(String::new(), |it| format!("; {it}")))]
     NotSynced {
-        /// As given.
+        /// The target's kind.
         kind: String,
-        /// Why it has not, if that is known.
-        trouble: Option<WatchFailure>,
+        /// The watch failure, if there is one.
+        failure: Option<WatchFailure>,
     },
 }
 
-/// All kinds that some autoscaler points at.
+/// The watches of all kinds that autoscalers use as scale targets.
 pub(crate) struct Targets {
     pub(super) client: Client,
     pub(super) guard: ApiGuard,
@@ -106,41 +110,42 @@ pub(crate) struct Targets {
     pub(super) clock: Clock,
     namespace: Option<String>,
     stop: CancellationToken,
-    kinds: Mutex<BTreeMap<(String, String), Slot>>,
+    kinds: Mutex<BTreeMap<(String, String), KindState>>,
 }
 
-/// What is known of one kind, once somebody has asked.
-type Slot = Arc<Mutex<Option<Entry>>>;
+/// The discovery state of one kind. It is `None` until the first discovery has finished.
+type KindState = Arc<Mutex<Option<Entry>>>;
 
 #[derive(Debug)]
 enum Entry {
     Watched(Arc<Kind>),
-    Refused {
+    Unusable {
         error: KindError,
-        pause: Duration,
+        backoff: Duration,
         until: BootTime,
     },
 }
 
 impl Entry {
-    /// Refused once more, or for the first time.
-    fn refused(before: Option<&Self>, error: KindError, now: BootTime) -> Self {
-        // An API server that does not answer for a while will; a kind that it does not know may never come.
+    /// Returns the entry for a failed discovery, with twice the previous entry's back-off.
+    fn unusable(before: Option<&Self>, error: KindError, now: BootTime) -> Self {
+        // Retry sooner after a failed request, because an outage is temporary, whereas an unknown kind may never be
+        // installed.
         let (first, longest) = match error {
-            KindError::Undiscovered { .. } => (ASK_SOON, ASK_AGAIN),
-            _ => (ASK_AGAIN, ASK_SELDOM),
+            KindError::Undiscovered { .. } => (DISCOVERY_RETRY, UNUSABLE_KIND_RETRY),
+            _ => (UNUSABLE_KIND_RETRY, MAX_RETRY),
         };
-        let pause = match before {
-            Some(Self::Refused { pause, .. }) => pause.saturating_mul(2).clamp(first, longest),
+        let backoff = match before {
+            Some(Self::Unusable { backoff, .. }) => backoff.saturating_mul(2).clamp(first, longest),
             Some(Self::Watched(_)) | None => first,
         };
-        let until = now.plus(pause);
-        Self::Refused { error, pause, until }
+        let until = now.plus(backoff);
+        Self::Unusable { error, backoff, until }
     }
 
-    /// Refused, and nobody has asked for a long time.
-    fn is_forgotten(&self, now: BootTime) -> bool {
-        matches!(self, Self::Refused { until, .. } if now.since(*until) >= ASK_SELDOM)
+    /// Returns whether the kind is unusable and no autoscaler has retried it for a long time.
+    fn is_expired(&self, now: BootTime) -> bool {
+        matches!(self, Self::Unusable { until, .. } if now.since(*until) >= MAX_RETRY)
     }
 }
 
@@ -154,7 +159,7 @@ impl fmt::Debug for Targets {
 }
 
 impl Targets {
-    /// No kinds yet; each is discovered when an autoscaler first points at it.
+    /// Creates an instance without watches. Each kind is discovered when an autoscaler first refers to it.
     pub(crate) fn new(
         client: Client,
         guard: ApiGuard,
@@ -164,7 +169,7 @@ impl Targets {
     ) -> Self {
         Self {
             client,
-            discovery: guard.with_own_places(DISCOVERIES),
+            discovery: guard.with_own_slots(DISCOVERIES),
             guard,
             clock,
             namespace,
@@ -173,24 +178,26 @@ impl Targets {
         }
     }
 
-    /// The kind that a reference points at, discovered and watched.
+    /// Returns the referenced kind, after discovering it and waiting for its initial list.
     async fn kind(&self, reference: &ScaleTargetRef) -> Result<Arc<Kind>, TargetError> {
         let kind = self.discovered(reference).await?;
         kind.usable().await.map(|()| kind)
     }
 
-    /// Discovery happens under the lock of its kind: a thousand autoscalers of one kind ask once, and an API that hangs
-    /// keeps only those of its own kinds waiting.
+    /// Returns the referenced kind, and discovers it if necessary. Each kind has its own lock, so a thousand
+    /// autoscalers of one kind cause only one request. A hanging API blocks only the autoscalers whose targets it
+    /// serves.
     async fn discovered(&self, reference: &ScaleTargetRef) -> Result<Arc<Kind>, KindError> {
-        let slot = self.slot(reference).await;
-        let mut entry = slot.lock().await;
+        let state = self.kind_state(reference).await;
+        let mut entry = state.lock().await;
         match &*entry {
             Some(Entry::Watched(kind)) => return Ok(kind.clone()),
-            Some(Entry::Refused { error, until, .. }) if self.clock.boot() < *until => return Err(error.clone()),
-            Some(Entry::Refused { .. }) | None => {}
+            Some(Entry::Unusable { error, until, .. }) if self.clock.boot() < *until => return Err(error.clone()),
+            Some(Entry::Unusable { .. }) | None => {}
         }
         let (group, version) = reference.group_version();
-        // The HPA goes by group and kind alone, so manifests still have versions that ended with Kubernetes 1.16.
+        // Treat the beta versions of the `apps` group as `v1`. Kubernetes 1.16 removed them, but manifests can still
+        // name them, because the HPA ignores the version.
         let version = if group == "apps" && version.starts_with("v1beta") {
             "v1"
         } else {
@@ -206,25 +213,25 @@ impl Targets {
                 Ok(kind)
             }
             Err(error) => {
-                *entry = Some(Entry::refused(entry.as_ref(), error.clone(), self.clock.boot()));
+                *entry = Some(Entry::unusable(entry.as_ref(), error.clone(), self.clock.boot()));
                 Err(error)
             }
         }
     }
 
-    async fn slot(&self, reference: &ScaleTargetRef) -> Slot {
+    async fn kind_state(&self, reference: &ScaleTargetRef) -> KindState {
         let key = (reference.api_version.clone(), reference.kind.clone());
         let mut kinds = self.kinds.lock().await;
-        if let Some(slot) = kinds.get(&key) {
-            return slot.clone();
+        if let Some(state) = kinds.get(&key) {
+            return state.clone();
         }
         let now = self.clock.boot();
-        let is_forgotten = |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.is_forgotten(now));
-        kinds.retain(|_, slot| !slot.try_lock().is_ok_and(|entry| is_forgotten(&entry)));
+        let is_expired = |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.is_expired(now));
+        kinds.retain(|_, state| !state.try_lock().is_ok_and(|entry| is_expired(&entry)));
         kinds.entry(key).or_default().clone()
     }
 
-    /// The object as the watch last saw it; asked for, while the watch keeps failing and would not know.
+    /// Returns the target from the watch cache. Reads it from the API server instead if the cache is stale.
     pub(crate) async fn watched(
         &self,
         guard: &ApiGuard,
@@ -232,7 +239,7 @@ impl Targets {
         namespace: &str,
     ) -> Result<TargetView, TargetError> {
         let kind = self.kind(reference).await?;
-        if kind.views.trouble().is_some_and(|trouble| trouble.is_lasting()) {
+        if kind.views.failure().is_some_and(|failure| failure.is_stale()) {
             return Box::pin(self.live(guard, reference, namespace)).await;
         }
         let Some(view) = kind.views.get(namespace, &reference.name) else {
@@ -241,11 +248,12 @@ impl Targets {
         if view.replicas.is_some() {
             return Ok(view);
         }
-        // A custom resource: only its scale tells the count. Asked once per version of the object.
+        // For a custom resource, only the scale subresource has the replica count. It is read once per
+        // `resourceVersion`.
         Box::pin(self.live(guard, reference, namespace)).await
     }
 
-    /// The object as it is now, in one consistent answer (R20).
+    /// Reads a consistent view of the target from the API server, bypassing the cache (R20).
     pub(crate) async fn live(
         &self,
         guard: &ApiGuard,
@@ -255,7 +263,7 @@ impl Targets {
         self.through(guard, reference, namespace).await?.read().await
     }
 
-    /// One target, whose calls pass this guard.
+    /// Returns a handle for reading and scaling one target, whose calls use `guard`.
     pub(crate) async fn through<'a>(
         &self,
         guard: &'a ApiGuard,
@@ -281,47 +289,49 @@ fn not_found(reference: &ScaleTargetRef, others: Vec<String>) -> TargetError {
     }
 }
 
-/// The name that was probably meant.
+/// Returns the name in `others` that is most similar to `name`, if it is close enough to be a typo.
 fn most_similar(name: &str, others: Vec<String>) -> Option<String> {
-    const ALIKE: f64 = 0.8;
+    const MIN_SIMILARITY: f64 = 0.8;
     let alike = others
         .into_iter()
         .map(|other| (strsim::normalized_damerau_levenshtein(name, &other), other));
     let best = alike.max_by(|(one, _), (other, _)| one.total_cmp(other));
-    best.filter(|(alike, _)| *alike >= ALIKE).map(|(_, other)| other)
+    best.filter(|(alike, _)| *alike >= MIN_SIMILARITY)
+        .map(|(_, other)| other)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// After how many seconds it is asked for again each time, and when nobody has.
-    fn pauses(refusal: &KindError) -> (Vec<u64>, Entry, BootTime) {
+    /// Simulates repeated discovery failures. Returns the retry delays in seconds, the last entry, and the time of the
+    /// last attempt.
+    fn delays(error: &KindError) -> (Vec<u64>, Entry, BootTime) {
         let mut now = BootTime::default();
-        let mut entry = Entry::refused(None, refusal.clone(), now);
-        let mut pauses = Vec::new();
+        let mut entry = Entry::unusable(None, error.clone(), now);
+        let mut delays = Vec::new();
         for _ in 0..7 {
-            let Entry::Refused { until, .. } = entry else {
-                panic!("it was refused")
+            let Entry::Unusable { until, .. } = entry else {
+                panic!("expected an unusable kind")
             };
-            pauses.push(until.since(now).as_secs());
+            delays.push(until.since(now).as_secs());
             now = until;
-            entry = Entry::refused(Some(&entry), refusal.clone(), now);
+            entry = Entry::unusable(Some(&entry), error.clone(), now);
         }
-        (pauses, entry, now)
+        (delays, entry, now)
     }
 
     #[test]
-    fn a_kind_that_is_refused_is_asked_for_ever_more_seldom_and_forgotten_when_nobody_asks() {
+    fn discovery_of_an_unknown_kind_is_retried_with_growing_backoff() {
         let (api_version, kind) = ("example.com/v1".to_owned(), "Gadget".to_owned());
-        let (pauses, entry, now) = pauses(&KindError::Unknown { api_version, kind });
-        assert_eq!(pauses, [30, 60, 120, 240, 480, 600, 600]);
-        assert!(!entry.is_forgotten(now.plus(Duration::from_mins(19))));
-        assert!(entry.is_forgotten(now.plus(Duration::from_mins(20))));
+        let (delays, entry, now) = delays(&KindError::Unknown { api_version, kind });
+        assert_eq!(delays, [30, 60, 120, 240, 480, 600, 600]);
+        assert!(!entry.is_expired(now.plus(Duration::from_mins(19))));
+        assert!(entry.is_expired(now.plus(Duration::from_mins(20))));
     }
 
     #[test]
-    fn the_name_that_was_probably_meant_is_told() {
+    fn another_target_name_is_suggested_only_if_it_is_similar() {
         let others = || ["reports", "web", "report-mailer"].map(str::to_owned).to_vec();
         assert_eq!(most_similar("report", others()).as_deref(), Some("reports"));
         assert_eq!(most_similar("api", others()), None);
@@ -329,9 +339,9 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_of_which_nobody_answers_is_asked_for_soon() {
+    fn failed_discovery_request_is_retried_within_30_seconds() {
         let (kind, category) = ("Deployment".to_owned(), "timeout");
-        let (pauses, ..) = pauses(&KindError::Undiscovered { kind, category });
-        assert_eq!(pauses, [5, 10, 20, 30, 30, 30, 30]);
+        let (delays, ..) = delays(&KindError::Undiscovered { kind, category });
+        assert_eq!(delays, [5, 10, 20, 30, 30, 30, 30]);
     }
 }

@@ -1,4 +1,5 @@
-//! Answers: why are fewer replicas Ready than are wanted? Asked only once that lasts.
+//! Explains why a target has fewer Ready replicas than desired. Pods and events are listed only after the shortage has
+//! lasted for two minutes.
 
 use std::time::Duration;
 
@@ -12,31 +13,32 @@ use kube::api::ListParams;
 use super::scale_target::{TargetView, Targets};
 use crate::clock::BootTime;
 
-/// So long a replica may take to become Ready before anything is said.
-const LASTING: SignedDuration = SignedDuration::from_mins(2);
+/// How long a target must have too few Ready replicas before that is reported, so that new pods have time to become
+/// Ready.
+const REPORT_AFTER: SignedDuration = SignedDuration::from_mins(2);
 
-/// How often the pods are asked for.
-const ASK_AGAIN: Duration = Duration::from_mins(1);
+/// The interval at which the pods are listed again to find out why they are not Ready.
+const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
-/// Of more pods the first are looked at.
-const MANY: u32 = 500;
+/// The maximum number of pods to list.
+const MAX_PODS: u32 = 500;
 
-/// The longest reason that is told.
+/// The maximum length of the reported cause.
 const MAX_REASON: usize = 512;
 
-/// Fewer replicas are Ready than are wanted.
+/// A period during which a target has fewer Ready replicas than desired.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Shortage {
-    /// As many as were Ready lately; not known after a start.
+    /// The latest number of Ready replicas. `None` if the shortage was restored from the status.
     ready: Option<Replicas>,
-    /// Since when there were no more.
+    /// The start of the shortage, or the last time that another replica became Ready if that is later.
     since: Timestamp,
-    /// What is said of the pods, and when that was asked.
+    /// The cause found from pods and events, and the time of that lookup.
     pods: Option<(Option<String>, BootTime)>,
 }
 
 impl Shortage {
-    /// What the status remembers of it.
+    /// Creates a shortage that started at `since`, for example from the stored status.
     pub(crate) fn since(since: Timestamp) -> Self {
         Self {
             ready: None,
@@ -45,9 +47,10 @@ impl Shortage {
         }
     }
 
-    /// After another look, if there still is one: it begins anew whenever one more replica is Ready, for then they come.
-    fn follow(before: Option<Self>, ready: Replicas, wanted: Replicas, now: Timestamp) -> Option<Self> {
-        if ready >= wanted {
+    /// Updates the shortage with a new observation, and returns `None` if it has ended. The timer restarts whenever
+    /// another replica becomes Ready, because the target is then making progress.
+    fn update(before: Option<Self>, ready: Replicas, desired: Replicas, now: Timestamp) -> Option<Self> {
+        if ready >= desired {
             return None;
         }
         let same = before.filter(|before| before.ready.is_none_or(|before| ready <= before));
@@ -57,12 +60,12 @@ impl Shortage {
         })
     }
 
-    /// Since when, if it lasts.
+    /// Returns the start of the shortage, if it has lasted long enough to be reported.
     pub(crate) fn lasting(&self, now: Timestamp) -> Option<Timestamp> {
-        (now.duration_since(self.since) >= LASTING).then_some(self.since)
+        (now.duration_since(self.since) >= REPORT_AFTER).then_some(self.since)
     }
 
-    /// "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z, until this is solved: …".
+    /// Returns the status message, such as "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z; cause: …".
     pub(crate) async fn describe(
         &mut self,
         targets: &Targets,
@@ -71,48 +74,56 @@ impl Shortage {
         target: &TargetView,
     ) -> Option<String> {
         let boot = targets.clock.boot();
-        let (of_pods, _) = match self.pods.take().filter(|(_, asked)| boot < asked.plus(ASK_AGAIN)) {
+        let (pod_cause, _) = match self
+            .pods
+            .take()
+            .filter(|(_, checked_at)| boot < checked_at.plus(RECHECK_INTERVAL))
+        {
             Some(known) => self.pods.insert(known),
-            None => self.pods.insert((ask(targets, namespace, name, target).await, boot)),
+            None => self
+                .pods
+                .insert((find_cause(targets, namespace, name, target).await, boot)),
         };
-        let why = [&target.failure, of_pods, &target.timed_out]
+        let why = [&target.failure, pod_cause, &target.timed_out]
             .into_iter()
             .flatten()
             .next();
         let why = why.map(|why| clip(why.trim_end_matches('.').to_owned(), MAX_REASON));
-        let why = why.map_or(String::new(), |why| format!(", until this is solved: {why}"));
-        let (ready, wanted, since) = (target.ready?, target.replicas?, explain::time(self.since));
+        let why = why.map_or(String::new(), |why| format!("; cause: {why}"));
+        let (ready, desired, since) = (target.ready?, target.replicas?, explain::time(self.since));
         Some(format!(
-            "only {ready} of {wanted} replicas are Ready since {since}{why}"
+            "only {ready} of {desired} replicas are Ready since {since}{why}"
         ))
     }
 }
 
-/// Follows it, and returns it if it lasts. While a rollout goes on it does not.
+/// Updates the shortage from the target, and returns it if it has lasted long enough to be reported. `rollout` is the
+/// time of a rollout's last progress, which restarts the timer.
 pub(crate) fn observe<'a>(
     shortage: &'a mut Option<Shortage>,
     target: &TargetView,
     rollout: Option<Timestamp>,
     now: Timestamp,
 ) -> Option<&'a mut Shortage> {
-    let (ready, wanted) = target.ready.zip(target.replicas)?;
-    *shortage = Shortage::follow(shortage.take(), ready, wanted, now);
+    let (ready, desired) = target.ready.zip(target.replicas)?;
+    *shortage = Shortage::update(shortage.take(), ready, desired, now);
     let short = shortage.as_mut()?;
-    short.since = rollout.map_or(short.since, |went_on| went_on.max(short.since));
+    short.since = rollout.map_or(short.since, |progressed_at| progressed_at.max(short.since));
     short.lasting(now).and(Some(short))
 }
 
-/// What keeps the first pod that is not Ready, or what kept one from being made. Who may not ask, tells nothing.
-async fn ask(targets: &Targets, namespace: &str, name: &str, target: &TargetView) -> Option<String> {
+/// Returns why the first unready pod is not Ready, or else why a pod could not be created. Returns `None` if a request
+/// fails, for example because RBAC denies it.
+async fn find_cause(targets: &Targets, namespace: &str, name: &str, target: &TargetView) -> Option<String> {
     let pods: Api<Pod> = Api::namespaced(targets.client.clone(), namespace);
-    let selected = ListParams::default().labels(target.selector.as_ref()?).limit(MANY);
+    let selected = ListParams::default().labels(target.selector.as_ref()?).limit(MAX_PODS);
     let listed = targets
         .guard
         .read("read the pods of the target", pods.list(&selected))
         .await;
     let mut own = listed.ok()?.items;
     own.retain(|pod| is_own(pod, name, target));
-    if let Some(why) = of_first(own) {
+    if let Some(why) = first_pod_problem(own) {
         return Some(why);
     }
     let events: Api<Event> = Api::namespaced(targets.client.clone(), namespace);
@@ -129,19 +140,20 @@ async fn ask(targets: &Targets, namespace: &str, name: &str, target: &TargetView
     last.message
 }
 
-/// What keeps the first of these that is kept, in the order in which a `StatefulSet` makes them.
-fn of_first(mut pods: Vec<Pod>) -> Option<String> {
+/// Returns the problem of the first pod that has one, in the order in which a `StatefulSet` creates pods.
+fn first_pod_problem(mut pods: Vec<Pod>) -> Option<String> {
     pods.sort_by_key(|pod| pod.metadata.name.as_ref().map(|name| (name.len(), name.clone())));
-    pods.iter().filter(|pod| !is_over(pod)).find_map(of_pod)
+    pods.iter().filter(|pod| !is_finished(pod)).find_map(pod_problem)
 }
 
-/// Whether another one takes its place: an evicted pod may stay for days.
-fn is_over(pod: &Pod) -> bool {
+/// Returns whether the pod has terminated or is being deleted. Such a pod is replaced, so it does not explain missing
+/// replicas. An evicted pod can remain in the API for days.
+fn is_finished(pod: &Pod) -> bool {
     let phase = pod.status.as_ref().and_then(|status| status.phase.as_deref());
     matches!(phase, Some("Failed" | "Succeeded")) || pod.metadata.deletion_timestamp.is_some()
 }
 
-/// Whether it is the target's, itself or through a `ReplicaSet`.
+/// Returns whether the target owns the pod, directly or through a `ReplicaSet`.
 fn is_own(pod: &Pod, name: &str, target: &TargetView) -> bool {
     let mut owners = pod.metadata.owner_references.iter().flatten();
     let is_revision = |owner: &str| {
@@ -151,31 +163,31 @@ fn is_own(pod: &Pod, name: &str, target: &TargetView) -> bool {
     owners.any(|owner| owner.uid == target.uid || is_revision(&owner.name))
 }
 
-/// "pod web-3: `ImagePullBackOff`: …", if anything keeps it that does not end by itself, as a rule.
-fn of_pod(pod: &Pod) -> Option<String> {
+/// Describes why a pod is not Ready, such as "pod web-3: `ImagePullBackOff`: …". Returns `None` if it has no problem.
+fn pod_problem(pod: &Pod) -> Option<String> {
     let status = pod.status.as_ref()?;
     let mut statuses = status
         .init_container_statuses
         .iter()
         .chain(&status.container_statuses)
         .flatten();
-    let condition = |of: &str| {
+    let condition = |condition_type: &str| {
         let mut conditions = status.conditions.iter().flatten();
-        let found = conditions.find(|condition| condition.type_ == of && condition.status == "False")?;
+        let found = conditions.find(|condition| condition.type_ == condition_type && condition.status == "False")?;
         Some((found.reason.clone(), found.message.clone()))
     };
     let (reason, message) = statuses
         .find_map(stopped)
         .or_else(|| condition("PodScheduled"))
         .or_else(|| condition("Ready"))?;
-    let told: Vec<String> = [pod.metadata.name.clone(), reason, message]
+    let parts: Vec<String> = [pod.metadata.name.clone(), reason, message]
         .into_iter()
         .flatten()
         .collect();
-    Some(format!("pod {}", told.join(": ")))
+    Some(format!("pod {}", parts.join(": ")))
 }
 
-/// Why a container does not run, if it is not about to.
+/// Returns the reason and message if a container has failed or is blocked. A normal start does not count.
 fn stopped(container: &ContainerStatus) -> Option<(Option<String>, Option<String>)> {
     let state = container.state.as_ref()?;
     if let Some(ended) = state.terminated.as_ref().filter(|ended| ended.exit_code != 0) {
@@ -197,18 +209,19 @@ mod tests {
         Timestamp::from_second(1_795_348_800 + second).unwrap()
     }
 
-    /// Since when it lasts after these looks, with so many of ten Ready.
-    fn lasting(looks: &[(i64, u32)]) -> Option<Timestamp> {
+    /// Applies observations of the form `(second, Ready replicas out of 10)`. Returns the start of the shortage, if it
+    /// has lasted long enough to be reported.
+    fn lasting(observations: &[(i64, u32)]) -> Option<Timestamp> {
         let (mut shortage, mut now) = (None, at(0));
-        for (second, ready) in looks {
+        for (second, ready) in observations {
             now = at(*second);
-            shortage = Shortage::follow(shortage, Replicas::new(*ready), Replicas::new(10), now);
+            shortage = Shortage::update(shortage, Replicas::new(*ready), Replicas::new(10), now);
         }
         shortage?.lasting(now)
     }
 
     #[test]
-    fn a_shortage_lasts_from_when_no_more_replicas_became_ready() {
+    fn too_few_ready_replicas_are_reported_after_two_minutes_without_progress() {
         assert_eq!(lasting(&[(0, 6), (119, 6)]), None);
         assert_eq!(lasting(&[(0, 6), (120, 6)]), Some(at(0)));
         assert_eq!(lasting(&[(0, 6), (60, 4), (120, 4)]), Some(at(0)));
@@ -217,9 +230,9 @@ mod tests {
     }
 
     #[test]
-    fn r16_a_shortage_goes_on_after_a_restart() {
+    fn r16_operator_restart_keeps_the_time_since_which_replicas_are_not_ready() {
         let before = Some(Shortage::since(at(0)));
-        let after = Shortage::follow(before, Replicas::new(6), Replicas::new(10), at(600));
+        let after = Shortage::update(before, Replicas::new(6), Replicas::new(10), at(600));
         assert_eq!(after.unwrap().lasting(at(600)), Some(at(0)));
     }
 
@@ -252,13 +265,16 @@ mod tests {
         Some("pod web-0: ContainersNotReady: containers with unready status: [main]")
     )]
     #[case::ready(json!({"conditions": [{"type": "Ready", "status": "True"}]}), None)]
-    fn what_keeps_a_pod_is_told(#[case] status: Value, #[case] expected: Option<&str>) {
+    fn message_about_an_unready_pod_contains_its_name_and_the_cause(
+        #[case] status: Value,
+        #[case] expected: Option<&str>,
+    ) {
         let pod = serde_json::from_value(json!({"metadata": {"name": "web-0"}, "status": status})).unwrap();
-        assert_eq!(of_pod(&pod).as_deref(), expected);
+        assert_eq!(pod_problem(&pod).as_deref(), expected);
     }
 
     #[test]
-    fn the_lowest_pod_is_told_that_is_not_ready_and_not_over() {
+    fn unready_pod_with_the_lowest_ordinal_is_reported_unless_it_has_terminated() {
         let pods = [
             ("web-10", "Running", "False"),
             ("web-2", "Running", "False"),
@@ -269,6 +285,6 @@ mod tests {
             let status = json!({"phase": phase, "conditions": [{"type": "Ready", "status": ready}]});
             serde_json::from_value(json!({"metadata": {"name": name}, "status": status})).unwrap()
         });
-        assert_eq!(of_first(pods.into()).as_deref(), Some("pod web-2"));
+        assert_eq!(first_pod_problem(pods.into()).as_deref(), Some("pod web-2"));
     }
 }

@@ -1,4 +1,5 @@
-//! The proof that an absence means no load (R4): a workload whose scrapes fail looks just like an idle one.
+//! Verifies that a missing result means no load (R4). This is needed because a workload whose scrapes fail looks just
+//! like an idle one.
 
 use autoscaler_core::{Cause, Quantity, Reading, WhenMissing};
 use futures::future::try_join_all;
@@ -8,7 +9,8 @@ use super::selected::Selected;
 use super::{Checked, ProbeContext, Store, loss};
 use crate::plan::QueryPlan;
 
-/// Proves that a Missing or NaN reading may count as 0, or returns why not. A proof may come with a caveat.
+/// Verifies that a Missing or NaN reading may count as 0. An error gives the reason why it must not. `Ok(Some(_))`
+/// means that it may, with a caveat to report.
 pub(super) async fn prove<S: Store>(
     store: &S,
     plan: &QueryPlan,
@@ -22,7 +24,8 @@ pub(super) async fn prove<S: Store>(
         .map(|leaf| Selected::probe_current(store, leaf, reading));
     let selectors = try_join_all(probes).await.map_err(Cause::ProbeFailed)?;
     let is_fresh = |selected: &Selected<'_, S::Scope>| selected.age().is_some_and(|age| age <= context.max_sample_age);
-    // Fresh series behind every selector show that data arrives, even in a store without `up`.
+    // A NaN result needs no `up` series if every selector has fresh series, because those already show that data
+    // arrives.
     let needs_up = !(matches!(reading, Reading::NotANumber { .. }) && selectors.iter().all(is_fresh));
     has_lost_nothing(store, plan, &selectors, needs_up, context).await?;
     for selected in &selectors {
@@ -34,9 +37,10 @@ pub(super) async fn prove<S: Store>(
     }))
 }
 
-/// Checks a number that no series is behind, such as that of `... or vector(0)`.
+/// Checks a constant result that no series contributed to, such as the 0 of `... or vector(0)`.
 ///
-/// It needs the same proof as `whenMissing: Zero`. An explicit `whenMissing` wins.
+/// The constant must pass the same checks as a missing result with `whenMissing: Zero`. If the user has set
+/// `whenMissing` to `Hold` or `Ignore`, the constant is never trusted.
 pub(super) async fn check_constant<S: Store>(
     store: &S,
     plan: &QueryPlan,
@@ -51,12 +55,13 @@ pub(super) async fn check_constant<S: Store>(
             unproven => unproven,
         },
     };
-    // Another constant than 0 may still scale up.
+    // A constant other than 0 may still scale the target up.
     let is_missing =
         checked.reading.value() == Some(Quantity::ZERO) || context.when_missing == Some(WhenMissing::Ignore);
     match proof {
         Ok(()) => checked.causes.push(Cause::DefaultResult),
-        // A new leader has no reason to start the fallback.
+        // A new leader has not watched the source for a whole lookback yet. Only block scaling down: a Missing reading
+        // could start the fallback.
         Err(cause @ Cause::SourceUnproven { .. }) => checked.hold(cause, context),
         Err(cause) if is_missing => {
             checked.reading = Reading::Missing { source_proven: false };
@@ -88,12 +93,13 @@ async fn has_lost_nothing<S: Store>(
     loss.map_err(Cause::ProbeFailed)?.map_or(Ok(()), Err)
 }
 
-/// Fails if the samples arrive so late that the range holds fewer than two: then the delay causes the absence.
+/// Fails if the samples arrive so late that the range holds fewer than two. The result is then empty because of the
+/// delay, not because there is no load.
 async fn is_within_range<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Result<(), Cause> {
     let (Some(range), Some(age)) = (selected.leaf.range, selected.current.newest) else {
         return Ok(());
     };
-    // A range of four scrapes holds two samples while half of it is empty.
+    // A range that spans four scrapes still holds two samples when half of it is empty.
     if age <= range / 2 {
         return Ok(());
     }

@@ -1,31 +1,33 @@
-//! What the data checks need to know about the metric and its target.
+//! The settings and replica counts that the data checks need.
 
 use autoscaler_core::{History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::answer::PodLabels;
 use crate::probe::PodNames;
+use crate::response::PodLabels;
 
-/// For this long after a scale-down, the total of five minutes ago may be load that has gone since (R2a).
+/// For this long after a scale-down, the query's result of five minutes earlier may include load that no longer exists
+/// (R2a).
 const AFTER_SCALE_DOWN: SignedDuration = SignedDuration::from_mins(6);
 
-/// A removed pod stays in `up` for its grace period and two scrapes.
+/// How long a removed pod keeps its `up` series: its termination grace period plus two scrape intervals.
 const STAYS_IN_UP: SignedDuration = SignedDuration::from_mins(2);
 
-/// The settings of a metric, and its target.
+/// The settings of a metric and the state of its target, as input to the data checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProbeContext {
-    /// False with `dataChecks: Disabled`.
+    /// Whether the data checks run. False with `dataChecks: Disabled`.
     pub is_checked: bool,
-    /// The largest age of the newest sample (`maxSampleAgeSeconds`).
+    /// The maximum age of the newest sample (`maxSampleAgeSeconds`).
     pub max_sample_age: SignedDuration,
     /// `whenMissing`, if the user has set it.
     pub when_missing: Option<WhenMissing>,
-    /// `whenNaN`.
+    /// The metric's `whenNaN`.
     pub when_nan: WhenNan,
     /// The labels of `perPod`.
     pub per_pod: Option<PodLabels>,
-    /// Whether a missing pod can be estimated as one replica: with `averageValue`, and without `spec.membership`.
+    /// Whether a pod without data can be counted as one fully loaded replica. True if the metric uses `averageValue`
+    /// and `spec.membership` is not set.
     pub can_estimate: bool,
     /// The namespace of the target.
     pub namespace: String,
@@ -51,32 +53,35 @@ impl ProbeContext {
         }
     }
 
-    /// Returns whether every evaluation needs the target: to find its pods' series, or to prove an absence.
-    pub fn needs_target_at_rest(&self) -> bool {
+    /// Returns whether the checks need the target's state even if the replica count does not change. They need it to
+    /// find the series of its pods, or to verify that a missing result means no load.
+    pub fn needs_target_in_steady_state(&self) -> bool {
         self.per_pod.is_some() || self.when_missing == Some(WhenMissing::Zero) || self.when_nan == WhenNan::Zero
     }
 
-    /// Returns whether the user wants this reading to count as no load.
+    /// Returns whether `whenMissing` or `whenNaN` makes this reading count as no load.
     pub fn counts_as_zero(&self, reading: &Reading) -> bool {
         matches!(reading, Reading::Missing { .. }) && self.when_missing == Some(WhenMissing::Zero)
             || matches!(reading, Reading::NotANumber { .. }) && self.when_nan == WhenNan::Zero
     }
 }
 
-/// The replica counts of a target, now and within a query's look-back.
+/// The replica counts of a target, now and within a query's lookback.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Workload {
-    /// `spec.replicas`.
+    /// The target's `spec.replicas`.
     pub replicas: Replicas,
     /// The Ready replicas, or 0 if the kind does not report them.
     pub ready: Replicas,
-    /// How many replicas turned unready within the look-back, and when that will be a look-back ago.
+    /// The number of replicas that became unready within the lookback, and the time at which the lookback will no
+    /// longer include that event.
     pub turned_unready: Option<(Replicas, Timestamp)>,
-    /// The largest replica count whose series the look-back may still find.
+    /// The highest recent replica count. The series of that many pods may still be within the lookback.
     pub replicas_before: Replicas,
-    /// How many pods were just removed while others lacked data. They may still be scraped, and must not hide that loss.
+    /// The number of pods that were just removed while other pods lacked data. The removed pods may still be scraped,
+    /// so they are subtracted from the pods with data. Otherwise they would hide the missing ones.
     pub stopping: Replicas,
-    /// Whether replicas were added within the look-back.
+    /// Whether replicas were added within the lookback.
     pub has_scaled_up: bool,
     /// Whether replicas were removed within the last six minutes.
     pub has_scaled_down: bool,
@@ -116,12 +121,13 @@ impl Workload {
         }
     }
 
-    /// Returns how many of the pods with data are sure to be replicas.
+    /// Returns how many of `pods` remain after subtracting the pods that may be terminating.
     pub(super) fn staying(self, pods: usize) -> usize {
         pods.saturating_sub(self.stopping.get() as usize)
     }
 
-    /// Returns how many pods should have data. Overload can make a pod unready, and take it out of the scrape configuration.
+    /// Returns how many pods should have data. This includes pods that recently became unready, because overload can
+    /// make a pod unready and remove it from the scrape targets.
     pub(super) fn expected_pods(self) -> usize {
         let unready = self.turned_unready.map_or(0, |(count, _)| count.get());
         self.ready.get().saturating_add(unready).min(self.replicas.get()) as usize

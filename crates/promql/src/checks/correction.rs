@@ -1,4 +1,4 @@
-//! Evaluates the query again where a probe has found that its result is too low (R2) or too high (R2a).
+//! Runs a corrected query when a probe has found that the result is too low (R2) or too high (R2a).
 
 use autoscaler_core::coverage::ended::without_ended;
 use autoscaler_core::{Cause, Quantity, Reading};
@@ -7,10 +7,11 @@ use jiff::SignedDuration;
 
 use super::selected::Selected;
 use super::{Checked, ProbeContext, Store};
-use crate::answer::OfPods;
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA};
+use crate::response::QueryResult;
 
-/// Raises the result to what it is at the newest samples, if they are late, and returns that. Holds if it is unknown.
+/// Corrects a result that is too low because samples arrive late. Evaluates the query at the time of the newest
+/// samples, raises the reading to that value, and returns the value. Blocks scaling down if the value is unknown.
 pub(super) async fn for_delay<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -50,9 +51,10 @@ pub(super) async fn for_delay<S: Store>(
     Some(at_newest)
 }
 
-/// Adds to the reading what its number is when no load is counted twice.
+/// Corrects for load that is counted twice, and adds the corrected value to the reading.
 ///
-/// If a corrected query fails, nothing changes: too many replicas do less harm than a target that cannot scale up.
+/// If a corrected query fails, the reading is unchanged: too many replicas do less harm than a target that cannot scale
+/// up.
 pub(super) async fn for_double_count<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -60,7 +62,7 @@ pub(super) async fn for_double_count<S: Store>(
     at_newest: Option<Quantity>,
     context: &ProbeContext,
 ) {
-    // With `perPod`, only the pods that exist count.
+    // `perPod` needs no correction, because only existing pods count.
     let Some(result) = checked.reading.value().filter(|_| context.per_pod.is_none()) else {
         return;
     };
@@ -84,12 +86,14 @@ pub(super) async fn for_double_count<S: Store>(
     let Some(mut corrected) = evaluate(SignedDuration::ZERO).await else {
         return;
     };
-    // A shifted query also differs from the result where the load has changed since the newest sample.
+    // The corrected query is shifted to the time of the newest sample. Compare it with the result at that time, so that
+    // a later change in load is not mistaken for double counting.
     if lingering.is_none() && !differ(corrected, at_newest.unwrap_or(result)) {
         return;
     }
-    // A series that has only just ended looks alive, so an earlier total must agree. While a pod is replaced, the old
-    // one may have ended before the new one began, but not at both times.
+    // A series that has only just ended still looks alive, so the corrected total is capped by an earlier total. Two
+    // earlier times are read, because one of them may fall between the end of a replaced pod and the start of its
+    // successor.
     let window = selectors.iter().filter_map(living_window).max();
     if let Some(window) = window.filter(|_| lingering.is_some() && corrected <= result) {
         let silence = selectors
@@ -99,7 +103,8 @@ pub(super) async fn for_double_count<S: Store>(
         let (one, other) = join(evaluate(window), evaluate(window + silence.unwrap_or_default())).await;
         corrected = one.max(other).map_or(corrected, |earlier| corrected.min(earlier));
     }
-    // Series that arrive later than the others look ended. They are all in the total of five minutes ago.
+    // Series that arrive later than the others look as if they had ended, so the correction may remove too much. The
+    // total of five minutes ago includes them, and serves as a lower limit.
     if corrected < result && differ(corrected, result) && !context.workload.has_scaled_down {
         let complete = evaluate(LOOKBACK_DELTA).await;
         corrected = complete.map_or(corrected, |complete| corrected.max(complete.min(result)));
@@ -122,14 +127,15 @@ fn adjustment<'a, Scope>(selected: &Selected<'a, Scope>, living_within: Option<S
     }
 }
 
-/// Returns how far back from the shifted query a series needs a sample to count as alive.
+/// Returns how recent a series' last sample must be for the series to count as alive. The window ends at the time to
+/// which the query is shifted.
 fn living_window<Scope>(selected: &Selected<'_, Scope>) -> Option<SignedDuration> {
     let age = selected.current.newest.filter(|_| selected.leaf.lingers)?;
     let age = (age - selected.delay).max(SignedDuration::ZERO);
     Some(selected.rounded_up(age + selected.silence()?))
 }
 
-/// Returns whether series that have ended, or may just have, count in full.
+/// Returns whether the result may include the full value of series that have ended.
 fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> bool {
     let (current, workload) = (&selected.current, context.workload);
     let is_silent = current.oldest.is_some_and(|oldest| selected.has_ended(oldest));
@@ -143,7 +149,8 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
         before if before > replicas => current.suppliers_before.saturating_mul(replicas) / before,
         _ => current.suppliers_before,
     };
-    // Idle pods that get their first series are new suppliers, but replace none.
+    // More scrape targets with series than before usually means that a replaced pod is counted twice. But if there are
+    // no more of them than replicas, an idle pod has only got its first series.
     let are_replicas = current.suppliers == current.pods.len() as u64 && current.suppliers <= replicas;
     let has_surplus = current.suppliers_before > 0
         && current.suppliers > explained.max(1)
@@ -152,7 +159,8 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
     living_window(selected).is_some() && (is_silent || is_only_in_range || has_surplus)
 }
 
-/// Returns whether some series of a `rate` cover only a part of its range. `VictoriaMetrics` counts such a series in full.
+/// Returns whether some series in a `rate` cover only a part of its range. `VictoriaMetrics` counts such a series as if
+/// it covered the whole range, so the sum is too high.
 fn has_partial_rates<Scope>(selected: &Selected<'_, Scope>) -> bool {
     let Ok(range) = &selected.range else { return false };
     // A series may have left the range between the query and the probe.
@@ -160,15 +168,15 @@ fn has_partial_rates<Scope>(selected: &Selected<'_, Scope>) -> bool {
     selected.leaf.is_in_rate && range.series.max(range.series_before) > 1 && (range.is_uneven() || has_ended)
 }
 
-/// Returns the number of a corrected result. Without series it is 0.
-fn number(result: &OfPods) -> Option<Quantity> {
+/// Returns the value of a corrected result. A result without series counts as 0.
+fn number(result: &QueryResult) -> Option<Quantity> {
     match &result.reading {
         Reading::Missing { .. } => Some(Quantity::ZERO),
         other => other.value(),
     }
 }
 
-/// Returns whether two results differ by more than 1 %, which the time between two requests can explain.
+/// Returns whether two results differ by more than 1 %. The time between two requests can explain a smaller difference.
 fn differ(one: Quantity, other: Quantity) -> bool {
     let (one, other) = (one.nanos(), other.nanos());
     one.abs_diff(other) > one.unsigned_abs().max(other.unsigned_abs()) / 100

@@ -1,4 +1,4 @@
-//! What the probes return about one selector. All of it is shifted by the selector's `offset`.
+//! The facts that the probes return about one selector. All times are shifted by the selector's `offset`.
 
 use std::collections::BTreeSet;
 
@@ -11,24 +11,26 @@ pub struct Current {
     pub series: u64,
     /// The age of the newest sample, if there is a series.
     pub newest: Option<SignedDuration>,
-    /// The age of the last sample of the series that has been silent for longest.
+    /// The largest age among the last samples of all series.
     pub oldest: Option<SignedDuration>,
     /// The number of scrape targets, pods or containers that supply the series.
     pub suppliers: u64,
-    /// The same number one look-back ago.
+    /// The number of scrape targets, pods or containers that supplied the series one lookback ago.
     pub suppliers_before: u64,
     /// The target's pods that have a series.
     pub pods: Vec<PodSeries>,
-    /// How many of those pods the query's join leaves out.
+    /// The number of pods in `pods` that the query's join excludes.
     pub pods_left_out: usize,
     /// The scrape targets that had series within [`HISTORY`](super::HISTORY), and are down.
     pub down: BTreeSet<ScrapeTarget>,
-    /// Only for a Missing reading: whether past series had a `job` that `up` does not have, as with `honor_labels`.
+    /// Whether past series had a `job` label that no `up` series has, which can happen with `honor_labels`. Their
+    /// scrapes then cannot be checked. Set only for a Missing reading.
     pub lacks_up: bool,
 }
 
 impl Current {
-    /// Returns whether the selector has series, had some one look-back ago, or has lost some with a scrape target.
+    /// Returns whether the selector has series, had some one lookback ago, or had some from a scrape target that is
+    /// down.
     pub fn has_any(&self) -> bool {
         self.series > 0 || self.suppliers_before > 0 || !self.down.is_empty()
     }
@@ -44,7 +46,8 @@ pub struct ScrapeTarget {
 }
 
 impl ScrapeTarget {
-    /// Returns the job and the port, which the same endpoint of every pod shares. An `instance` may have no port.
+    /// Returns the job and the port of the `instance` label, if it has one. Together they identify the same endpoint on
+    /// every pod.
     pub(super) fn endpoint(&self) -> (&str, Option<&str>) {
         (&self.job, self.instance.rsplit_once(':').map(|(_, port)| port))
     }
@@ -57,14 +60,14 @@ pub struct PodSeries {
     pub pod: String,
     /// The scrape target.
     pub target: ScrapeTarget,
-    /// Of current series, the age of the newest sample. Of `up`, and of past series, zero.
+    /// The age of the newest sample. Zero for `up` series and past series.
     pub age: SignedDuration,
 }
 
-/// The samples of a selector over time. A number that does not apply to the selector is 0.
+/// The sample counts of a selector over time. A count that does not apply to the selector is 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Range {
-    /// The number of series with a sample in the range, or in the look-back of a subquery.
+    /// The number of series with a sample in the range, or in the lookback of a subquery.
     pub series: u64,
     /// The most samples that one series has in the range.
     pub max_samples: u64,
@@ -74,9 +77,10 @@ pub struct Range {
     pub max_samples_before: u64,
     /// The most samples that one series has in the last five minutes.
     pub max_samples_5m: u64,
-    /// The number of series one look-back ago.
+    /// The number of series one lookback ago.
     pub series_before: u64,
-    /// The number of series whose scrape target was down, or whose sender was silent, when the range began.
+    /// The number of series that were interrupted when the range began, because their scrape target was down or their
+    /// sender pushed nothing.
     pub resumed: u64,
 }
 
@@ -87,7 +91,7 @@ impl Range {
     }
 }
 
-/// What `up` says about the target's pods.
+/// The scrape state of the target's pods, according to their `up` series.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Scrapes {
     /// The pods whose `up` is 1.

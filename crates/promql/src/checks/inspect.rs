@@ -8,7 +8,8 @@ use super::selected::Selected;
 use super::{Store, by_age, loss};
 use crate::plan::QueryPlan;
 
-/// Returns stale samples; or else late samples, and a range that is not full.
+/// Returns the problems with a query's data. Stale samples are reported alone. Otherwise the result lists late samples,
+/// and a range that is not full.
 pub(crate) async fn inspect<S: Store>(
     store: &S,
     plan: &QueryPlan,

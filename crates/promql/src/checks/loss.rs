@@ -1,4 +1,5 @@
-//! Finds evidence that a result lacks part of the load (R2). Fewer series, or a scraped pod without series, are no evidence.
+//! Finds evidence that a result lacks part of the load (R2). A drop in the number of series does not count as evidence,
+//! and neither does a scraped pod without series.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,8 @@ use super::selected::Selected;
 use super::{HISTORY, ProbeContext, Store};
 use crate::plan::QueryPlan;
 
-/// Returns the cause that restricts a scale-down most: any hold, or else the largest number of missing pods.
+/// Returns the finding that restricts a scale-down most. A finding that blocks the scale-down comes first, then the one
+/// with the most missing pods.
 pub(super) async fn find<S: Store>(
     store: &S,
     plan: &QueryPlan,
@@ -30,7 +32,8 @@ pub(super) async fn find<S: Store>(
     Ok(hold.or(suppliers))
 }
 
-/// Returns a scrape target that is down, or else the largest number of missing pods if `counts_pods` is set.
+/// Reports a scrape target that is down. If there is none and `counts_pods` is set, reports the pods without data, for
+/// the selector that lacks the most pods.
 pub(super) async fn find_lost_suppliers<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -65,7 +68,8 @@ async fn find_selector_loss<S: Store>(
     } else {
         Scrapes::default()
     };
-    // This also covers a pod of another workload that has taken over the address of one of the target's pods.
+    // Match by scrape target, because a pod of another workload may have taken over the address of one of the target's
+    // pods.
     let own: BTreeSet<_> = scrapes.known.iter().map(|pod| &pod.target).collect();
     let foreign: Vec<_> = current.down.iter().filter(|target| !own.contains(target)).collect();
     if let Some(target) = foreign.first() {
@@ -94,7 +98,8 @@ async fn find_selector_loss<S: Store>(
     }
 }
 
-/// Counts the pods that are Ready or crash-looping, and not scraped. `None` if no job scrapes the series from the pods.
+/// Counts the Ready or crash-looping pods that are not scraped. Returns `None` if no job scrapes the series from the
+/// pods.
 fn unscraped<Scope>(
     selected: &Selected<'_, Scope>,
     suppliers: &[PodSeries],
@@ -109,14 +114,16 @@ fn unscraped<Scope>(
     scrapes.known.iter().find(is_in_jobs)?;
 
     let down = names(scrapes.known.iter().filter(|pod| down.contains(&pod.target)));
-    // If a pod has the port that supplies the series, a scraped sidecar in the same job does not make up for it.
+    // Only the port that supplies the series counts. A pod is not counted as scraped just because the same job scrapes
+    // its sidecar.
     let has_endpoint = |pod: &&PodSeries| endpoints.contains(&pod.target.endpoint());
     let with_port = names(scrapes.known.iter().filter(has_endpoint));
     let counts = |pod: &&PodSeries| has_endpoint(pod) || is_in_jobs(pod) && !with_port.contains(pod.pod.as_str());
     let up = names(scrapes.up.iter().filter(counts));
     let workload = context.workload;
     let reached = workload.staying((&up | &selected.pods_with_data()).difference(&down).count());
-    // A failed pod that was replaced stays in `up`, but then as many pods are scraped as there are replicas.
+    // A failed pod keeps its `up` series after it was replaced. It must not count as crash-looping, so count at most
+    // the replicas that are not scraped.
     let crash_looping = down
         .len()
         .min((workload.replicas.get() as usize).saturating_sub(reached));
@@ -149,7 +156,7 @@ async fn silent<S: Store>(
     }))
 }
 
-/// Finds pods that have turned unready, as under overload, and that a join with their readiness leaves out.
+/// Finds pods that have become unready, for example under overload, and that the query's join therefore excludes.
 fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &ProbeContext) -> Option<Cause> {
     let (count, until) = context.workload.turned_unready?;
     let current = &selected.current;
@@ -161,7 +168,7 @@ fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &Pr
     })
 }
 
-/// Finds a range that is not full, or a result that comes only from samples that have stopped.
+/// Reports a range that has too few samples, or a result that is computed only from series that get no new samples.
 pub(super) async fn find_short_range<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -174,7 +181,8 @@ pub(super) async fn find_short_range<S: Store>(
         if !is_short && !have_all_stopped {
             continue;
         }
-        // Series may come and go while their scrape target stays up. A young counter still makes a rate read low.
+        // It is normal for series to appear and disappear while their scrape target stays up. The exception is a new
+        // counter, whose rate is too low until the range is full.
         let may_be_healthy = leaf.over_time && !leaf.is_declared && (selected.current.series == 0 || leaf.lingers);
         if may_be_healthy && store.is_steady(scope, *delay).await? {
             continue;
@@ -189,10 +197,11 @@ pub(super) async fn find_short_range<S: Store>(
     Ok(None)
 }
 
-/// Returns whether all series are new, or whether more than one sample and more than a tenth of the range are lacking.
+/// Returns whether a range has too few samples to be trusted. That is the case if all series are new, or if the missing
+/// samples exceed both one sample and a tenth of a full range.
 ///
-/// One sample more or less depends on when the scrapes fall, and a tenth is the default tolerance. A rate that passes can
-/// still read low, because `rate` extrapolates by only half a scrape interval:
+/// Scrape timing alone can cost one sample, and a tenth is the default tolerance. A rate that passes this check can
+/// still be too low, because `rate` extrapolates by only half a scrape interval:
 ///
 /// | samples in a full range | 3 | 4 | 5 | 10 | 20 | 60 | 300 |
 /// |---|---|---|---|---|---|---|---|

@@ -1,4 +1,5 @@
-//! One probed selector, and what its facts imply: the scrape interval, the delay, and whether series have ended.
+//! A probed selector, and the properties derived from its facts: the scrape interval, the delay, and whether series
+//! have ended.
 
 use std::collections::BTreeSet;
 
@@ -10,17 +11,18 @@ use super::Store;
 use super::facts::{Current, Range};
 use crate::plan::{LOOKBACK_DELTA, Leaf};
 
-/// With a longer scrape interval, a series that has ended cannot be recognized before it leaves the lookback delta.
+/// The longest scrape interval at which an ended series can be detected. With a longer one, instant selectors stop
+/// returning the series (after five minutes) before it counts as ended.
 const LONGEST_INTERVAL: SignedDuration = SignedDuration::from_mins(2);
 
-/// Measured times are rounded to one of these steps, so that autoscalers with the same query send the same text (R30).
+/// The steps to which measured times are rounded, so that autoscalers with the same query send identical probes (R30).
 const STEPS_IN_MILLISECONDS: [i64; 5] = [200, 1_000, 2_000, 5_000, 10_000];
 
 pub(super) struct Selected<'a, Scope> {
     pub leaf: &'a Leaf,
     pub scope: Scope,
     pub current: Current,
-    /// The range that ends `delay` ago.
+    /// The sample counts of the range that ends `delay` ago.
     pub range: Result<Range, Failure>,
     /// How far the range must be shifted to end at the newest sample. Zero unless the samples of some series are late.
     pub delay: SignedDuration,
@@ -38,7 +40,7 @@ impl<'a, Scope> Selected<'a, Scope> {
         selected.range = store.range(&selected.scope, SignedDuration::ZERO).await;
         if selected.is_sparse() {
             let age = store.newest_in_range(&selected.scope).await?;
-            // A rate whose series have ended is meant to fade, so it gets no delay.
+            // The rate of series that have ended should decay to zero, so it gets no delay correction.
             (selected.current.newest, selected.current.oldest) = (age, age.filter(|_| leaf.lingers));
         }
         selected.interval = selected.scrape_interval();
@@ -66,7 +68,8 @@ impl<'a, Scope> Selected<'a, Scope> {
         })
     }
 
-    /// Estimates the time between two samples. Each estimate is too long if the series are young or late.
+    /// Estimates the scrape interval in several ways and returns the shortest estimate, because new or late series make
+    /// an estimate too long.
     fn scrape_interval(&self) -> Option<SignedDuration> {
         let (found, age) = (self.range.as_ref().ok()?, self.current.newest?);
         let spread = |length: SignedDuration, samples: u64| {
@@ -83,7 +86,8 @@ impl<'a, Scope> Selected<'a, Scope> {
             .min()
     }
 
-    /// A range function stops extrapolating once a series' last sample is 1.1 scrape intervals old, and then reads low.
+    /// Returns the delay to correct for, if samples are late. A range function stops extrapolating once a series' last
+    /// sample is 1.1 scrape intervals old, and its result is then too low.
     fn measured_delay(&self) -> Option<SignedDuration> {
         let (age, interval) = (self.leaf.range.and(self.current.newest)?, self.interval?);
         let step = self.step();
@@ -97,7 +101,7 @@ impl<'a, Scope> Selected<'a, Scope> {
         steps.into_iter().rfind(fits).unwrap_or(steps[0])
     }
 
-    /// Rounds a time up to the step of this selector.
+    /// Rounds a duration up to a multiple of the rounding step, which depends on this selector's scrape interval.
     pub(super) fn rounded_up(&self, time: SignedDuration) -> SignedDuration {
         let step = self.step();
         let steps = time
@@ -107,9 +111,9 @@ impl<'a, Scope> Selected<'a, Scope> {
         step.saturating_mul(i32::try_from(steps).unwrap_or(i32::MAX))
     }
 
-    /// Returns how far a series' last sample must lie before the selector's newest for the series to have ended.
+    /// Returns how far a series must lag behind the selector's newest sample to count as ended.
     ///
-    /// That is just under two scrape intervals, so that one failed scrape ends nothing.
+    /// This is just under two scrape intervals, so that one failed scrape does not end a series.
     pub(super) fn silence(&self) -> Option<SignedDuration> {
         let interval = self.interval.filter(|interval| *interval < LONGEST_INTERVAL)?;
         Some(interval * 19 / 10)
@@ -121,14 +125,16 @@ impl<'a, Scope> Selected<'a, Scope> {
         limit.is_some_and(|(newest, silence)| age > newest + silence)
     }
 
-    /// Returns the pods whose load is in the result. A gauge that has ended still counts in full, and a rate does not.
+    /// Returns the pods whose load is included in the result. A pod whose series has ended is included for a gauge,
+    /// which keeps its last value, but not for a rate.
     pub(super) fn pods_with_data(&self) -> BTreeSet<&str> {
         let pods = self.current.pods.iter();
         let counted = pods.filter(|pod| self.leaf.lingers || !self.has_ended(pod.age));
         counted.map(|pod| pod.pod.as_str()).collect()
     }
 
-    /// Returns whether the samples are too rare for an instant selector to find them, but the range has some.
+    /// Returns whether the range has samples although an instant selector finds none, because the samples are far
+    /// apart.
     pub(super) fn is_sparse(&self) -> bool {
         let is_long = |range| range > LOOKBACK_DELTA && is_fill_looked_at(range);
         self.current.series == 0 && self.leaf.range.is_some_and(is_long) && self.series_in_range() > Some(0)

@@ -1,22 +1,24 @@
-//! What a text may be at most, told from the text alone, before any parser sees it (R5a).
+//! Limits on the size and complexity of a query, which are checked before it is parsed (R5a).
 //!
-//! A recursive tree is as deep as brackets and operators make it: `-` 4,000 times aborts a process on a 2 MiB stack.
-//! The count here is deliberately simple and errs on the high side; the parser's thread has room for any text of
-//! [`MAX_BYTES`], so a miscount costs nothing but time.
+//! Brackets and operators determine the depth of the syntax tree: 4,000 `-` signs overflow a 2 MiB stack and abort the
+//! process. This module counts them in a deliberately simple way that tends to overestimate. An underestimate only
+//! makes parsing slower, because the parser thread has enough stack for any query of [`MAX_BYTES`].
 
 use super::PlanError;
 
-/// Longest text in bytes; the schema of `prometheus.query` has the same bound in characters.
+/// The maximum length of a query in bytes. The CRD has the same limit for `prometheus.query`, in characters.
 pub const MAX_BYTES: usize = 4096;
-/// Deepest nesting of `(`, `[` and `{`. Prometheus' own parser slows down worse than linearly on nested brackets.
+/// The maximum nesting depth of `(`, `[` and `{`. Prometheus' own parser slows down more than linearly on nested
+/// brackets.
 pub const MAX_NESTING: usize = 100;
-/// Most operators, unary and binary together. 4096 bytes of `a + b + …` with names of real length stay below it.
+/// The maximum number of unary and binary operators. A 4096-byte query of the form `a + b + …` with realistic metric
+/// names stays below this limit.
 pub const MAX_OPERATORS: usize = 500;
 
-/// Binary operators written as words (`promql/parser/lex.go`), whatever their case.
+/// The binary operators that are written as words, in any letter case (`promql/parser/lex.go`).
 const WORD_OPERATORS: [&str; 4] = ["and", "or", "unless", "atan2"];
 
-/// Checks the length, before anything else reads the text.
+/// Checks the length of a query. Call this before anything else reads the query.
 pub(super) fn check_length(text: &str) -> Result<(), PlanError> {
     match text.len() {
         bytes if bytes > MAX_BYTES => Err(PlanError::TooLong { bytes }),
@@ -24,9 +26,9 @@ pub(super) fn check_length(text: &str) -> Result<(), PlanError> {
     }
 }
 
-/// Checks nesting and operators of a text without strings and comments.
+/// Checks the nesting depth and the operator count of a query whose strings and comments were removed.
 pub(super) fn check_shape(text: &str) -> Result<(), PlanError> {
-    let shape = Shape::of(text);
+    let shape = Shape::new(text);
     if shape.deepest > MAX_NESTING {
         return Err(PlanError::TooNested { depth: shape.deepest });
     }
@@ -41,7 +43,7 @@ pub(super) fn check_shape(text: &str) -> Result<(), PlanError> {
     Ok(())
 }
 
-/// How deep and how long a text could make a tree.
+/// The bracket and operator counts of a query, which bound the depth of its syntax tree.
 #[derive(Debug, Default)]
 struct Shape {
     depth: usize,
@@ -52,7 +54,7 @@ struct Shape {
 }
 
 impl Shape {
-    fn of(text: &str) -> Self {
+    fn new(text: &str) -> Self {
         let mut shape = Self::default();
         let mut rest = text;
         while let Some(first) = rest.chars().next() {
@@ -93,15 +95,15 @@ impl Shape {
                 self.depth = self.depth.saturating_sub(1);
                 self.braces = self.braces.saturating_sub(usize::from(mark == '}'));
             }
-            // The `=` and `!~` of label matchers add nothing to the tree.
+            // Operators inside braces belong to label matchers, and do not make the syntax tree deeper.
             '+' | '-' | '*' | '/' | '%' | '^' | '<' | '>' | '=' | '!' if self.braces == 0 => self.operators += 1,
             _ => {}
         }
     }
 }
 
-/// Whether it is a duration with a number beyond 32 bits, which our parser passes over in silence: `1m4294967296ms` is fifty
-/// days to Prometheus, and would be a minute to us.
+/// Returns whether `word` is a duration with a number above 32 bits, which `promql-parser` silently ignores.
+/// `1m4294967296ms` is fifty days for Prometheus, but would be planned as one minute.
 fn is_misread(word: &str) -> bool {
     let is_duration = word.starts_with(|c: char| c.is_ascii_digit())
         && !word.starts_with("0x")

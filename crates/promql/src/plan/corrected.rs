@@ -3,20 +3,23 @@
 use jiff::SignedDuration;
 use promql_parser::parser::{Call, Expr, MatrixSelector, SubqueryExpr, VectorSelector};
 
-use super::leaves::{fades, followed, offset_of};
-use super::literals::Lifted;
-use super::rewritten::{Timed, rewritten};
+use super::durations::offset_of;
+use super::leaves::{fades, followed};
+use super::literals::MaskedQuery;
+use super::rewrite::{Shiftable, rewritten};
 use super::selector::Selector;
 use super::{Leaf, offset_text};
 
-/// The changes to a query.
+/// The changes with which a query is rewritten to correct its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correction<'a> {
     /// The changes to each selector.
     pub selectors: Vec<Adjustment<'a>>,
-    /// Evaluates the query this long ago. A series then counts as alive if it has a later sample.
+    /// The time by which to shift the whole query into the past. In the shifted query, a series counts as alive if it
+    /// has a sample after that past time.
     pub ago: SignedDuration,
-    /// Replaces `rate(m[r])` by `increase(m[r]) / r`, in which a series counts only for as long as it existed.
+    /// Whether to replace `rate(m[r])` by `increase(m[r]) / r`, in which a series counts only for as long as it
+    /// existed.
     pub fades_rates: bool,
 }
 
@@ -25,14 +28,14 @@ pub struct Correction<'a> {
 pub struct Adjustment<'a> {
     /// The selector.
     pub leaf: &'a Leaf,
-    /// The time to add to its offset.
+    /// The time to add to the selector's offset.
     pub delay: SignedDuration,
-    /// Leaves out the series that have no sample within this time.
+    /// If set, the window in which a series must have a sample to be included.
     pub living_within: Option<SignedDuration>,
 }
 
 impl Correction<'_> {
-    /// Returns the corrected query, unless the parser cannot print it faithfully.
+    /// Returns the corrected query, or `None` if printing the parsed query would change its meaning.
     pub(super) fn apply(&self, query: &str) -> Option<String> {
         let mut text = query.to_owned();
         if self.selectors.iter().any(|it| it.living_within.is_some()) {
@@ -47,14 +50,14 @@ impl Correction<'_> {
         if self.ago.is_zero() {
             return Some(text);
         }
-        let query = Lifted::of(&text);
-        Some(Timed::of(&promql_parser::parser::parse(&query.text).ok()?, &query)?.at(self.ago))
+        let query = MaskedQuery::new(&text);
+        Some(Shiftable::new(&promql_parser::parser::parse(&query.text).ok()?, &query)?.at(self.ago))
     }
 
     /// Finds the adjustments of a selector. One selector may occur with several offsets and ranges.
-    fn adjustments(&self, selector: &VectorSelector, query: &Lifted<'_>) -> Vec<Adjustment<'_>> {
+    fn adjustments(&self, selector: &VectorSelector, query: &MaskedQuery<'_>) -> Vec<Adjustment<'_>> {
         let (own, offset) = (
-            Selector::of(selector, query).ok(),
+            Selector::new(selector, query).ok(),
             offset_of(selector.offset.as_ref()).ok(),
         );
         let mut same = self.selectors.clone();
@@ -65,10 +68,11 @@ impl Correction<'_> {
         same
     }
 
-    fn without_ended(&self, part: &Expr, query: &Lifted<'_>) -> Option<String> {
+    fn without_ended(&self, part: &Expr, query: &MaskedQuery<'_>) -> Option<String> {
         let selector = match part {
             Expr::VectorSelector(selector) => selector,
-            // `timestamp()` of anything but a selector is the evaluation time.
+            // Leave the selector in a call such as `timestamp(m)` unchanged. For any argument other than a plain
+            // selector, `timestamp()` returns the evaluation time.
             Expr::Call(Call { func, args }) if fades(func.name) => {
                 let is_of_selector = args.args.iter().any(|it| matches!(**it, Expr::VectorSelector(_)));
                 return is_of_selector.then(|| part.to_string());
@@ -92,8 +96,8 @@ impl Correction<'_> {
         Some(format!("({part} and last_over_time({recent}{since}))"))
     }
 
-    /// Shifts a range selector. An instant selector finds a late sample by itself.
-    fn delayed(&self, part: &Expr, query: &Lifted<'_>) -> Option<String> {
+    /// Shifts a range selector by its delay. An instant selector needs no shift, because it finds a late sample anyway.
+    fn delayed(&self, part: &Expr, query: &MaskedQuery<'_>) -> Option<String> {
         let Expr::MatrixSelector(matrix) = part else {
             return None;
         };
@@ -116,8 +120,8 @@ fn as_increase(part: &Expr) -> Option<String> {
     Some(format!("(increase({argument}) / {})", range.as_secs_f64()))
 }
 
-fn rewrite(query: &str, replace: impl Fn(&Expr, &Lifted<'_>) -> Option<String>) -> Option<String> {
-    let query = Lifted::of(query);
+fn rewrite(query: &str, replace: impl Fn(&Expr, &MaskedQuery<'_>) -> Option<String>) -> Option<String> {
+    let query = MaskedQuery::new(query);
     let parsed = promql_parser::parser::parse(&query.text).ok()?;
     rewritten(&parsed, &query, &mut |part| replace(part, &query))
 }

@@ -1,14 +1,14 @@
-//! Whether a query answers with a counter itself. It only grows, and so would the workload.
+//! Detects a query that returns a raw counter. A counter only increases, so the workload would never stop scaling up.
 
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{AggregateExpr, BinaryExpr, Call, Expr, ParenExpr, UnaryExpr, VectorSelector};
 
-/// How counters are called (`OpenMetrics`), and the parts of a histogram. The name is all that a query tells: gauges may end in `_count` and
-/// `_sum` too, such as `kafka_consumergroup_lag_sum`.
+/// The name suffixes of counters (`OpenMetrics`) and of a histogram's parts. Plain `_count` and `_sum` are not listed,
+/// because gauges may have them too, such as `kafka_consumergroup_lag_sum`.
 const ENDINGS: [&str; 4] = ["_total", "_bucket", "_seconds_count", "_seconds_sum"];
 
-/// Aggregations and functions through which a counter goes on growing.
-const PASSING: [&str; 16] = [
+/// The aggregations and functions whose result keeps increasing if their input is a counter.
+const COUNTER_PRESERVING: [&str; 16] = [
     "sum",
     "avg",
     "max",
@@ -27,24 +27,24 @@ const PASSING: [&str; 16] = [
     "sort",
 ];
 
-/// The name of the counter that it answers with.
+/// Returns the name of the counter, if the expression returns a raw counter.
 pub(super) fn counter(expression: &Expr) -> Option<&str> {
     match expression {
-        Expr::Aggregate(AggregateExpr { op, expr, .. }) => counter(expr).filter(|_| passes(&op.to_string())),
+        Expr::Aggregate(AggregateExpr { op, expr, .. }) => counter(expr).filter(|_| preserves_counter(&op.to_string())),
         Expr::Unary(UnaryExpr { expr }) | Expr::Paren(ParenExpr { expr }) => counter(expr),
         Expr::Binary(BinaryExpr { op, lhs, rhs, .. }) => {
             let is_number = |side: &Expr| side.value_type() == ValueType::Scalar;
             match op.to_string().as_str() {
                 "or" | "and" | "unless" => counter(lhs),
                 "+" if !is_number(lhs) && !is_number(rhs) => counter(rhs).and(counter(lhs)),
-                // What came less what went is a level, and two counters make a ratio.
+                // The difference or ratio of two counters is not a counter, but a counter combined with a number is.
                 _ if is_number(rhs) => counter(lhs),
                 _ if is_number(lhs) => counter(rhs),
                 _ => None,
             }
         }
         Expr::Call(Call { func, args }) => {
-            let mut arguments = args.args.iter().filter(|_| passes(func.name));
+            let mut arguments = args.args.iter().filter(|_| preserves_counter(func.name));
             arguments.find_map(|argument| counter(argument))
         }
         Expr::VectorSelector(VectorSelector { name, .. }) => {
@@ -59,8 +59,8 @@ pub(super) fn counter(expression: &Expr) -> Option<&str> {
     }
 }
 
-fn passes(name: &str) -> bool {
-    PASSING.contains(&name)
+fn preserves_counter(name: &str) -> bool {
+    COUNTER_PRESERVING.contains(&name)
 }
 
 #[cfg(test)]
@@ -68,7 +68,7 @@ mod tests {
     use crate::plan::QueryPlan;
 
     #[test]
-    fn a_counter_is_told_from_what_is_made_of_one() {
+    fn raw_counters_are_detected_but_rates_and_differences_are_not() {
         for (query, expected) in [
             ("sum(http_requests_total)", Some("http_requests_total")),
             (
@@ -84,7 +84,7 @@ mod tests {
             ("sum(received_total) + sum(sent_total)", Some("received_total")),
             ("sum(queue_length)", None),
         ] {
-            assert_eq!(QueryPlan::of(query).unwrap().counter.as_deref(), expected, "{query}");
+            assert_eq!(QueryPlan::new(query).unwrap().counter.as_deref(), expected, "{query}");
         }
     }
 }

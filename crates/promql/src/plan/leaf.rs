@@ -1,8 +1,8 @@
-//! One selector of a query, as it is asked about.
+//! One selector of a query, and the PromQL fragments with which the probes query it.
 
 use jiff::SignedDuration;
 
-use super::partners::Partners;
+use super::joins::Partners;
 use super::selector::Selector;
 
 /// One distinct selector of a query.
@@ -11,50 +11,52 @@ use super::selector::Selector;
 pub struct Leaf {
     /// The selector without its time modifiers.
     pub selector: Selector,
-    /// The range in brackets behind it.
+    /// The range of a range selector, such as `[5m]`.
     pub range: Option<SignedDuration>,
-    /// How far back the query looks through it: its range, or [`LOOKBACK_DELTA`](super::LOOKBACK_DELTA), plus the subqueries
-    /// around it; or the user's word.
+    /// The selector's lookback: its range or [`LOOKBACK_DELTA`](super::LOOKBACK_DELTA), plus the ranges of enclosing
+    /// subqueries. The user's `lookBackSeconds` overrides it.
     pub look_back: SignedDuration,
-    /// Whether the query needs the whole look-back filled: a range or a subquery does, an instant value does not, unless
-    /// the user says how far it looks back (a recording rule).
+    /// Whether the query needs samples throughout the lookback. True for a range or a subquery, and if the user has set
+    /// `lookBackSeconds` for a recording rule.
     pub over_time: bool,
-    /// How far into the past it is shifted, subqueries included. Probes are shifted alike: what was fresh then counts.
+    /// The selector's offset, including those of enclosing subqueries. The probes use the same offset, so they check
+    /// the freshness at that time.
     pub offset: SignedDuration,
-    /// Whether a series that has ended counts in full while it is found. In a rate it counts for as long as it lived.
+    /// Whether an ended series keeps its full value for as long as the selector finds it. False in a rate, where a
+    /// series counts only for the time that it existed.
     pub lingers: bool,
-    /// Whether it is the argument of `rate`.
+    /// Whether the selector is the argument of `rate`.
     pub is_in_rate: bool,
-    /// Whether its look-back is the user's `lookBackSeconds`.
+    /// Whether `look_back` comes from the user's `lookBackSeconds`.
     pub is_declared: bool,
-    /// What its series are matched with.
+    /// The expressions that the selector's series are joined with.
     pub(super) partners: Partners,
 }
 
 impl Leaf {
-    /// Returns the selector as a message shows it.
+    /// Returns the selector's text for use in messages.
     pub fn name(&self) -> String {
         self.selector.instant(SignedDuration::ZERO)
     }
 
-    /// The series that the query finds through it, as they were so long before.
+    /// Returns PromQL for the selector's series as of `ago`, restricted by the query's joins.
     pub fn instant(&self, ago: SignedDuration) -> String {
         self.matched(self.selector.instant(self.offset + ago), ago)
     }
 
-    /// What a function tells of the selector, likewise.
-    pub fn told_by(&self, function: &str, ago: SignedDuration) -> String {
+    /// Returns PromQL for `function(selector)` as of `ago`, restricted by the query's joins.
+    pub fn function_of(&self, function: &str, ago: SignedDuration) -> String {
         let selector = self.selector.instant(self.offset + ago);
         self.matched(format!("{function}({selector})"), ago)
     }
 
-    /// What a function tells of a range of it, likewise.
-    pub fn told_over_time(&self, function: &str, range: SignedDuration, ago: SignedDuration) -> String {
+    /// Returns PromQL for `function(selector[range])` as of `ago`, restricted by the query's joins.
+    pub fn function_over_range(&self, function: &str, range: SignedDuration, ago: SignedDuration) -> String {
         let selector = self.selector.range(range, self.offset + ago);
         self.matched(format!("{function}({selector})"), ago)
     }
 
-    /// The same with further matchers.
+    /// Returns the selector with additional label matchers.
     #[must_use]
     pub fn within(&self, matchers: &[String]) -> Self {
         Self {
@@ -63,7 +65,7 @@ impl Leaf {
         }
     }
 
-    /// The same, whatever its series are matched with.
+    /// Returns the selector without the restriction by the query's joins.
     #[must_use]
     pub fn alone(&self) -> Self {
         Self {
@@ -82,19 +84,19 @@ impl Leaf {
         }
     }
 
-    /// Returns whether a join decides which of its series count.
+    /// Returns whether a join restricts which of the selector's series count.
     pub fn is_joined(&self) -> bool {
         self.partners != Partners::default()
     }
 
-    /// Whether the two are one selector at one time.
+    /// Returns whether both leaves have the same selector, range, lookback and offset.
     pub(super) fn selects_as(&self, other: &Self) -> bool {
-        let of = |leaf: &Self| Self {
+        let normalized = |leaf: &Self| Self {
             lingers: false,
             is_in_rate: false,
             ..leaf.alone()
         };
-        of(self) == of(other)
+        normalized(self) == normalized(other)
     }
 
     fn matched(&self, expression: String, ago: SignedDuration) -> String {

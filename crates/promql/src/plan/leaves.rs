@@ -1,9 +1,7 @@
-//! The selectors of a parsed query, each with how far back the query looks through it.
+//! Collects the selectors of a parsed query, each with its lookback.
 //!
-//! The walk is our own: the parser's visitor never enters the parameter of an aggregation
-//! (`topk(scalar(secret), up)` shows it only `up`).
-
-use std::time::Duration;
+//! The visitor of `promql-parser` is not used, because it skips the parameter of an aggregation: in
+//! `topk(scalar(secret), up)` it finds only `up`.
 
 use jiff::SignedDuration;
 use promql_parser::parser::value::ValueType;
@@ -11,13 +9,14 @@ use promql_parser::parser::{
     AggregateExpr, AtModifier, Expr, MatrixSelector, Offset, ParenExpr, SubqueryExpr, UnaryExpr, VectorSelector,
 };
 
-use super::literals::Lifted;
-use super::partners::{Matches, Partners};
+use super::durations::{bounded, duration, offset_of};
+use super::joins::{Matches, Partners};
+use super::literals::MaskedQuery;
 use super::selector::Selector;
-use super::{LOOKBACK_DELTA, Leaf, MAX_LEAVES, MAX_LOOK_BACK, PlanError};
+use super::{LOOKBACK_DELTA, Leaf, MAX_LEAVES, PlanError};
 
-/// All distinct leaves of a tree, in the order of the text.
-pub(super) fn of(expression: &Expr, query: &Lifted<'_>) -> Result<Vec<Leaf>, PlanError> {
+/// Returns the distinct selectors of an expression, in the order in which they appear.
+pub(super) fn collect(expression: &Expr, query: &MaskedQuery<'_>) -> Result<Vec<Leaf>, PlanError> {
     let mut leaves = Leaves {
         query,
         found: Vec::new(),
@@ -35,34 +34,36 @@ pub(super) fn of(expression: &Expr, query: &Lifted<'_>) -> Result<Vec<Leaf>, Pla
 
 #[derive(Debug)]
 struct Leaves<'a> {
-    query: &'a Lifted<'a>,
+    query: &'a MaskedQuery<'a>,
     found: Vec<Leaf>,
     at_a_fixed_time: bool,
 }
 
-/// What the subqueries around an expression add to it.
+/// The context that enclosing subqueries and functions add to an expression.
 #[derive(Debug, Clone, Copy, Default)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "independent properties of a position in the query"
 )]
 struct Frame {
-    /// Ranges of the enclosing subqueries, summed: the outermost evaluates the inner ones at its oldest step too.
+    /// The sum of the ranges of the enclosing subqueries. The ranges add up, because the inner subquery looks back from
+    /// the oldest step of the outer one.
     look_back: SignedDuration,
-    /// Offsets of the enclosing subqueries, summed.
+    /// The sum of the offsets of the enclosing subqueries.
     offset: SignedDuration,
-    /// An enclosing `@ <time>`.
+    /// Whether an enclosing subquery has `@ <time>`.
     fixed: bool,
-    /// A series that has ended is not in it in full.
+    /// Whether an ended series counts with less than its full value here, as in `rate`.
     fades: bool,
-    /// A function around it keeps what each series once was, whether or not that fades.
+    /// Whether an enclosing function, such as `max_over_time`, keeps the past values of each series, even of a rate.
     is_kept: bool,
-    /// The innermost function around it is `rate`.
+    /// Whether the innermost enclosing function is `rate`.
     is_in_rate: bool,
 }
 
-/// Of these a series that has ended gets no more than it lived for, or they say something else of it than a value. Not so `irate()` and
-/// its like: the last samples in the range tell as much as if there were more to come.
+/// The functions in which an ended series does not keep its full value. They count the series only for the time that it
+/// existed, or do not return its value at all. `irate()` and similar functions are not listed: they use the last
+/// samples in the range as if the series were still alive.
 const FADING: [&str; 11] = [
     "rate",
     "increase",
@@ -77,12 +78,13 @@ const FADING: [&str; 11] = [
     "present_over_time",
 ];
 
-/// Whether a series that has ended fades from the answer of a function.
+/// Returns whether an ended series fades out of the function's result, instead of keeping its full value.
 pub(super) fn fades(function: &str) -> bool {
     FADING.contains(&function)
 }
 
-/// The selector whose series an expression follows over time, one by one: `m` of `max_over_time(rate(m[1m])[5m:])`.
+/// Returns the selector whose series an expression evaluates over time, without aggregating them first. For
+/// `max_over_time(rate(m[1m])[5m:])`, that is `m`.
 pub(super) fn followed(expression: &Expr) -> Option<&VectorSelector> {
     match expression {
         Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => Some(vs),
@@ -120,11 +122,11 @@ impl Leaves<'_> {
             Expr::Binary(binary) => {
                 let sides = [&binary.lhs, &binary.rhs];
                 let around = matches.around_sides(binary, frame.offset);
-                let mut judged = sides
+                let mut relevant = sides
                     .into_iter()
                     .zip(around)
                     .filter_map(|(side, around)| Some((side, around?)));
-                judged.try_for_each(|(side, around)| self.walk(side, frame, &around))
+                relevant.try_for_each(|(side, around)| self.walk(side, frame, &around))
             }
             Expr::Subquery(SubqueryExpr {
                 expr,
@@ -175,7 +177,7 @@ impl Leaves<'_> {
             return Ok(());
         }
         let leaf = Leaf {
-            selector: Selector::of(selector, self.query)?,
+            selector: Selector::new(selector, self.query)?,
             range,
             look_back: bounded(outer, range.unwrap_or(LOOKBACK_DELTA))?,
             over_time: range.is_some() || !outer.is_zero(),
@@ -202,7 +204,8 @@ impl Leaves<'_> {
 impl Frame {
     fn within(self, offset: Option<&Offset>, at: Option<&AtModifier>) -> Result<Self, PlanError> {
         let offset = offset_of(offset)?;
-        // A fixed time replaces what stands around it. The start and the end of an instant query are its own time.
+        // An `@` modifier overrides the enclosing offsets. In an instant query, `start()` and `end()` are the
+        // evaluation time.
         match at {
             Some(AtModifier::At(_)) => Ok(Self { fixed: true, ..self }),
             Some(AtModifier::Start | AtModifier::End) => Ok(Self {
@@ -216,25 +219,4 @@ impl Frame {
             }),
         }
     }
-}
-
-/// How far into the past an offset shifts.
-pub(super) fn offset_of(offset: Option<&Offset>) -> Result<SignedDuration, PlanError> {
-    match offset {
-        None => Ok(SignedDuration::ZERO),
-        Some(Offset::Pos(offset)) => duration(offset),
-        Some(Offset::Neg(offset)) => duration(offset).map(|offset| -offset),
-    }
-}
-
-/// A duration of the text in Prometheus' resolution; one below a millisecond is taken as one.
-fn duration(duration: &Duration) -> Result<SignedDuration, PlanError> {
-    let millis = i64::try_from(duration.as_millis()).map_err(|_| PlanError::LooksBackTooFar)?;
-    bounded(SignedDuration::ZERO, SignedDuration::from_millis(millis.max(1)))
-}
-
-fn bounded(a: SignedDuration, b: SignedDuration) -> Result<SignedDuration, PlanError> {
-    a.checked_add(b)
-        .filter(|sum| sum.abs() <= MAX_LOOK_BACK)
-        .ok_or(PlanError::LooksBackTooFar)
 }

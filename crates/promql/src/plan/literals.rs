@@ -1,64 +1,64 @@
-//! The strings of a query, taken out before it is parsed.
+//! Replaces the string literals of a query with placeholders before it is parsed.
 //!
-//! What a string holds says nothing about what a query reads, but it can hurt who reads it: the parser compiles every
-//! regular expression, and 4096 bytes of `a=~"\\w{99}{9}"` keep it busy for minutes (R5a). So it is shown a placeholder for
-//! each string, and a selector is put together again from the user's own text. That also plans what our parser's
-//! regular expressions do not know and Prometheus' do (`\Q…\E`).
+//! The parser compiles every regular expression, and 4096 bytes of `a=~"\\w{99}{9}"` keep it busy for minutes (R5a).
+//! Planning does not need the strings, so the parser sees only placeholders, and selectors are rebuilt from the user's
+//! own text. This also supports regex syntax that Prometheus has and the parser lacks (`\Q…\E`).
 
 use super::PlanError;
 
-/// Marks a placeholder. No identifier may hold it, and every string of the user is replaced.
+/// The prefix of a placeholder. It cannot occur elsewhere in the masked query, because identifiers cannot contain it
+/// and all strings are replaced.
 const MARK: &str = "\u{E000}";
 
-/// A text without strings and comments.
+/// A query whose string literals were replaced with placeholders, and whose comments were removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Lifted<'a> {
-    /// The text, each string a placeholder in plain double quotes, each comment a line break.
+pub(super) struct MaskedQuery<'a> {
+    /// The query, with a double-quoted placeholder for each string and a line break for each comment.
     pub(super) text: String,
-    /// The strings as they stood, with their quotes.
+    /// The original strings, with their quotes.
     pub(super) literals: Vec<&'a str>,
-    /// Whether the last string is closed.
+    /// Whether the last string has its closing quote.
     pub(super) is_closed: bool,
 }
 
-impl<'a> Lifted<'a> {
-    /// Reads strings as `promql/parser/lex.go` does: `"` and `'` know escapes, a backtick does not, `#` runs to the end
-    /// of the line.
-    pub(super) fn of(text: &'a str) -> Self {
-        let mut lifted = Self {
+impl<'a> MaskedQuery<'a> {
+    /// Scans strings as `promql/parser/lex.go` does: `"` and `'` strings have escapes, backtick strings do not, and `#`
+    /// starts a comment that runs to the end of the line.
+    pub(super) fn new(text: &'a str) -> Self {
+        let mut masked = Self {
             text: String::with_capacity(text.len()),
             literals: Vec::new(),
             is_closed: true,
         };
         let mut rest = text;
         while let Some(at) = rest.find(['"', '\'', '`', '#']) {
-            lifted.text.push_str(&rest[..at]);
+            masked.text.push_str(&rest[..at]);
             rest = &rest[at..];
             if rest.starts_with('#') {
-                lifted.text.push('\n');
+                masked.text.push('\n');
                 rest = rest.split_once('\n').map_or("", |(_, after)| after);
                 continue;
             }
             let end = end_of_string(rest);
-            lifted.is_closed = end.is_some();
+            masked.is_closed = end.is_some();
             let (literal, after) = rest.split_at(end.unwrap_or(rest.len()));
-            let number = lifted.literals.len().to_string();
-            lifted.text.extend(["\"", MARK, &number, "\""]);
-            lifted.literals.push(literal);
+            let number = masked.literals.len().to_string();
+            masked.text.extend(["\"", MARK, &number, "\""]);
+            masked.literals.push(literal);
             rest = after;
         }
-        lifted.text.push_str(rest);
-        lifted
+        masked.text.push_str(rest);
+        masked
     }
 
-    /// The string that the parser saw as `placeholder`.
+    /// Returns the original string for a placeholder.
     pub(super) fn literal(&self, placeholder: &str) -> Option<&'a str> {
         self.literals
             .get(placeholder.strip_prefix(MARK)?.parse::<usize>().ok()?)
             .copied()
     }
 
-    /// What the parser prints, with the strings as they stood.
+    /// Replaces the placeholders in the parser's output with the original strings.
     pub(super) fn restored(&self, printed: &str) -> String {
         let opening = format!("\"{MARK}");
         let mut parts = printed.split(opening.as_str());
@@ -72,7 +72,7 @@ impl<'a> Lifted<'a> {
     }
 }
 
-/// Why the parser does not understand a text, unless it speaks of what only it has seen.
+/// Converts a parser error. Its message is dropped if it contains a placeholder, which would confuse the user.
 pub(super) fn not_parsed(why: String) -> PlanError {
     if why.contains(MARK) {
         PlanError::NotUnderstood
@@ -81,7 +81,7 @@ pub(super) fn not_parsed(why: String) -> PlanError {
     }
 }
 
-/// Where the string ends that a text begins with.
+/// Returns the end of the string literal at the start of `text`, or `None` if it is unterminated.
 fn end_of_string(text: &str) -> Option<usize> {
     let mut characters = text.char_indices();
     let (_, quote) = characters.next()?;
@@ -101,50 +101,50 @@ fn end_of_string(text: &str) -> Option<usize> {
 mod tests {
     use super::*;
 
-    fn lifted(text: &str) -> (String, Vec<&str>, bool) {
-        let Lifted {
+    fn masked(text: &str) -> (String, Vec<&str>, bool) {
+        let MaskedQuery {
             text,
             literals,
             is_closed,
-        } = Lifted::of(text);
+        } = MaskedQuery::new(text);
         (text.replace(MARK, "$"), literals, is_closed)
     }
 
     #[test]
-    fn strings_of_each_kind_are_taken_out_whole() {
-        let (text, literals, is_closed) = lifted(r#"m{a="x\"y", b='\'"', c=`\`} + "é""#);
+    fn masking_replaces_strings_with_any_kind_of_quote() {
+        let (text, literals, is_closed) = masked(r#"m{a="x\"y", b='\'"', c=`\`} + "é""#);
         assert_eq!(text, r#"m{a="$0", b="$1", c="$2"} + "$3""#);
         assert_eq!(literals, [r#""x\"y""#, r#"'\'"'"#, r"`\`", "\"é\""]);
         assert!(is_closed);
     }
 
     #[test]
-    fn a_quote_in_a_comment_and_a_hash_in_a_string_are_nothing_special() {
-        assert_eq!(lifted("a # \"\n+ b"), ("a \n+ b".to_owned(), vec![], true));
-        assert_eq!(lifted("a{b=\"#\"} # c").0, "a{b=\"$0\"} \n");
+    fn masking_ignores_a_quote_in_a_comment_and_a_hash_in_a_string() {
+        assert_eq!(masked("a # \"\n+ b"), ("a \n+ b".to_owned(), vec![], true));
+        assert_eq!(masked("a{b=\"#\"} # c").0, "a{b=\"$0\"} \n");
     }
 
     #[test]
-    fn a_string_without_an_end_is_told() {
-        assert!(!lifted("a + \"b").2);
-        assert!(!lifted("a + 'b\\'").2);
+    fn unterminated_string_is_detected() {
+        assert!(!masked("a + \"b").2);
+        assert!(!masked("a + 'b\\'").2);
     }
 
     #[test]
-    fn what_was_printed_gets_its_strings_back() {
-        let lifted = Lifted::of(r#"m{a="x\"y",b='z'} + 1"#);
+    fn restoring_replaces_placeholders_with_the_original_strings() {
+        let masked = MaskedQuery::new(r#"m{a="x\"y",b='z'} + 1"#);
         assert_eq!(
-            lifted.restored("(m{a=\"\u{E000}0\",b=\"\u{E000}1\"}) and 1"),
+            masked.restored("(m{a=\"\u{E000}0\",b=\"\u{E000}1\"}) and 1"),
             r#"(m{a="x\"y",b='z'}) and 1"#
         );
-        assert_eq!(lifted.restored("up"), "up");
+        assert_eq!(masked.restored("up"), "up");
     }
 
     #[test]
-    fn a_placeholder_leads_back_to_its_string() {
-        let lifted = Lifted::of("m{a=\"x\",b='y'}");
-        assert_eq!(lifted.literal("\u{E000}1"), Some("'y'"));
-        assert_eq!(lifted.literal("\u{E000}2"), None);
-        assert_eq!(lifted.literal("1"), None);
+    fn placeholder_resolves_to_its_original_string() {
+        let masked = MaskedQuery::new("m{a=\"x\",b='y'}");
+        assert_eq!(masked.literal("\u{E000}1"), Some("'y'"));
+        assert_eq!(masked.literal("\u{E000}2"), None);
+        assert_eq!(masked.literal("1"), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Whether a query answers with an average or a ratio. By the number of replicas it must not be divided again.
+//! Detects a query that returns an average or a ratio. Such a result must not be divided by the replica count again.
 
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{AggregateExpr, BinaryExpr, Call, Expr, ParenExpr, SubqueryExpr, UnaryExpr};
@@ -12,15 +12,15 @@ pub(super) fn is_mean(expression: &Expr) -> bool {
         Expr::Binary(BinaryExpr { op, lhs, rhs, .. }) => {
             let is_number = |side: &Expr| side.value_type() == ValueType::Scalar;
             match op.to_string().as_str() {
-                // A total by what one replica can do is a total still.
-                "/" if !is_number(lhs) && !is_number(rhs) => is_mean(lhs) || !is_of_one(rhs),
+                // A total divided by the capacity of one replica is still a total.
+                "/" if !is_number(lhs) && !is_number(rhs) => is_mean(lhs) || !is_per_replica(rhs),
                 "or" | "and" | "unless" => is_mean(lhs),
-                // Of a number and an average.
+                // An average combined with a number is still an average.
                 _ if is_number(lhs) => is_mean(rhs),
                 _ => is_number(rhs) && is_mean(lhs),
             }
         }
-        // `avg_over_time((a / b)[5m:])`, `clamp_max(a / b, 1)`
+        // A function of an average is an average too: `avg_over_time((a / b)[5m:])`, `clamp_max(a / b, 1)`.
         Expr::Call(Call { args, .. }) => args.args.iter().any(|argument| is_mean(argument)),
         Expr::VectorSelector(_)
         | Expr::MatrixSelector(_)
@@ -30,11 +30,11 @@ pub(super) fn is_mean(expression: &Expr) -> bool {
     }
 }
 
-/// Whether it tells something of one member of a group: `max(capacity)`.
-fn is_of_one(expression: &Expr) -> bool {
+/// Returns whether the expression describes a single replica, as `max(capacity)` does.
+fn is_per_replica(expression: &Expr) -> bool {
     match expression {
         Expr::Aggregate(AggregateExpr { op, .. }) if ["max", "min"].contains(&op.to_string().as_str()) => true,
-        Expr::Paren(ParenExpr { expr }) => is_of_one(expr),
+        Expr::Paren(ParenExpr { expr }) => is_per_replica(expr),
         other => is_mean(other),
     }
 }
@@ -44,7 +44,7 @@ mod tests {
     use crate::plan::QueryPlan;
 
     #[test]
-    fn averages_and_ratios_are_told_from_totals() {
+    fn averages_and_ratios_are_distinguished_from_totals() {
         for (query, is_mean) in [
             ("avg(avg_over_time((busy / max)[3m:30s]))", true),
             ("sum(errors) / sum(requests)", true),
@@ -57,7 +57,7 @@ mod tests {
             ("max(queue_length)", false),
             ("avg(load) * count(up)", false),
         ] {
-            assert_eq!(QueryPlan::of(query).unwrap().is_mean, is_mean, "{query}");
+            assert_eq!(QueryPlan::new(query).unwrap().is_mean, is_mean, "{query}");
         }
     }
 }

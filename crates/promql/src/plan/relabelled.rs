@@ -1,14 +1,14 @@
-//! Which labels a query sets itself: a series behind its answer may have another value there.
+//! Finds the labels that a query sets itself. The underlying series may have different values for them.
 
 use std::collections::BTreeSet;
 
 use promql_parser::parser::{BinaryExpr, Call, Expr, VectorMatchCardinality};
 
-use super::literals::Lifted;
-use super::rewritten::visit;
+use super::literals::MaskedQuery;
+use super::rewrite::visit;
 
-/// Those of `label_replace` and `label_join`, and those that a join takes from its other side.
-pub(super) fn labels(expression: &Expr, query: &Lifted<'_>) -> BTreeSet<String> {
+/// Returns the labels that `label_replace` or `label_join` sets, and those that a join copies from its other operand.
+pub(super) fn labels(expression: &Expr, query: &MaskedQuery<'_>) -> BTreeSet<String> {
     let mut labels = BTreeSet::new();
     visit(&mut expression.clone(), |part| {
         let written = set_by(part).iter().map(|label| query.literal(label).unwrap_or(label));
@@ -41,11 +41,11 @@ mod tests {
     use crate::plan::QueryPlan;
 
     #[test]
-    fn r30_labels_that_a_query_sets_are_known() {
+    fn r30_plan_lists_the_labels_that_relabelling_or_a_join_sets() {
         let renamed = r#"label_replace(label_join(m, 'b', "-", "x"), "a", "$1", "y", "(.+)")"#;
         let query = format!("sum by (a, b, c, d) ({renamed} * on (pod) group_left (c) info)");
         assert_eq!(
-            Vec::from_iter(QueryPlan::of(&query).unwrap().relabelled),
+            Vec::from_iter(QueryPlan::new(&query).unwrap().relabelled),
             ["a", "b", "c"]
         );
     }

@@ -1,24 +1,24 @@
-//! A vector selector as text that can be asked again: without its time modifiers, with another offset or range.
+//! A vector selector without its time modifiers, which the probes print with their own offset or range.
 
 use jiff::SignedDuration;
 use promql_parser::label::{METRIC_NAME, MatchOp, Matcher};
 use promql_parser::parser::VectorSelector;
 
 use super::PlanError;
-use super::literals::Lifted;
+use super::literals::MaskedQuery;
 
 /// A metric name and label matchers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selector {
-    /// The name in front of the braces; empty if the name stands within them.
+    /// The metric name before the braces. Empty if the name is inside the braces.
     name: String,
-    /// Matchers as PromQL writes them.
+    /// The label matchers in PromQL syntax.
     matchers: Vec<String>,
 }
 
 impl Selector {
-    /// The selector, if the probes can be asked about it.
-    pub(super) fn of(selector: &VectorSelector, query: &Lifted<'_>) -> Result<Self, PlanError> {
+    /// Converts a parsed selector. Fails if the selector cannot be probed.
+    pub(super) fn new(selector: &VectorSelector, query: &MaskedQuery<'_>) -> Result<Self, PlanError> {
         let VectorSelector {
             name,
             matchers,
@@ -39,8 +39,8 @@ impl Selector {
             name: name.clone().unwrap_or_default(),
             matchers: written,
         };
-        // `timestamp()` and `count_over_time()` drop the name: two metrics with equal labels would collide, and
-        // Prometheus refuses the whole probe ("vector cannot contain metrics with the same labelset").
+        // `timestamp()` and `count_over_time()` drop the metric name. Two metrics with equal labels would then collide,
+        // and Prometheus would reject the whole probe ("vector cannot contain metrics with the same labelset").
         if name.is_none() && !matchers.matchers.iter().any(names_one_metric) {
             return Err(PlanError::NoMetricName {
                 selector: written.text(),
@@ -49,18 +49,18 @@ impl Selector {
         Ok(written)
     }
 
-    /// The name in front of the braces, if one stands there.
+    /// Returns the metric name before the braces, or an empty string if there is none.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Returns whether a series with this `instance` label comes from a recording rule: a colon in its name, and no instance.
+    /// Returns whether a series comes from a recording rule: its name has a colon, and its `instance` label is empty.
     pub fn is_recorded(&self, instance: &str) -> bool {
         let quoted_name = self.matchers.iter().find(|matcher| matcher.starts_with(METRIC_NAME));
         instance.is_empty() && quoted_name.unwrap_or(&self.name).contains(':')
     }
 
-    /// The same with further matchers.
+    /// Returns the selector with additional label matchers.
     #[must_use]
     pub fn within(&self, further: &[String]) -> Self {
         let mut matchers = [self.matchers.as_slice(), further].concat();
@@ -72,12 +72,12 @@ impl Selector {
         }
     }
 
-    /// As an instant vector, `offset` into the past.
+    /// Returns the PromQL of an instant selector with this offset.
     pub fn instant(&self, offset: SignedDuration) -> String {
         format!("{}{}", self.text(), offset_text(offset))
     }
 
-    /// As a range.
+    /// Returns the PromQL of a range selector with this range and offset.
     pub fn range(&self, range: SignedDuration, offset: SignedDuration) -> String {
         format!("{}[{}]{}", self.text(), duration_text(range), offset_text(offset))
     }
@@ -91,8 +91,8 @@ impl Selector {
     }
 }
 
-/// A matcher with the user's own strings.
-fn written(matcher: &Matcher, query: &Lifted<'_>) -> String {
+/// Prints a matcher with the user's original strings in place of the placeholders.
+fn written(matcher: &Matcher, query: &MaskedQuery<'_>) -> String {
     let Matcher { op, name, value } = matcher;
     let name = query.literal(name).unwrap_or(name);
     format!("{name}{op}{}", query.literal(value).unwrap_or_default())
@@ -102,7 +102,7 @@ fn names_one_metric(matcher: &Matcher) -> bool {
     matcher.name == METRIC_NAME && matcher.op == MatchOp::Equal
 }
 
-/// The modifier that shifts a selector or a subquery into the past; nothing for no offset.
+/// Returns the `offset` modifier with a leading space, or an empty string for a zero offset.
 pub(crate) fn offset_text(offset: SignedDuration) -> String {
     if offset.is_zero() {
         String::new()
@@ -111,7 +111,7 @@ pub(crate) fn offset_text(offset: SignedDuration) -> String {
     }
 }
 
-/// A duration as PromQL writes it, exact to the millisecond, which is Prometheus' own resolution.
+/// Formats a duration for PromQL, exact to the millisecond, which is Prometheus' resolution.
 pub(super) fn duration_text(duration: SignedDuration) -> String {
     match duration.as_millis() {
         millis if millis % 1000 == 0 => format!("{}s", millis / 1000),

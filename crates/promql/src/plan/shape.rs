@@ -3,8 +3,8 @@
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{Expr, LabelModifier};
 
-use super::literals::Lifted;
-use super::rewritten::visit;
+use super::literals::MaskedQuery;
+use super::rewrite::visit;
 
 /// Returns whether the query can return a number without any series, as `... or vector(0)` does.
 pub(super) fn has_constant(expression: &Expr) -> bool {
@@ -14,8 +14,9 @@ pub(super) fn has_constant(expression: &Expr) -> bool {
     )
 }
 
-/// Returns whether the query matches series by their pod with a readiness metric, such as `kube_pod_status_ready`.
-pub(super) fn joins_readiness(expression: &Expr, query: &Lifted<'_>) -> bool {
+/// Returns whether the query joins its series, on the `pod` label, with a readiness metric such as
+/// `kube_pod_status_ready`.
+pub(super) fn joins_readiness(expression: &Expr, query: &MaskedQuery<'_>) -> bool {
     any_part(expression, |part| {
         let Expr::Binary(binary) = part else { return false };
         let matching = binary.modifier.as_ref().and_then(|modifier| modifier.matching.as_ref());

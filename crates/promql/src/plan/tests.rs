@@ -5,7 +5,7 @@ use super::*;
 
 const CORPUS: &str = include_str!("../../tests/corpus.promql");
 
-/// The corpus as queries with their expected lines.
+/// Returns each query of the corpus with its expected output lines.
 fn corpus() -> Vec<(&'static str, Vec<&'static str>)> {
     let mut queries: Vec<(&str, Vec<&str>)> = Vec::new();
     for line in CORPUS.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -40,11 +40,11 @@ fn line(leaf: &Leaf) -> String {
 }
 
 #[test]
-fn every_query_of_the_corpus_has_its_leaves_and_look_backs() {
+fn corpus_queries_have_the_expected_selectors_and_lookbacks() {
     let corpus = corpus();
     assert!(corpus.len() > 50, "{}", corpus.len());
     for (query, expected) in corpus {
-        let planned = match QueryPlan::of(query) {
+        let planned = match QueryPlan::new(query) {
             Ok(plan) => plan.leaves.iter().map(line).collect(),
             Err(error) => vec![format!("! {error}")],
         };
@@ -53,7 +53,7 @@ fn every_query_of_the_corpus_has_its_leaves_and_look_backs() {
 }
 
 #[test]
-fn the_look_back_of_a_query_is_the_largest_of_its_leaves() {
+fn query_lookback_is_the_longest_of_its_selectors() {
     let look_back = |query| PlannedQuery::new(query, None).look_back();
     assert_eq!(
         look_back("sum(rate(a[1m])) / sum(rate(b[10m]))"),
@@ -67,7 +67,7 @@ fn the_look_back_of_a_query_is_the_largest_of_its_leaves() {
 }
 
 #[test]
-fn the_users_look_back_wins_over_the_plan_and_over_none() {
+fn look_back_seconds_overrides_the_planned_and_the_default_lookback() {
     let seconds = |query, own| PlannedQuery::new(query, own).look_back_seconds();
     assert_eq!(seconds("sum(rate(a[1m]))", Some(Seconds::new(900))), Seconds::new(900));
     assert_eq!(seconds("sum(rate(a[1m])", Some(Seconds::new(900))), Seconds::new(900));
@@ -75,20 +75,20 @@ fn the_users_look_back_wins_over_the_plan_and_over_none() {
     assert_eq!(seconds("rate(a[1500ms])", None), Seconds::new(2));
 }
 
-/// The series of the selector with this name, as probes look at them.
+/// Returns the PromQL with which the probes select the series of the named metric.
 fn series_of(name: &str, query: &str) -> String {
-    let plan = QueryPlan::of(query).unwrap();
+    let plan = QueryPlan::new(query).unwrap();
     let series = plan.leaves.iter().map(|leaf| leaf.instant(SignedDuration::ZERO));
-    let of = |text: &String| text.trim_start_matches('(').starts_with(name);
+    let has_name = |text: &String| text.trim_start_matches('(').starts_with(name);
     series
         .clone()
-        .find(of)
+        .find(has_name)
         .unwrap_or_else(|| panic!("{name} in {:?}", series.collect::<Vec<_>>()))
 }
 
 #[test]
-fn r2_of_vectors_that_are_matched_only_series_with_a_partner_count() {
-    for (query, of, expected) in [
+fn r2_probe_of_a_joined_selector_reads_only_series_that_match_the_join() {
+    for (query, name, expected) in [
         (
             "load and on(pod) ready == 1",
             "load",
@@ -132,16 +132,16 @@ fn r2_of_vectors_that_are_matched_only_series_with_a_partner_count() {
             "(info and on (pod) (cpu) and on (pod) (load))",
         ),
     ] {
-        assert_eq!(series_of(of, query), expected, "{query}");
+        assert_eq!(series_of(name, query), expected, "{query}");
     }
-    let unless = QueryPlan::of("load unless on(pod) gone").unwrap();
+    let unless = QueryPlan::new("load unless on(pod) gone").unwrap();
     assert_eq!(unless.leaves.len(), 1);
 }
 
 #[test]
-fn partners_are_looked_for_at_the_time_of_the_series() {
+fn shifting_a_selector_in_time_also_shifts_the_expressions_it_is_joined_with() {
     let plan =
-        QueryPlan::of("max_over_time((load offset 1m and on (pod) (ready @ end() or up offset 2m))[5m:] offset 3m)");
+        QueryPlan::new("max_over_time((load offset 1m and on (pod) (ready @ end() or up offset 2m))[5m:] offset 3m)");
     let leaf = &plan.unwrap().leaves[0];
     let before = leaf.instant(SignedDuration::from_secs(10));
     assert_eq!(
@@ -151,7 +151,7 @@ fn partners_are_looked_for_at_the_time_of_the_series() {
 }
 
 #[test]
-fn r2a_a_query_without_the_silent_is_written_anew() {
+fn r2a_corrected_query_excludes_series_without_recent_samples() {
     let second = SignedDuration::from_secs(1);
     let living = |query: &str, ago| {
         let planned = PlannedQuery::new(query, None);
@@ -190,7 +190,7 @@ fn r2a_a_query_without_the_silent_is_written_anew() {
             "{query}"
         );
     }
-    // Of the past it is known who went on.
+    // In a query shifted into the past, a series is alive if it has a later sample.
     assert_eq!(
         living("sum(m offset 1m)", second * 40).as_deref(),
         Some("sum((m offset 100s and last_over_time(m[40s] offset 60s)))")
@@ -202,32 +202,32 @@ fn r2a_a_query_without_the_silent_is_written_anew() {
 }
 
 #[test]
-fn a_leaf_needs_its_look_back_filled_only_under_a_range_or_a_subquery() {
-    let over_time = |query| QueryPlan::of(query).unwrap().leaves[0].over_time;
+fn selector_needs_a_full_lookback_only_in_a_range_or_subquery() {
+    let over_time = |query| QueryPlan::new(query).unwrap().leaves[0].over_time;
     assert!(over_time("rate(m[1m])"));
     assert!(over_time("max_over_time(m[10m:])"));
     assert!(!over_time("sum(m)"));
 }
 
 #[test]
-fn r5a_long_deep_and_wide_texts_are_refused_unsent() {
-    let refused = |text: &str| QueryPlan::of(text).is_err_and(|error| error.refuses_the_text());
-    assert!(refused(&format!("{}1", "-".repeat(4000))));
-    assert!(refused(&"a+".repeat(2000)));
-    assert!(refused(&format!("a{}", " and a".repeat(MAX_OPERATORS + 1))));
-    assert!(refused(&format!("a{}", " UNLESS a".repeat(450)).repeat(2)));
-    assert!(refused(&format!(
+fn r5a_queries_over_the_length_nesting_or_operator_limit_are_rejected() {
+    let rejected = |text: &str| QueryPlan::new(text).is_err_and(|error| error.prevents_sending());
+    assert!(rejected(&format!("{}1", "-".repeat(4000))));
+    assert!(rejected(&"a+".repeat(2000)));
+    assert!(rejected(&format!("a{}", " and a".repeat(MAX_OPERATORS + 1))));
+    assert!(rejected(&format!("a{}", " UNLESS a".repeat(450)).repeat(2)));
+    assert!(rejected(&format!(
         "{}1{}",
         "(".repeat(MAX_NESTING + 1),
         ")".repeat(MAX_NESTING + 1)
     )));
-    assert!(refused(&"[".repeat(4000)));
-    assert!(refused(&format!("m{{a=\"{}\"}}", "x".repeat(MAX_BYTES))));
+    assert!(rejected(&"[".repeat(4000)));
+    assert!(rejected(&format!("m{{a=\"{}\"}}", "x".repeat(MAX_BYTES))));
 }
 
 #[test]
-fn r5a_the_bounds_themselves_are_allowed() {
-    let planned = |text: &str| QueryPlan::of(text).map(|plan| plan.leaves.len());
+fn r5a_queries_exactly_at_the_limits_are_accepted() {
+    let planned = |text: &str| QueryPlan::new(text).map(|plan| plan.leaves.len());
     let brackets = MAX_NESTING;
     assert_eq!(
         planned(&format!("{}m{}", "(".repeat(brackets), ")".repeat(brackets))),
@@ -238,8 +238,8 @@ fn r5a_the_bounds_themselves_are_allowed() {
 }
 
 #[test]
-fn r5a_what_strings_comments_and_matchers_hold_is_not_counted() {
-    let planned = |text: &str| QueryPlan::of(text).map(|plan| plan.leaves.len());
+fn r5a_strings_comments_and_matchers_do_not_count_towards_the_limits() {
+    let planned = |text: &str| QueryPlan::new(text).map(|plan| plan.leaves.len());
     let nesting = "(".repeat(MAX_NESTING + 1);
     let operators = "-".repeat(MAX_OPERATORS + 1);
     for text in [&nesting, &operators] {
@@ -253,9 +253,10 @@ fn r5a_what_strings_comments_and_matchers_hold_is_not_counted() {
     assert_eq!(planned("and_or_unless{by=\"and\"} or m:and:or"), Ok(2));
 }
 
-/// A string that the scan believes open hides operators from it, and so must never open where the parser sees none.
+/// The limit check does not count operators inside strings. If it saw a string where the parser sees none, a query
+/// could bypass the limit.
 #[test]
-fn r5a_a_quote_within_a_comment_or_another_string_hides_nothing() {
+fn r5a_quote_in_a_comment_or_string_does_not_hide_operators() {
     let hidden = format!("{}m", "-".repeat(MAX_OPERATORS + 1));
     for text in [
         format!("# \"\n{hidden}"),
@@ -263,15 +264,16 @@ fn r5a_a_quote_within_a_comment_or_another_string_hides_nothing() {
         format!("m{{a=`\\`}} - {hidden}"),
     ] {
         assert!(
-            QueryPlan::of(&text).is_err_and(|error| error.refuses_the_text()),
+            QueryPlan::new(&text).is_err_and(|error| error.prevents_sending()),
             "{text:.40}"
         );
     }
 }
 
-/// The other belt: whatever the scan miscounts, any text of the length allowed fits in the stack of the parser.
+/// The limits on nesting and operators are the first safeguard, and this is the second. Even if they are miscounted,
+/// any query of the allowed length fits the parser's stack.
 #[test]
-fn r5a_no_text_of_the_length_allowed_overflows_the_parsers_stack() {
+fn r5a_queries_of_maximum_length_do_not_overflow_the_parser_stack() {
     let half = MAX_BYTES / 2;
     let texts = [
         format!("{}1", "-".repeat(MAX_BYTES - 1)),
@@ -291,36 +293,47 @@ fn r5a_no_text_of_the_length_allowed_overflows_the_parsers_stack() {
     ];
     for text in texts {
         assert!(text.len() <= MAX_BYTES);
-        // That it returns is the assertion: an overflow aborts the process.
-        let _ = on_a_thread(PARSER_STACK_BYTES, || parse(&Lifted::of(&text)));
+        // No assertion is needed, because a stack overflow aborts the process.
+        let _ = on_a_thread(PARSER_STACK_BYTES, || parse(&MaskedQuery::new(&text)));
     }
 }
 
-/// Compiled, these take minutes and hundreds of megabytes. That this returns is the assertion.
+/// If planning compiled these regular expressions, it would take minutes and hundreds of megabytes, and this test would
+/// hang.
 #[test]
-fn r5a_no_regular_expression_of_a_query_is_compiled() {
+fn r5a_planning_does_not_compile_regular_expressions() {
     for expression in [r"\\w{99}{9}", r"\\pL{90}", "(a|b|\\\\w){500}", "(", r"\\Q.\\E"] {
         let matchers = vec![format!("a=~\"{expression}\""); (MAX_BYTES - 3) / (expression.len() + 6)].join(",");
-        assert!(QueryPlan::of(&format!("m{{{matchers}}}")).is_ok(), "{expression}");
+        assert!(QueryPlan::new(&format!("m{{{matchers}}}")).is_ok(), "{expression}");
     }
 }
 
 #[test]
-fn many_selectors_are_not_probed_but_the_query_is_sent() {
+fn query_with_too_many_selectors_is_sent_but_not_probed() {
     let query = (0..=MAX_LEAVES)
         .map(|n| format!("m{n}"))
         .collect::<Vec<_>>()
         .join(" + ");
     let planned = PlannedQuery::new(&query, None);
     let error = planned.plan().unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "the query has 17 different selectors; at most 16 are probed"
-    );
-    assert!(!error.refuses_the_text());
+    assert_eq!(*error, PlanError::TooManySelectors { count: 17 });
+    assert!(!error.prevents_sending());
 }
 
-/// Pieces of PromQL, in any order: they get further into the parser than random characters.
+/// The messages of the other planning errors are checked in `corpus.promql`.
+#[test]
+fn limit_and_thread_errors_have_readable_messages() {
+    let errors = [
+        PlanError::TooLong { bytes: 5000 },
+        PlanError::TooNested { depth: 101 },
+        PlanError::TooManyOperators { operators: 4000 },
+        PlanError::TooManySelectors { count: 17 },
+        PlanError::NotPlanned,
+    ];
+    insta::assert_snapshot!(errors.map(|error| error.to_string()).join("\n"));
+}
+
+/// Generates random sequences of PromQL tokens, which get deeper into the parser than random characters do.
 fn pieces() -> impl Strategy<Value = String> {
     let piece = prop_oneof![
         Just("sum"),
@@ -369,46 +382,46 @@ fn pieces() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn r5a_no_text_makes_planning_fail_to_return(text in any::<String>()) {
+    fn r5a_planning_arbitrary_text_never_panics(text in any::<String>()) {
         let _ = PlannedQuery::new(&text, None).look_back_seconds();
     }
 
     #[test]
-    fn r5a_no_pieces_of_promql_make_planning_fail_to_return(text in pieces()) {
+    fn r5a_planning_random_promql_tokens_never_panics(text in pieces()) {
         let _ = PlannedQuery::new(&text, None).look_back_seconds();
     }
 
     #[test]
-    fn r5a_no_repeated_piece_makes_planning_fail_to_return(text in pieces(), times in 1_usize..400) {
+    fn r5a_planning_repeated_promql_tokens_never_panics(text in pieces(), times in 1_usize..400) {
         let repeated: String = text.repeat(times).chars().take(MAX_BYTES / 4).collect();
         let _ = PlannedQuery::new(&repeated, None).look_back_seconds();
     }
 
-    /// What is asked about a selector must be something that parses, whatever stands in it.
+    /// Probes contain the printed selector, so it must parse for any label value.
     #[test]
-    fn a_planned_selector_parses_again_to_itself(value in any::<String>(), range in 1_u32..100_000) {
+    fn printed_selector_parses_to_the_same_selector(value in any::<String>(), range in 1_u32..100_000) {
         let quoted = value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', "\\n");
-        let Ok(plan) = QueryPlan::of(&format!("rate(m{{a=\"{quoted}\"}}[{range}ms])")) else { return Ok(()) };
+        let Ok(plan) = QueryPlan::new(&format!("rate(m{{a=\"{quoted}\"}}[{range}ms])")) else { return Ok(()) };
         let leaf = &plan.leaves[0];
         let text = leaf.selector.range(leaf.range.unwrap(), leaf.offset);
-        prop_assert_eq!(QueryPlan::of(&format!("rate({text})")).map(|plan| plan.leaves), Ok(plan.leaves.clone()));
+        prop_assert_eq!(QueryPlan::new(&format!("rate({text})")).map(|plan| plan.leaves), Ok(plan.leaves.clone()));
     }
 }
 
 #[test]
-fn a_thread_that_cannot_be_started_says_nothing_of_the_text() {
+fn failure_to_start_the_parser_thread_is_transient() {
     const MORE_THAN_ANY_MACHINE_HAS: usize = 1 << 60;
     let text = "sum(rate(m[1m]))";
-    let error = on_a_thread(MORE_THAN_ANY_MACHINE_HAS, || parse(&Lifted::of(text))).unwrap_err();
+    let error = on_a_thread(MORE_THAN_ANY_MACHINE_HAS, || parse(&MaskedQuery::new(text))).unwrap_err();
     assert_eq!(error, PlanError::NotPlanned);
-    assert!(error.is_passing() && !error.refuses_the_text());
+    assert!(error.is_passing() && !error.prevents_sending());
     assert!(PlannedQuery::new(text, None).plan().is_ok());
 }
 
 #[test]
-fn r10_a_selector_is_kept_to_one_namespace_and_says_so_once() {
+fn r10_namespace_matcher_is_added_to_a_selector_only_once() {
     let within = |query: &str| {
-        let plan = QueryPlan::of(query).unwrap();
+        let plan = QueryPlan::new(query).unwrap();
         plan.leaves[0]
             .selector
             .within(&[r#"namespace="shop""#.to_owned()])
@@ -424,18 +437,19 @@ fn r10_a_selector_is_kept_to_one_namespace_and_says_so_once() {
     );
 }
 
-/// Fifty days to Prometheus; the parser would pass over the number in silence and plan a minute.
+/// Prometheus reads `1m4294967296ms` as fifty days. `promql-parser` would silently ignore the large number, and read
+/// one minute.
 #[test]
-fn r2_a_duration_that_would_be_misread_is_not_planned() {
+fn r2_planning_fails_for_a_duration_that_the_parser_would_misread() {
     for text in ["rate(m[1m4294967296ms])", "m offset 1m4294967296ms"] {
-        assert_eq!(QueryPlan::of(text), Err(PlanError::NotUnderstood), "{text}");
+        assert_eq!(QueryPlan::new(text), Err(PlanError::NotUnderstood), "{text}");
     }
-    assert!(QueryPlan::of("rate(m[1m4294967295ms])").is_ok());
-    assert!(QueryPlan::of("rate(m[1m]) > 42949672960").is_ok());
+    assert!(QueryPlan::new("rate(m[1m4294967295ms])").is_ok());
+    assert!(QueryPlan::new("rate(m[1m]) > 42949672960").is_ok());
 }
 
 #[test]
-fn r2_r2a_a_correction_shifts_only_late_ranges_and_lets_rates_fade() {
+fn r2_r2a_corrected_query_shifts_late_ranges_and_replaces_rate_with_increase() {
     let corrected = |query: &str, fades_rates| {
         let planned = PlannedQuery::new(query, None);
         let leaves = planned.plan().unwrap().leaves.iter();

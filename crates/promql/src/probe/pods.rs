@@ -1,13 +1,13 @@
-//! Which series belong to the target's own pods, told by their names.
+//! Identifies the series of the target's own pods by the pods' names.
 
 use std::sync::OnceLock;
 
 use regex_lite::Regex;
 
-use crate::answer::{Pick, PodLabels};
 use crate::checks::ProbeContext;
+use crate::response::{Pick, PodLabels};
 
-/// Recognizes the series of the target's pods, by a pod label and a namespace label.
+/// A filter for the series of the target's pods, by a pod label and a namespace label.
 #[derive(Debug)]
 pub(crate) struct OwnPods<'a> {
     pub(crate) labels: PodLabels,
@@ -27,7 +27,8 @@ impl<'a> OwnPods<'a> {
         })
     }
 
-    /// Returns the same pods by the labels `pod` and `namespace`, which `up` may have instead of those of `perPod`.
+    /// Returns the same filter with the default labels `pod` and `namespace`. The `up` series may use those instead of
+    /// the labels configured in `perPod`.
     pub(crate) fn with_default_labels(&self) -> Self {
         Self {
             labels: PodLabels::default(),
@@ -36,7 +37,8 @@ impl<'a> OwnPods<'a> {
         }
     }
 
-    /// Returns the matchers that select their series. A Prometheus for a single namespace may not add that label.
+    /// Returns the matchers that select the pods' series. The namespace label may be absent, because a Prometheus for a
+    /// single namespace may not add it.
     pub(crate) fn matchers(&self) -> Vec<String> {
         let namespace = quoted(&format!("({}|)", escaped(self.namespace)));
         vec![
@@ -58,9 +60,10 @@ impl<'a> OwnPods<'a> {
     }
 }
 
-/// Returns the sets of matchers that select the series of a query with `perPod`, the narrowest first.
+/// Returns the alternative sets of matchers for the series of a query with `perPod`, the narrowest first.
 ///
-/// The query may read the series of other workloads too, and may set the pod label itself.
+/// The narrowest set excludes the series of other workloads. It matches nothing if the query sets the pod label itself,
+/// so a wider set follows.
 pub(crate) fn per_pod_matchers(context: &ProbeContext) -> Vec<Vec<String>> {
     let Some(labels) = &context.per_pod else {
         return Vec::new();
@@ -71,7 +74,7 @@ pub(crate) fn per_pod_matchers(context: &ProbeContext) -> Vec<Vec<String>> {
     pods.into_iter().chain([vec![namespace]]).collect()
 }
 
-/// Matchers that select the series with these labels.
+/// Returns the matchers that select the series with these label values.
 pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
     labels
         .iter()
@@ -79,7 +82,7 @@ pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
         .collect()
 }
 
-/// Returns a label name as PromQL writes it. Only a name that needs quotes gets them, because Prometheus 2 rejects them.
+/// Formats a label name for PromQL. Quotes the name only if necessary, because Prometheus 2 rejects quoted label names.
 pub fn label(name: &str) -> String {
     let is_legacy = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     if is_legacy && !name.starts_with(|c: char| c.is_ascii_digit()) {
@@ -89,18 +92,19 @@ pub fn label(name: &str) -> String {
     }
 }
 
-/// What the API server completes a name with: five of the characters of which no words can be made
-/// (`k8s.io/apimachinery/pkg/util/rand`, `alphanums`).
+/// The pattern of the random suffix that the API server adds to a generated name (`alphanums` in
+/// `k8s.io/apimachinery/pkg/util/rand`).
 const RANDOM: &str = "[bcdfghjklmnpqrstvwxz2456789]{5}";
 
-/// The hash of a pod template: a number of 32 bits, with each of its ten digits spelt as one of the same characters (there,
-/// `SafeEncodeString`).
+/// The pattern of a pod template hash: a 32-bit number whose up to ten digits are each encoded as one character
+/// (`SafeEncodeString` in `k8s.io/apimachinery/pkg/util/rand`).
 const HASH: &str = "[bcdf4-9]{1,10}";
 
-/// How much is kept of a name that is completed so (`maxGeneratedNameLength` in `k8s.io/apiserver/pkg/storage/names`).
+/// The length to which the API server truncates the prefix of a generated name (`maxGeneratedNameLength` in
+/// `k8s.io/apiserver/pkg/storage/names`).
 const KEPT: usize = 58;
 
-/// The names that a kind of workload gives its pods, as an anchored regular expression (RE2).
+/// The pattern of a workload's pod names, as an anchored regular expression (RE2).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodNames(pub(super) String);
 
@@ -110,50 +114,51 @@ impl PodNames {
         format!("{}{operator}{}", label(name), quoted(&self.0))
     }
 
-    /// `<name>-<ordinal>`.
-    pub fn of_stateful_set(name: &str) -> Self {
+    /// Returns the pattern for a StatefulSet's pods: `<name>-<ordinal>`.
+    pub fn for_stateful_set(name: &str) -> Self {
         Self(format!("{}-[0-9]+", escaped(name)))
     }
 
-    /// `<name>-<template hash>-<random>`. The pods of a `DaemonSet` `<name>-agent` are called almost so, but for the letters.
-    pub fn of_deployment(name: &str) -> Self {
+    /// Returns the pattern for a Deployment's pods: `<name>-<template hash>-<random>`. A hash uses only certain
+    /// characters, so the pattern does not match the pods of a `DaemonSet` such as `<name>-agent`.
+    pub fn for_deployment(name: &str) -> Self {
         const LONGEST_HASH: usize = "-1234567890-".len();
         let whole = format!("{}-{HASH}-{RANDOM}", escaped(name));
         match KEPT.checked_sub(name.len()) {
             Some(LONGEST_HASH..) => Self(whole),
-            // Cut within the hash.
+            // The pod name may be truncated within the hash.
             Some(left @ 1..) => Self(format!("{whole}|{}-[bcdf4-9]{{{}}}{RANDOM}", escaped(name), left - 1)),
-            Some(0) | None => Self::of_cut(name),
+            Some(0) | None => Self::from_truncated(name),
         }
     }
 
-    /// `<name>-<random>`.
-    pub fn of_replica_set(name: &str) -> Self {
+    /// Returns the pattern for a ReplicaSet's pods: `<name>-<random>`.
+    pub fn for_replica_set(name: &str) -> Self {
         if name.len() < KEPT {
             Self(format!("{}-{RANDOM}", escaped(name)))
         } else {
-            Self::of_cut(name)
+            Self::from_truncated(name)
         }
     }
 
-    fn of_cut(name: &str) -> Self {
+    fn from_truncated(name: &str) -> Self {
         let kept: String = name.chars().take(KEPT).collect();
         Self(format!("{}{RANDOM}", escaped(&kept)))
     }
 
-    /// These, one by one.
-    pub fn of_pods<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
+    /// Returns a pattern that matches exactly these pod names.
+    pub fn for_pods<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         Self(names.into_iter().map(escaped).collect::<Vec<String>>().join("|"))
     }
 
-    /// Whether so little is left of the name of a workload that the pods of another one may be called the same.
+    /// Returns whether a workload's name is so long that its pod names truncate it. The pattern may then also match the
+    /// pods of another workload.
     pub fn may_be_shared(workload: &str) -> bool {
         workload.len() >= KEPT
     }
 }
 
-/// Names of Kubernetes objects hold letters, digits, `-` and `.`, of which only the dot means something to RE2; what
-/// is none of these stands for itself too.
+/// Escapes all punctuation except `-` for an RE2 pattern. In a valid Kubernetes name, this affects only `.`.
 pub(crate) fn escaped(name: &str) -> String {
     let mut text = String::with_capacity(name.len());
     for character in name.chars() {
@@ -165,7 +170,7 @@ pub(crate) fn escaped(name: &str) -> String {
     text
 }
 
-/// A PromQL string.
+/// Quotes `text` as a PromQL string.
 pub(crate) fn quoted(text: &str) -> String {
     format!(
         "\"{}\"",

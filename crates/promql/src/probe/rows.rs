@@ -1,20 +1,20 @@
-//! The rows of a probe: several results in one response, told apart by a label.
+//! The rows of a probe: several results in one response, distinguished by a label.
 
 use std::collections::BTreeMap;
 
 use autoscaler_core::{Failure, FailureClass};
 use jiff::SignedDuration;
 
-use crate::answer::{Answer, Labels, Value};
 use crate::checks::facts::ScrapeTarget;
+use crate::response::{Answer, Labels, Value};
 
-/// The label with the name of a row.
+/// The label that says which part of a probe a result belongs to.
 pub(super) const ROW: &str = "probe";
 
-/// The label with a number of samples.
+/// The label in which `count_values` reports how many samples a series has.
 pub(super) const SAMPLES: &str = "samples";
 
-/// Returns an expression whose series are rows of this name.
+/// Returns PromQL that labels the series of `expression` as rows with this name.
 pub(crate) fn row(name: &str, expression: &str) -> String {
     format!(r#"label_replace({expression}, "{ROW}", "{name}", "", "")"#)
 }
@@ -28,8 +28,8 @@ pub(crate) struct Row<'a> {
 }
 
 impl<'a> Rows<'a> {
-    pub(crate) fn new(answer: &'a Answer) -> Result<Self, Failure> {
-        let Value::Vector(series) = &answer.value else {
+    pub(crate) fn new(response: &'a Answer) -> Result<Self, Failure> {
+        let Value::Vector(series) = &response.value else {
             return Err(malformed());
         };
         let rows = series.iter().map(|series| {
@@ -50,7 +50,7 @@ impl<'a> Rows<'a> {
         self.named(name).next().map(Row::age).transpose()
     }
 
-    /// Returns a count. A row that is absent counts 0.
+    /// Returns the count in the named row, or 0 if the row is absent.
     pub(crate) fn count(&self, name: &str) -> Result<u64, Failure> {
         self.named(name).next().map_or(Ok(0), Row::count)
     }
@@ -76,7 +76,7 @@ impl<'a> Row<'a> {
     }
 
     pub(super) fn age(&self) -> Result<SignedDuration, Failure> {
-        // Prometheus keeps milliseconds. The rest is the error of the subtraction.
+        // Prometheus stores milliseconds, so any finer part is a floating-point error.
         let age = SignedDuration::try_from_secs_f64(self.number).map_err(|_| malformed())?;
         age.round(jiff::Unit::Millisecond).map_err(|_| malformed())
     }

@@ -1,4 +1,5 @@
-//! Sends the probes of one query for the data checks, shared between autoscalers where they pick from one result (R30).
+//! Sends the probes that the data checks need for one query. Autoscalers that select their series from the same query
+//! result share these probes (R30).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,12 +9,12 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
 use super::Prometheus;
-use crate::answer::{Answer, OfPods, OwnSeries, Pick, Value};
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::checks::{Checked, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
 use crate::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
+use crate::response::{Answer, OwnSeries, Pick, QueryResult, Value};
 
 /// The probes of one query at one evaluation.
 pub(super) struct Probes<'a> {
@@ -21,7 +22,7 @@ pub(super) struct Probes<'a> {
     query: &'a PlannedQuery,
     context: &'a ProbeContext,
     own_pods: Option<OwnPods<'a>>,
-    /// The pods that a corrected query with `perPod` is read for.
+    /// The pods to read from a corrected query, for a metric with `perPod`.
     own_series: Option<OwnSeries<'a>>,
     deadline: Instant,
     is_warned: AtomicBool,
@@ -30,9 +31,9 @@ pub(super) struct Probes<'a> {
 /// The series of one selector that concern the target.
 pub(super) struct Scope {
     leaf: Leaf,
-    /// The labels that pick the target's rows from a shared probe.
+    /// The label values that select this autoscaler's results from a shared probe.
     group: Option<Pick>,
-    /// The pods of the last hours, if the first probe has asked for them.
+    /// The pods that had series in the last hours, if the first probe has already returned them.
     past_pods: Option<Vec<PodSeries>>,
 }
 
@@ -55,7 +56,8 @@ impl<'a> Probes<'a> {
         }
     }
 
-    /// Applies a warning of any probe to the reading: an incomplete probe proves nothing (R3).
+    /// Marks the reading as incomplete if the response to any probe had a warning, because an incomplete probe cannot
+    /// show that the data is complete (R3).
     pub(super) fn with_warnings(&self, mut checked: Checked) -> Checked {
         if self.is_warned.load(Ordering::Relaxed) {
             if let Reading::Missing { source_proven } | Reading::NotANumber { source_proven } = &mut checked.reading {
@@ -66,7 +68,8 @@ impl<'a> Probes<'a> {
         checked
     }
 
-    /// Returns the scopes to try, the narrowest first. Series may get their labels only from a join.
+    /// Returns the variants of a selector to probe, narrowest first. A narrow variant may match nothing, because the
+    /// series may get the filtered labels only from a join. The next variant is then tried.
     fn scopes(&self, leaf: &Leaf) -> Vec<(Leaf, Option<Pick>)> {
         let mut scopes = if let Some(group) = Probe::group(self.query) {
             vec![(leaf.clone(), Some(group)), (leaf.clone(), Some(Pick::default()))]
@@ -89,20 +92,21 @@ impl<'a> Probes<'a> {
         }
     }
 
-    /// Sends a probe of a scope, and returns the target's rows.
-    async fn ask(&self, scope: &Scope, text: impl Fn(Probe<'_>) -> Option<String>) -> Result<Arc<Answer>, Failure> {
+    /// Sends a probe for the series in `scope`, and returns the results that concern the target.
+    async fn fetch(&self, scope: &Scope, text: impl Fn(Probe<'_>) -> Option<String>) -> Result<Arc<Answer>, Failure> {
         let Scope { leaf, group, .. } = scope;
         let text_of = |probe| text(probe).map(Arc::from).ok_or(Failure::of(FailureClass::Internal));
         let Some(group) = group else {
             return self.send(RequestKind::Probe, &text_of(self.probe(leaf, None))?).await;
         };
         let shared = text_of(self.probe(leaf, Some(group)))?;
-        let asked = self
+        let pending = self
             .prometheus
-            .ask_for_many(RequestKind::Probe, self.query, &shared, self.deadline);
-        match asked.await {
-            Ok(answer) => Ok(self.noting_warnings(Arc::new(answer.picked(group)))),
-            // The rows of all groups are several times as many as their series.
+            .fetch_shared(RequestKind::Probe, self.query, &shared, self.deadline);
+        match pending.await {
+            Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked(group)))),
+            // A shared probe has several results for each series, so its response can exceed the size limit. Then probe
+            // only this autoscaler's series.
             Err(failure) if failure.class == FailureClass::AnswerTooLarge => {
                 let own = leaf.within(&matchers(group));
                 self.send(RequestKind::Probe, &text_of(self.probe(&own, None))?).await
@@ -112,12 +116,12 @@ impl<'a> Probes<'a> {
     }
 
     async fn send(&self, kind: RequestKind, text: &Arc<str>) -> Result<Arc<Answer>, Failure> {
-        Ok(self.noting_warnings(self.prometheus.ask(kind, text, self.deadline).await?))
+        Ok(self.noting_warnings(self.prometheus.fetch(kind, text, self.deadline).await?))
     }
 
-    fn noting_warnings(&self, answer: Arc<Answer>) -> Arc<Answer> {
-        self.is_warned.fetch_or(answer.warned, Ordering::Relaxed);
-        answer
+    fn noting_warnings(&self, response: Arc<Answer>) -> Arc<Answer> {
+        self.is_warned.fetch_or(response.warned, Ordering::Relaxed);
+        response
     }
 }
 
@@ -126,7 +130,8 @@ impl Store for Probes<'_> {
 
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Scope, Current), Failure> {
         let mut scopes = self.scopes(leaf).into_iter().peekable();
-        // A missing result is proven at every evaluation, so it gets the past in the same request.
+        // A missing result is checked at every evaluation. To save a request, this probe also returns the pods that had
+        // series earlier.
         let is_missing = matches!(reading, Reading::Missing { .. });
         loop {
             let (leaf, group) = scopes.next().expect("a selector has a scope");
@@ -135,42 +140,43 @@ impl Store for Probes<'_> {
                 group,
                 past_pods: None,
             };
-            let answer = self.ask(&scope, |probe| Some(probe.current_text(is_missing))).await?;
+            let response = self.fetch(&scope, |probe| Some(probe.current_text(is_missing))).await?;
             let probe = self.probe(&scope.leaf, scope.group.as_ref());
-            let current = probe.current(&answer)?;
-            // The series of other groups say nothing about an absence.
+            let current = probe.current(&response)?;
+            // If the reading has no value, do not try a wider selector: it would only find the series of other
+            // autoscalers.
             let is_final = reading.value().is_none() && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
-                scope.past_pods = is_missing.then(|| probe.past_pods(&answer)).transpose()?;
+                scope.past_pods = is_missing.then(|| probe.past_pods(&response)).transpose()?;
                 return Ok((scope, current));
             }
         }
     }
 
     async fn range(&self, scope: &Scope, delay: SignedDuration) -> Result<Range, Failure> {
-        let answer = self
-            .ask(&scope.delayed(delay), |probe| Some(probe.range_text()))
+        let response = self
+            .fetch(&scope.delayed(delay), |probe| Some(probe.range_text()))
             .await?;
-        Probe::range(&answer)
+        Probe::range(&response)
     }
 
     async fn is_steady(&self, scope: &Scope, delay: SignedDuration) -> Result<bool, Failure> {
-        let answer = self
-            .ask(&scope.delayed(delay), |probe| Some(probe.steady_text()))
+        let response = self
+            .fetch(&scope.delayed(delay), |probe| Some(probe.steady_text()))
             .await?;
-        Ok(Rows::new(&answer)?.count("steady")? > 0)
+        Ok(Rows::new(&response)?.count("steady")? > 0)
     }
 
     async fn newest_in_range(&self, scope: &Scope) -> Result<Option<SignedDuration>, Failure> {
-        Rows::new(&*self.ask(scope, |probe| probe.newest_in_range_text()).await?)?.age("newest")
+        Rows::new(&*self.fetch(scope, |probe| probe.newest_in_range_text()).await?)?.age("newest")
     }
 
     async fn past_pods(&self, scope: &Scope) -> Result<Vec<PodSeries>, Failure> {
         if let Some(known) = &scope.past_pods {
             return Ok(known.clone());
         }
-        let answer = self.ask(scope, |probe| probe.past_pods_text()).await?;
-        self.probe(&scope.leaf, scope.group.as_ref()).past_pods(&answer)
+        let response = self.fetch(scope, |probe| probe.past_pods_text()).await?;
+        self.probe(&scope.leaf, scope.group.as_ref()).past_pods(&response)
     }
 
     async fn scrapes(&self, scope: &Scope) -> Result<Scrapes, Failure> {
@@ -182,32 +188,32 @@ impl Store for Probes<'_> {
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {
-        let answer = self.ask(scope, |probe| Some(probe.last_sample_text(target))).await;
-        self.probe(&scope.leaf, None).last_sample(&*answer.ok()?)
+        let response = self.fetch(scope, |probe| Some(probe.last_sample_text(target))).await;
+        self.probe(&scope.leaf, None).last_sample(&*response.ok()?)
     }
 
-    async fn corrected(&self, correction: &Correction<'_>) -> Result<OfPods, Failure> {
+    async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {
         let unwritten =
             || Failure::of(FailureClass::Internal).because("the operator cannot rewrite the query for late samples");
         let (text, own) = (
             self.query.corrected(correction).ok_or_else(unwritten)?.into(),
             self.own_series,
         );
-        let asked = self
+        let pending = self
             .prometheus
-            .ask_as(RequestKind::Probe, self.query, &text, own, self.deadline);
-        Ok(self.noting_warnings(asked.await?).result(own, Evidence::Probed))
+            .fetch_picked(RequestKind::Probe, self.query, &text, own, self.deadline);
+        Ok(self.noting_warnings(pending.await?).result(own, Evidence::Probed))
     }
 
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {
         let health = &self.prometheus.requests.health;
-        health.has_answered_for(look_back, Instant::now())
+        health.has_responded_for(look_back, Instant::now())
     }
 
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {
         let text = format!("count(up) and count(up{})", offset_text(look_back)).into();
-        let answer = self.send(RequestKind::Proof, &text).await?;
-        Ok(matches!(&answer.value, Value::Vector(series) if !series.is_empty()))
+        let response = self.send(RequestKind::Proof, &text).await?;
+        Ok(matches!(&response.value, Value::Vector(series) if !series.is_empty()))
     }
 }
 

@@ -2,14 +2,14 @@ use std::time::Duration;
 
 use super::*;
 
-/// A passing trouble of the process, told and tried again; never a query that "cannot be probed" from now on.
+/// The planning error is transient, so it must be reported and retried. The query must not be sent as one that cannot
+/// be probed.
 #[tokio::test]
-async fn r1_a_query_that_could_not_be_planned_for_want_of_a_thread_is_not_read_without_its_probe() {
-    // Nobody listens there, and nobody is asked.
+async fn r1_transient_planning_error_fails_the_reading_without_sending_the_query() {
+    // No request is sent, so the URL needs no server.
     let prometheus = Prometheus::new(SourceConfig::new("http://127.0.0.1:9")).expect("a URL");
     let query = PlannedQuery::with_plan("sum(rate(m[1m]))", Err(PlanError::NotPlanned), None);
     let reading = prometheus.read(&query, Instant::now() + Duration::from_secs(9)).await;
-    let failure = Failure::of(FailureClass::Internal)
-        .because("the operator has no thread to read the query with; it tries again");
+    let failure = Failure::of(FailureClass::Internal).because(PlanError::NotPlanned.to_string());
     assert_eq!(reading, Reading::Failed(failure));
 }

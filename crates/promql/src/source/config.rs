@@ -1,4 +1,4 @@
-//! Settings of a source that cannot be wrong.
+//! Validates and normalizes the configuration of a source.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,16 +10,17 @@ use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 
 use super::{ClientCertificate, NAMESPACE, SourceConfig, SourceError};
-use crate::typed;
+use crate::user_input;
 
-/// Parameters of the API that are ours to set (`query`, `timeout`) or to leave out (the others would change what a
-/// query means, or cut its answer).
+/// The API parameters that a configuration must not set. The client sets `query` and `timeout` itself. The others would
+/// change a query's meaning or truncate its result.
 const OWN_PARAMETERS: [&str; 5] = ["query", "time", "timeout", "limit", "lookback_delta"];
 
-/// Ends of addresses in browsers and examples. Nobody's prefix ends so.
+/// The path suffixes of URLs copied from a browser or an example. They are stripped, because no real API prefix ends
+/// with one.
 const ENDINGS: [&str; 5] = ["/api/v1/query", "/api/v1/query_range", "/api/v1", "/graph", "/vmui"];
 
-/// A checked [`SourceConfig`].
+/// A validated [`SourceConfig`].
 pub(super) struct Settings {
     pub(super) url: Url,
     pub(super) bearer_token_file: Option<PathBuf>,
@@ -45,7 +46,7 @@ impl fmt::Debug for Settings {
 }
 
 impl Settings {
-    pub(super) fn of(config: SourceConfig) -> Result<Self, SourceError> {
+    pub(super) fn new(config: SourceConfig) -> Result<Self, SourceError> {
         let SourceConfig {
             url,
             bearer_token_file,
@@ -94,7 +95,7 @@ impl Settings {
         })
     }
 
-    /// The headers for whoever asks from a namespace.
+    /// Returns the configured headers, with the namespace placeholder replaced.
     pub(super) fn headers(&self, namespace: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
         self.headers.iter().map(move |(name, value)| {
             let value = HeaderValue::try_from(value.replace(NAMESPACE, namespace));
@@ -104,7 +105,7 @@ impl Settings {
         })
     }
 
-    /// The files whose change calls for a new connection.
+    /// Returns the credential files. A change to any of them requires a new connection.
     pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
         let certificate = self.client_certificate.iter();
         iter::empty()
@@ -119,12 +120,13 @@ impl Settings {
             ))
     }
 
-    /// Whether connections are encrypted.
+    /// Returns whether the source uses HTTPS.
     pub(super) fn is_encrypted(&self) -> bool {
         self.url.scheme() == "https"
     }
 
-    /// The URL of a GET, without the path and the timeout, which are always the same.
+    /// Returns the GET URL of a query, for measuring its length. It omits the API path and the timeout, which are
+    /// constant.
     pub(super) fn url_of(&self, query: &str) -> Url {
         let mut url = self.url.clone();
         let parameters = self
@@ -138,38 +140,38 @@ impl Settings {
     }
 }
 
-/// The prefix of the API, also from an address that was copied from a browser or an example.
+/// Returns the base URL of the API. It also accepts a URL that was copied from a browser or an example.
 fn base_url(text: &str) -> Result<Url, SourceError> {
-    let refuse = |reason| Err(SourceError::Url { reason });
-    let text = typed::bare(text);
+    let reject = |reason| Err(SourceError::Url { reason });
+    let text = user_input::bare(text);
     if text.contains(NAMESPACE) {
-        return refuse("{namespace} is for headers and parameters only");
+        return reject("it contains {namespace}, which is allowed only in headers and query parameters");
     }
     let (address, shown) = text.split_once(['?', '#']).unwrap_or((text, ""));
     if !address.contains("://") {
-        return refuse("it does not begin with http:// or https://");
+        return reject("it does not begin with http:// or https://");
     }
     let Ok(mut url) = Url::parse(address) else {
-        return refuse("it is not an absolute URL");
+        return reject("it is not an absolute URL");
     };
     if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
-        return refuse("it is not an http or https URL");
+        return reject("it is not an http or https URL");
     }
     if !url.username().is_empty() || url.password().is_some() {
-        return refuse("it holds credentials; use a token file or a header");
+        return reject("it holds credentials; use a token file or a header");
     }
-    // VictoriaMetrics' page has its parameters behind `?#/?`.
+    // The VictoriaMetrics UI puts its parameters after `?#/?`.
     let shown = shown.trim_start_matches(['?', '#', '/']);
-    if !shown.is_empty() && !shown.split('&').all(is_of_a_page) {
-        return refuse("it has a query or a fragment; use query parameters");
+    if !shown.is_empty() && !shown.split('&').all(is_ui_parameter) {
+        return reject("it has a query string or a fragment; configure query parameters separately");
     }
     let path = url.path().trim_end_matches('/');
     let path = match path.strip_suffix("/vmui") {
-        // Of a cluster of VictoriaMetrics, whose API is beside its page.
+        // In a VictoriaMetrics cluster, the API is at `/select/<tenant>/prometheus`, next to the UI.
         Some(tenant) if tenant.contains("/select/") => format!("{tenant}/prometheus"),
         _ => path.to_owned(),
     };
-    // `/query` alone may be somebody's prefix.
+    // Strip `/query` only if the URL has parameters of the web UI. Without them, `/query` may be a real API prefix.
     let page = if shown.is_empty() { "" } else { "/query" };
     let prefix = ENDINGS
         .into_iter()
@@ -179,14 +181,15 @@ fn base_url(text: &str) -> Result<Url, SourceError> {
     Ok(url)
 }
 
-/// Whether a parameter only says what a browser shows (`g0.expr`), or what an example asks.
-fn is_of_a_page(parameter: &str) -> bool {
+/// Returns whether a URL parameter comes from a web UI (`g0.expr`) or an example request, and can be dropped.
+fn is_ui_parameter(parameter: &str) -> bool {
     let name = parameter.split('=').next().unwrap_or_default();
     let graph = name.strip_prefix('g').and_then(|name| name.split_once('.'));
     graph.is_some_and(|(number, _)| number.parse::<u8>().is_ok()) || OWN_PARAMETERS.contains(&name)
 }
 
-/// The placeholder as other tools have it. Sent as it stands, it would name a tenant without series.
+/// Returns whether a value has the namespace placeholder in another tool's syntax, such as `${namespace}`. It would be
+/// sent literally, and select a tenant that has no series.
 fn is_misspelled(value: &str) -> bool {
     let plain = value.to_lowercase().replace([' ', '.'], "");
     let of_others = ["${namespace}", "{{namespace}}", "$namespace", "$(namespace)"];
@@ -194,20 +197,22 @@ fn is_misspelled(value: &str) -> bool {
         || plain.matches(NAMESPACE).count() > value.matches(NAMESPACE).count()
 }
 
-/// The name of a header that may be sent.
+/// Validates a header and returns its parsed name.
 fn header(name: &str, value: &str, has_token: bool) -> Result<HeaderName, SourceError> {
-    let refuse = |reason| SourceError::Header {
+    let reject = |reason| SourceError::Header {
         name: name.to_owned(),
         reason,
     };
     let parsed = HeaderName::try_from(name).map_err(|_| SourceError::NotAPair { what: "header" })?;
     if parsed == AUTHORIZATION && has_token {
-        return Err(refuse("there is a bearer token file too"));
+        return Err(reject(
+            "it conflicts with the bearer token file; configure only one of them",
+        ));
     }
-    if let Some(flaw) = typed::flaw(name, value) {
-        return Err(refuse(flaw));
+    if let Some(flaw) = user_input::flaw(name, value) {
+        return Err(reject(flaw));
     }
-    HeaderValue::try_from(value).map_err(|_| refuse("its value is not a header value"))?;
+    HeaderValue::try_from(value).map_err(|_| reject("its value has characters that HTTP does not allow"))?;
     Ok(parsed)
 }
 
@@ -223,7 +228,8 @@ fn query_parameter((name, value): (String, String)) -> Result<(&'static str, Str
     Ok((interned(name), value))
 }
 
-/// The client crate takes names of parameters that live as long as the process. Each is kept once, however often sources are set up.
+/// Returns the name as a `&'static str`, which `prometheus-http-query` requires. Each distinct name is leaked only
+/// once, however often sources are created.
 fn interned(name: String) -> &'static str {
     static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);

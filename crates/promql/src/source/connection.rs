@@ -1,4 +1,4 @@
-//! The HTTP client of a source and its credentials, built again when a file behind them changes.
+//! The HTTP client and credentials of a source. They are rebuilt when a credential file changes.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,28 +11,29 @@ use rustls::crypto::{CryptoProvider, ring};
 use super::config::Settings;
 use super::files::{self, Stamp};
 use super::{ClientCertificate, SourceError};
-use crate::typed;
+use crate::user_input;
 
-/// Longer than the usual interval, so that a connection lasts from one evaluation to the next.
+/// The idle timeout of a connection. It is longer than the usual interval, so that the next evaluation can reuse the
+/// connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
-/// A peer that vanished without a word is noticed on an idle connection too.
+/// The TCP keep-alive time, which detects a dead peer even on an idle connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(30);
 
-/// A client with the credentials of one moment.
+/// An HTTP client with one version of the credentials.
 pub(super) struct Connection {
     pub(super) client: prometheus_http_query::Client,
     pub(super) credentials: Vec<(HeaderName, HeaderValue)>,
-    /// The files that this was made from, in the order of [`Settings::files`].
+    /// The versions of the files that this connection was built from, in the order of [`Settings::files`].
     stamps: Vec<Option<Stamp>>,
 }
 
-/// The current connection.
+/// The holder of the current connection, which replaces it when a credential file changes.
 pub(super) struct Connections(Mutex<State>);
 
 struct State {
     current: Arc<Connection>,
-    /// What the files were when they last could not be used: not tried, and not complained about, again.
-    refused: Option<Vec<Option<Stamp>>>,
+    /// The file versions that last failed to load. They are not retried or logged again.
+    failed: Option<Vec<Option<Stamp>>>,
 }
 
 impl std::fmt::Debug for Connections {
@@ -44,27 +45,27 @@ impl std::fmt::Debug for Connections {
 impl Connections {
     pub(super) fn open(settings: &Settings) -> Result<Self, SourceError> {
         let current = Arc::new(Connection::open(settings)?);
-        Ok(Self(Mutex::new(State { current, refused: None })))
+        Ok(Self(Mutex::new(State { current, failed: None })))
     }
 
-    /// The connection for the files as they are now. While they cannot be used, halfway through a rotation, the last
-    /// one that could be stays.
+    /// Returns the connection for the current files. If they are unusable, for example halfway through a rotation,
+    /// returns the last working connection.
     pub(super) fn current(&self, settings: &Settings) -> Arc<Connection> {
         let stamps = stamps(settings);
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.current.stamps == stamps || state.refused.as_ref() == Some(&stamps) {
+        if state.current.stamps == stamps || state.failed.as_ref() == Some(&stamps) {
             return Arc::clone(&state.current);
         }
         match Connection::open(settings) {
             Ok(connection) => {
                 *state = State {
                     current: Arc::new(connection),
-                    refused: None,
+                    failed: None,
                 }
             }
             Err(error) => {
-                tracing::warn!(%error, "the credentials of the source have changed and cannot be used; the last ones stay");
-                state.refused = Some(stamps);
+                tracing::warn!(%error, "the changed credentials of the source are unusable; keeping the previous ones");
+                state.failed = Some(stamps);
             }
         }
         Arc::clone(&state.current)
@@ -73,7 +74,8 @@ impl Connections {
 
 impl Connection {
     fn open(settings: &Settings) -> Result<Self, SourceError> {
-        // Before the files are read: a change in between shows as one at the next look.
+        // Record the file versions before reading the files. If a file changes in between, the next request detects
+        // that.
         let stamps = stamps(settings);
         let client = http_client(settings)?;
         let client =
@@ -97,29 +99,33 @@ impl Connection {
 }
 
 fn stamps(settings: &Settings) -> Vec<Option<Stamp>> {
-    settings.files().map(|path| Stamp::of(path)).collect()
+    settings.files().map(|path| Stamp::new(path)).collect()
 }
 
 fn http_client(settings: &Settings) -> Result<reqwest::Client, SourceError> {
     match &settings.certificate_authority_file {
-        Some(path) => trusting(Some(authorities(path)?), settings),
-        // The system of the image has no authorities.
+        Some(path) => client_with_cas(Some(ca_certificates(path)?), settings),
+        // Fall back to the built-in CAs, because the container image has no system CAs.
         None if settings.is_encrypted() => {
-            trusting(None, settings).or_else(|_| trusting(Some(public_authorities()), settings))
+            client_with_cas(None, settings).or_else(|_| client_with_cas(Some(built_in_cas()), settings))
         }
-        None => trusting(Some(Vec::new()), settings),
+        None => client_with_cas(Some(Vec::new()), settings),
     }
 }
 
-/// Those that Mozilla trusts. Compiled in, they are the same whichever machine builds the image, and are in its bill of materials.
-fn public_authorities() -> Vec<Certificate> {
+/// Returns Mozilla's root CAs. They are compiled in, so they do not depend on the build machine, and appear in the
+/// image's bill of materials.
+fn built_in_cas() -> Vec<Certificate> {
     let all = webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter();
     all.filter_map(|der| Certificate::from_der(der).ok()).collect()
 }
 
-/// A client that trusts these authorities, or else those of the system. It has a connection per request under way (HTTP/1.1): with
-/// all of them on one, a stalled one would stall the others.
-fn trusting(authorities: Option<Vec<Certificate>>, settings: &Settings) -> Result<reqwest::Client, SourceError> {
+/// Builds a client that trusts these CAs, or the system's if `None`. It uses HTTP/1.1, with one connection for each
+/// request in flight, so that a stalled connection does not stall the other requests.
+fn client_with_cas(
+    ca_certificates: Option<Vec<Certificate>>,
+    settings: &Settings,
+) -> Result<reqwest::Client, SourceError> {
     use_ring();
     let mut client = reqwest::Client::builder()
         .http1_only()
@@ -129,8 +135,8 @@ fn trusting(authorities: Option<Vec<Certificate>>, settings: &Settings) -> Resul
         .pool_idle_timeout(IDLE_TIMEOUT)
         .pool_max_idle_per_host(settings.max_concurrent)
         .tcp_keepalive(KEEP_ALIVE);
-    if let Some(authorities) = authorities {
-        client = client.tls_certs_only(authorities);
+    if let Some(ca_certificates) = ca_certificates {
+        client = client.tls_certs_only(ca_certificates);
     }
     if let Some(certificate) = &settings.client_certificate {
         client = client.identity(identity(certificate)?);
@@ -138,20 +144,21 @@ fn trusting(authorities: Option<Vec<Certificate>>, settings: &Settings) -> Resul
     client.build().map_err(|error| SourceError::Client(error.without_url()))
 }
 
-/// A second crypto provider in the process makes kube panic at start; the first one named stays.
+/// Installs `ring` as the crypto provider, unless one is installed already. A second provider in the process makes kube
+/// panic at startup.
 fn use_ring() {
     if CryptoProvider::get_default().is_none() {
-        // Losing a race against another thread leaves a provider installed, which is all that is wanted.
+        // An error only means that another thread has just installed a provider, which is fine.
         let _ = ring::default_provider().install_default();
     }
 }
 
-fn authorities(path: &Path) -> Result<Vec<Certificate>, SourceError> {
-    let refuse = |reason| unusable(path, reason);
+fn ca_certificates(path: &Path) -> Result<Vec<Certificate>, SourceError> {
+    let reject = |reason| unusable(path, reason);
     let certificates =
-        Certificate::from_pem_bundle(pem(path)?.as_bytes()).map_err(|_| refuse("it does not hold PEM certificates"))?;
+        Certificate::from_pem_bundle(pem(path)?.as_bytes()).map_err(|_| reject("it does not hold PEM certificates"))?;
     if certificates.is_empty() {
-        return Err(refuse("it holds no certificate"));
+        return Err(reject("it holds no certificate"));
     }
     Ok(certificates)
 }
@@ -163,12 +170,12 @@ fn identity(
     }: &ClientCertificate,
 ) -> Result<Identity, SourceError> {
     let both = pem(certificate_file)? + &pem(key_file)?;
-    let reason = "it and its key do not make a PEM certificate with a private key";
+    let reason = "it must hold a PEM certificate, and the key file must hold a PEM private key";
     Identity::from_pem(both.as_bytes()).map_err(|_| unusable(certificate_file, reason))
 }
 
 fn bearer(path: &Path) -> Result<HeaderValue, SourceError> {
-    let token = typed::token(&read(path)?).map_err(|reason| unusable(path, reason))?;
+    let token = user_input::token(&read(path)?).map_err(|reason| unusable(path, reason))?;
     let value = HeaderValue::try_from(format!("Bearer {token}"));
     let mut value = value.map_err(|_| unusable(path, "it does not hold a token"))?;
     value.set_sensitive(true);
@@ -176,7 +183,7 @@ fn bearer(path: &Path) -> Result<HeaderValue, SourceError> {
 }
 
 fn secret(name: &HeaderName, path: &Path) -> Result<HeaderValue, SourceError> {
-    let value = typed::credential(name.as_str(), &read(path)?).map_err(|reason| unusable(path, reason))?;
+    let value = user_input::credential(name.as_str(), &read(path)?).map_err(|reason| unusable(path, reason))?;
     let value = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty());
     let mut value = value.ok_or_else(|| unusable(path, "it does not hold the value of a header, on one line"))?;
     value.set_sensitive(true);
@@ -184,7 +191,7 @@ fn secret(name: &HeaderName, path: &Path) -> Result<HeaderValue, SourceError> {
 }
 
 fn pem(path: &Path) -> Result<String, SourceError> {
-    typed::pem(&read(path)?).map_err(|reason| unusable(path, reason))
+    user_input::pem(&read(path)?).map_err(|reason| unusable(path, reason))
 }
 
 fn unusable(path: &Path, reason: &'static str) -> SourceError {
@@ -207,10 +214,10 @@ mod tests {
     use crate::SourceConfig;
 
     #[test]
-    fn a_client_takes_all_public_authorities() {
-        let public = public_authorities();
+    fn client_can_be_built_with_all_built_in_cas() {
+        let public = built_in_cas();
         assert!(public.len() > 100, "{}", public.len());
-        let settings = Settings::of(SourceConfig::new("https://127.0.0.1")).unwrap();
-        trusting(Some(public), &settings).unwrap();
+        let settings = Settings::new(SourceConfig::new("https://127.0.0.1")).unwrap();
+        client_with_cas(Some(public), &settings).unwrap();
     }
 }

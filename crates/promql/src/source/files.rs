@@ -1,15 +1,15 @@
-//! Files that may be replaced under us: read small, and told apart from what they were.
+//! Reads credential files with a size limit, and detects when they change.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// Larger than any bundle of authorities; a file beyond it is a mistake (or `/dev/zero`).
+/// The maximum file size, which is larger than any CA bundle. A larger file means a wrong path, such as `/dev/zero`.
 const LARGEST_FILE: u64 = 4 << 20;
 
-/// What tells one content of a file from the next without reading it. Kubernetes swaps a symbolic link above
-/// projected files, which shows here as another inode.
+/// The metadata that identifies a version of a file without reading it. Kubernetes updates a projected volume by
+/// swapping a symbolic link, which changes the inode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
     device: u64,
@@ -20,8 +20,8 @@ pub(super) struct Stamp {
 }
 
 impl Stamp {
-    /// The stamp of a file, or nothing while it is not there.
-    pub(super) fn of(path: &Path) -> Option<Self> {
+    /// Returns the file's current version, or `None` if the file does not exist.
+    pub(super) fn new(path: &Path) -> Option<Self> {
         let metadata = fs::metadata(path).ok()?;
         Some(Self {
             device: metadata.dev(),
@@ -33,7 +33,7 @@ impl Stamp {
     }
 }
 
-/// Reads a file whole. It blocks, for what a few kilobytes from a memory-backed volume take.
+/// Reads a whole file. Blocking is acceptable, because it reads a few kilobytes from a memory-backed volume.
 pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
     let read = File::open(path)?.take(LARGEST_FILE + 1).read_to_end(&mut content)?;

@@ -18,7 +18,7 @@ pub(crate) fn context(name: &str, replicas: u32) -> ProbeContext {
     ProbeContext {
         can_estimate: true,
         namespace: "shop".to_owned(),
-        pod_names: Some(PodNames::of_stateful_set(name)),
+        pod_names: Some(PodNames::for_stateful_set(name)),
         workload: Workload {
             replicas,
             ready: replicas,
@@ -39,9 +39,9 @@ pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: 
     client.probe(query, measured.into_result(), context, deadline()).await
 }
 
-/// Returns the state of the reading and the kinds of its causes, without the numbers that move with the clock.
+/// Returns the reading's state and the kinds of its causes, without the numbers that depend on the clock.
 ///
-/// Late samples are left out, because backfilled samples become late on a slow machine.
+/// It omits corrections for late samples, because a slow test machine makes the backfilled samples late.
 pub(crate) fn outcome(checked: &Checked) -> String {
     let causes = checked.causes.iter();
     let causes = causes.filter(|cause| !matches!(cause, Cause::LateSamples { result: Some(_), .. }));

@@ -1,4 +1,4 @@
-//! A server that answers as it is told, and remembers what it was asked.
+//! A fake Prometheus server that sends scripted responses and records its requests.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,12 +13,12 @@ use futures::future::{BoxFuture, FutureExt};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// One request as it came.
+/// A request that the server received.
 #[derive(Debug, Clone)]
 pub(crate) struct Seen {
     pub(crate) method: Method,
     pub(crate) path: String,
-    /// Of the URL and of the form.
+    /// The parameters from both the URL and the form body.
     pub(crate) parameters: BTreeMap<String, String>,
     pub(crate) headers: HeaderMap,
     pub(crate) peer: SocketAddr,
@@ -39,7 +39,7 @@ pub(crate) struct Fake {
 }
 
 impl Fake {
-    /// Serves until it is dropped.
+    /// Starts a server that runs until it is dropped.
     pub(crate) async fn start<F>(handler: impl Fn(Seen) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Response> + Send + 'static,
@@ -57,10 +57,10 @@ impl Fake {
         Self { address, seen, server }
     }
 
-    /// Answers every request alike.
-    pub(crate) async fn answering(status: u16, body: impl Into<Bytes>) -> Self {
+    /// Starts a server that sends the same response to every request.
+    pub(crate) async fn responding(status: u16, body: impl Into<Bytes>) -> Self {
         let body = body.into();
-        Self::start(move |_| std::future::ready(answer(status, body.clone()))).await
+        Self::start(move |_| std::future::ready(respond(status, body.clone()))).await
     }
 
     pub(crate) fn url(&self) -> String {
@@ -71,7 +71,7 @@ impl Fake {
         self.seen.lock().unwrap().clone()
     }
 
-    /// The texts asked so far.
+    /// Returns the queries received so far.
     pub(crate) fn texts(&self) -> Vec<String> {
         self.seen()
             .iter()
@@ -109,7 +109,7 @@ fn pairs(encoded: &[u8]) -> BTreeMap<String, String> {
     form_urlencoded::parse(encoded).into_owned().collect()
 }
 
-pub(crate) fn answer(status: u16, body: impl Into<Body>) -> Response {
+pub(crate) fn respond(status: u16, body: impl Into<Body>) -> Response {
     Response::builder()
         .status(status)
         .header("content-type", "application/json")
@@ -117,7 +117,7 @@ pub(crate) fn answer(status: u16, body: impl Into<Body>) -> Response {
         .unwrap()
 }
 
-/// An answer with one number.
+/// Returns a response body with one value.
 pub(crate) fn number(value: &str) -> String {
     vector(&format!(r#"{{"metric":{{}},"value":[1795348773.5,"{value}"]}}"#))
 }
@@ -126,7 +126,7 @@ pub(crate) fn vector(series: &str) -> String {
     format!(r#"{{"status":"success","data":{{"resultType":"vector","result":[{series}]}}}}"#)
 }
 
-/// The answer to a probe, row by row.
+/// Returns the response body of a probe with these rows.
 pub(crate) fn rows(rows: &[(&str, f64)]) -> String {
     let series: Vec<String> = rows
         .iter()

@@ -1,4 +1,4 @@
-//! The client against servers that misbehave in every way we know, over real connections.
+//! Tests the client over real connections, against fake servers that misbehave in various ways.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
@@ -9,21 +9,22 @@ use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use autoscaler_promql::{Observer, Outcome, PlannedQuery, Prometheus, RequestKind, SourceConfig};
 use tokio::time::Instant;
 
-mod answers;
 mod fake;
+mod historical;
 mod probing;
 mod requests;
+mod responses;
 mod sharing;
 
 use fake::Fake;
 
-/// Long enough for any machine; no test waits for it to pass.
-fn patient() -> Instant {
+/// Returns a deadline that is long enough for any machine. No test waits for it.
+fn long_deadline() -> Instant {
     Instant::now() + Duration::from_mins(1)
 }
 
-/// Passes at once where nothing answers anyway.
-fn impatient() -> Instant {
+/// Returns a deadline that expires almost at once, for requests that never get a response.
+fn short_deadline() -> Instant {
     Instant::now() + Duration::from_millis(50)
 }
 
@@ -51,18 +52,18 @@ fn client(config: SourceConfig) -> Prometheus {
 
 async fn read(server: &Fake, text: &str) -> Reading {
     client(SourceConfig::new(server.url()))
-        .read(&query(text), patient())
+        .read(&query(text), long_deadline())
         .await
 }
 
-/// Writes down what it is told.
+/// An observer that records all calls.
 #[derive(Debug, Default)]
-struct Notes {
+struct Recorder {
     finished: Mutex<Vec<(RequestKind, Outcome)>>,
     shared: Mutex<Vec<RequestKind>>,
 }
 
-impl Observer for Notes {
+impl Observer for Recorder {
     fn finished(&self, kind: RequestKind, outcome: Outcome, _: Duration) {
         self.finished.lock().unwrap().push((kind, outcome));
     }
@@ -72,7 +73,7 @@ impl Observer for Notes {
     }
 }
 
-impl Notes {
+impl Recorder {
     fn finished(&self) -> Vec<(RequestKind, Outcome)> {
         self.finished.lock().unwrap().clone()
     }
@@ -82,11 +83,11 @@ impl Notes {
     }
 }
 
-/// Waits until something holds, by letting others run.
+/// Yields to other tasks until the condition holds.
 async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = patient();
+    let deadline = long_deadline();
     while !holds() {
-        assert!(Instant::now() < deadline, "{what} did not come to hold");
+        assert!(Instant::now() < deadline, "timed out waiting until {what}");
         tokio::task::yield_now().await;
     }
 }

@@ -1,4 +1,4 @@
-//! What is asked before a change of size, and before an absence counts as zero.
+//! Tests of the probes that are sent before the replica count changes, and before a missing result counts as zero.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,19 @@ use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quan
 use autoscaler_promql::{Checked, PlannedQuery, ProbeContext, Prometheus, SourceConfig};
 use jiff::SignedDuration;
 
-use crate::fake::{Fake, answer, number, rows, vector};
-use crate::{client, patient, query};
+use crate::fake::{Fake, number, respond, rows, vector};
+use crate::{client, long_deadline, query};
 
 fn context() -> ProbeContext {
     ProbeContext::new(SignedDuration::from_mins(1))
 }
 
-/// Answers queries with 42, and probes with what is given.
+/// Starts a server that responds to queries with 42, and to probes with `probe`.
 async fn probed(probe: String) -> Fake {
     Fake::start(move |seen| {
         let is_probe = seen.parameters["query"].contains("\"probe\"");
         let body = if is_probe { probe.clone() } else { number("42") };
-        async move { answer(200, body) }
+        async move { respond(200, body) }
     })
     .await
 }
@@ -26,10 +26,10 @@ async fn probed(probe: String) -> Fake {
 async fn checked(server: &Fake, text: &str, context: &ProbeContext) -> Checked {
     let prometheus = client(SourceConfig::new(server.url()));
     let measured = prometheus
-        .measure(&query(text), &BTreeSet::new(), context, patient())
+        .measure(&query(text), &BTreeSet::new(), context, long_deadline())
         .await;
     prometheus
-        .probe(&query(text), measured.checked.into_result(), context, patient())
+        .probe(&query(text), measured.checked.into_result(), context, long_deadline())
         .await
 }
 
@@ -37,11 +37,11 @@ async fn read_and_probe(server: &Fake, text: &str) -> Reading {
     checked(server, text, &context()).await.reading
 }
 
-const WELL: [(&str, f64); 3] = [("newest", 12.0), ("series", 3.0), ("suppliers_before", 3.0)];
+const HEALTHY: [(&str, f64); 3] = [("newest", 12.0), ("series", 3.0), ("suppliers_before", 3.0)];
 
 #[tokio::test]
-async fn r1_a_good_probe_of_each_selector_makes_a_reading_probed() {
-    let server = probed(rows(&WELL)).await;
+async fn r1_reading_is_marked_as_probed_if_every_selector_passes_the_checks() {
+    let server = probed(rows(&HEALTHY)).await;
     let reading = read_and_probe(&server, "sum(a) / sum(b)").await;
     assert_eq!(
         reading,
@@ -70,7 +70,7 @@ async fn r1_without_data_checks_only_the_query_is_sent() {
 
 #[tokio::test]
 async fn r3_a_probe_with_a_warning_makes_a_reading_partial() {
-    let server = probed(rows(&WELL).replace("{\"status\"", "{\"warnings\":[\"store down\"],\"status\"")).await;
+    let server = probed(rows(&HEALTHY).replace("{\"status\"", "{\"warnings\":[\"store down\"],\"status\"")).await;
     let value = Quantity::from_units(42);
     assert_eq!(
         read_and_probe(&server, "sum(a)").await,
@@ -84,7 +84,7 @@ async fn r3_a_probe_with_a_warning_makes_a_reading_partial() {
 }
 
 #[tokio::test]
-async fn r1_a_failed_probe_leaves_a_number_that_can_only_scale_up() {
+async fn r1_failed_probe_keeps_the_value_but_allows_only_scale_up() {
     let server = probed("<html>".to_owned()).await;
     let Checked { reading, causes, .. } = checked(&server, "sum(a)", &context()).await;
     assert!(
@@ -95,17 +95,18 @@ async fn r1_a_failed_probe_leaves_a_number_that_can_only_scale_up() {
     assert_eq!(causes, [Cause::ProbeFailed(failure)]);
 }
 
-/// The question about the fill reads whole ranges, so it is the first to fail. Then growth goes on, and shrinking does not.
+/// The probe of the sample counts reads whole ranges, so it is the first to exceed a query limit of Prometheus. The
+/// target can then scale up, but not down.
 #[tokio::test]
-async fn r2_a_fill_that_cannot_be_asked_for_leaves_a_part() {
+async fn r2_failed_range_probe_makes_the_reading_partial() {
     let server = Fake::start(|seen| async move {
         match &seen.parameters["query"] {
-            fill if fill.contains("count_over_time") => answer(
+            fill if fill.contains("count_over_time") => respond(
                 422,
                 r#"{"status":"error","errorType":"execution","error":"too many samples"}"#,
             ),
-            probe if probe.contains("\"probe\"") => answer(200, rows(&WELL)),
-            _ => answer(200, number("42")),
+            probe if probe.contains("\"probe\"") => respond(200, rows(&HEALTHY)),
+            _ => respond(200, number("42")),
         }
     })
     .await;
@@ -121,7 +122,7 @@ async fn r2_a_fill_that_cannot_be_asked_for_leaves_a_part() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_probed_is_not_probed() {
+async fn query_without_selectors_is_not_probed() {
     let server = probed("<html>".to_owned()).await;
     let reading = read_and_probe(&server, "vector(1)").await;
     assert_eq!(
@@ -135,20 +136,20 @@ async fn what_cannot_be_probed_is_not_probed() {
 }
 
 #[tokio::test]
-async fn a_probe_is_asked_anew_each_time() {
-    let server = probed(rows(&WELL)).await;
+async fn probe_responses_are_not_cached() {
+    let server = probed(rows(&HEALTHY)).await;
     let prometheus = client(SourceConfig::new(server.url()));
     for _ in 0..3 {
-        let reading = prometheus.read(&query("a"), patient()).await;
+        let reading = prometheus.read(&query("a"), long_deadline()).await;
         prometheus
-            .probe(&query("a"), reading.into(), &context(), patient())
+            .probe(&query("a"), reading.into(), &context(), long_deadline())
             .await;
     }
     let probes = server.texts().iter().filter(|text| text.contains("\"probe\"")).count();
     assert_eq!(probes, 6);
 }
 
-/// Answers `up` as given, and everything else with nothing.
+/// Starts a server that responds to the check for `up` series with `up`, and to other queries with no series.
 async fn empty_beside_up(up: String) -> Fake {
     Fake::start(move |seen| {
         let body = if seen.parameters["query"].contains("count(up") {
@@ -156,12 +157,13 @@ async fn empty_beside_up(up: String) -> Fake {
         } else {
             vector("")
         };
-        async move { answer(200, body) }
+        async move { respond(200, body) }
     })
     .await
 }
 
-/// A look-back of no time has passed as soon as the source has answered once.
+/// Reads a query with `whenMissing: Zero`. With a lookback of 0, a missing result can count as 0 after the first
+/// response.
 async fn proving(prometheus: &Prometheus, text: &str, look_back: u32) -> Reading {
     let query = PlannedQuery::new(text, Some(Seconds::new(look_back)));
     let context = ProbeContext {
@@ -169,14 +171,14 @@ async fn proving(prometheus: &Prometheus, text: &str, look_back: u32) -> Reading
         ..context()
     };
     prometheus
-        .measure(&query, &BTreeSet::new(), &context, patient())
+        .measure(&query, &BTreeSet::new(), &context, long_deadline())
         .await
         .checked
         .reading
 }
 
 #[tokio::test]
-async fn r4_an_absence_is_proven_once_the_source_has_answered_and_knows_up() {
+async fn r4_missing_result_counts_as_zero_if_the_source_responds_and_has_up_series() {
     let server = empty_beside_up(number("3")).await;
     let prometheus = client(SourceConfig::new(server.url()));
     let reading = proving(&prometheus, "m", 0).await;
@@ -184,23 +186,23 @@ async fn r4_an_absence_is_proven_once_the_source_has_answered_and_knows_up() {
 }
 
 #[tokio::test]
-async fn r4_an_absence_is_not_proven_where_up_is_unknown() {
+async fn r4_missing_result_does_not_count_as_zero_without_up_series() {
     let server = empty_beside_up(vector("")).await;
     let reading = proving(&client(SourceConfig::new(server.url())), "m", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
 }
 
 #[tokio::test]
-async fn r4_an_absence_is_not_proven_before_a_look_back_has_passed() {
+async fn r4_missing_result_does_not_count_as_zero_until_a_lookback_has_passed() {
     let server = empty_beside_up(number("3")).await;
     let reading = proving(&client(SourceConfig::new(server.url())), "m", 3600).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
     assert_eq!(server.texts(), ["m"]);
 }
 
-/// A scrape that fails looks like a load that is gone.
+/// A failing scrape looks the same as no load.
 #[tokio::test]
-async fn r4_an_absence_is_not_proven_while_a_target_that_had_the_series_is_down() {
+async fn r4_missing_result_does_not_count_as_zero_while_its_scrape_target_is_down() {
     let table = [
         (200, rows(&[("down", 1.0)]), false),
         (503, String::new(), false),
@@ -212,24 +214,24 @@ async fn r4_an_absence_is_not_proven_while_a_target_that_had_the_series_is_down(
         (200, vector(""), true),
     ];
     for (status, down, source_proven) in table {
-        let said = down.clone();
+        let probe_body = down.clone();
         let server = Fake::start(move |seen| {
             let (status, body) = match &seen.parameters["query"] {
                 text if text.contains("up == 0") => (status, down.clone()),
                 text if text.contains("count(up") => (200, number("3")),
                 _ => (200, vector("")),
             };
-            async move { answer(status, body) }
+            async move { respond(status, body) }
         })
         .await;
         let prometheus = client(SourceConfig::new(server.url()));
         let reading = proving(&prometheus, "sum(a) + sum(b)", 0).await;
-        assert_eq!(reading, Reading::Missing { source_proven }, "{status} {said}");
+        assert_eq!(reading, Reading::Missing { source_proven }, "{status} {probe_body}");
     }
 }
 
 #[tokio::test]
-async fn r4_an_absence_is_not_proven_where_nobody_can_say_whose_series_are_absent() {
+async fn r4_missing_result_does_not_count_as_zero_if_a_selector_has_no_metric_name() {
     let server = empty_beside_up(number("3")).await;
     let prometheus = client(SourceConfig::new(server.url()));
     let reading = proving(&prometheus, "sum({job=\"a\"})", 0).await;
@@ -238,7 +240,7 @@ async fn r4_an_absence_is_not_proven_where_nobody_can_say_whose_series_are_absen
 }
 
 #[tokio::test]
-async fn r4_an_answer_with_a_warning_proves_no_absence() {
+async fn r4_missing_result_does_not_count_as_zero_if_the_response_has_a_warning() {
     let warned = vector("").replace("{\"status\"", "{\"warnings\":[\"store down\"],\"status\"");
     let server = Fake::start(move |seen| {
         let body = if seen.parameters["query"].contains("count(up") {
@@ -246,7 +248,7 @@ async fn r4_an_answer_with_a_warning_proves_no_absence() {
         } else {
             warned.clone()
         };
-        async move { answer(200, body) }
+        async move { respond(200, body) }
     })
     .await;
     let reading = proving(&client(SourceConfig::new(server.url())), "m", 0).await;
@@ -254,10 +256,10 @@ async fn r4_an_answer_with_a_warning_proves_no_absence() {
 }
 
 #[tokio::test]
-async fn r4_the_proof_is_asked_for_only_where_it_is_wanted_and_kept_for_a_while() {
+async fn r4_check_for_up_series_is_sent_only_when_needed_and_then_cached() {
     let server = empty_beside_up(number("3")).await;
     let prometheus = client(SourceConfig::new(server.url()));
-    prometheus.read(&query("a"), patient()).await;
+    prometheus.read(&query("a"), long_deadline()).await;
     assert_eq!(server.texts(), ["a"]);
     for text in ["b", "c"] {
         proving(&prometheus, text, 0).await;

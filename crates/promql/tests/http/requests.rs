@@ -1,25 +1,25 @@
-//! What is sent, to whom, and with which credentials.
+//! Tests of the requests that the client sends: URL, method, parameters and credentials.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
-use autoscaler_promql::{Prometheus, SourceConfig, SourceError};
+use autoscaler_promql::{PlanError, Prometheus, SourceConfig, SourceError};
 use axum::body::Body;
 use axum::response::Response;
 
 use crate::fake::{Fake, number};
-use crate::{client, fresh, patient, query, read};
+use crate::{client, fresh, long_deadline, query, read};
 
 #[tokio::test]
-async fn a_number_is_a_fresh_reading_that_is_not_probed() {
-    let server = Fake::answering(200, number("42")).await;
+async fn numeric_result_is_a_fresh_unprobed_reading() {
+    let server = Fake::responding(200, number("42")).await;
     assert_eq!(read(&server, "sum(m)").await, fresh(42));
 }
 
 #[tokio::test]
-async fn what_cannot_be_planned_is_sent_as_it_stands_and_said_so() {
-    let server = Fake::answering(200, number("42")).await;
+async fn unparsable_query_is_sent_unchanged_and_marked_unprobeable() {
+    let server = Fake::responding(200, number("42")).await;
     let reading = read(&server, "1_000 * m").await;
     assert_eq!(
         reading,
@@ -32,16 +32,17 @@ async fn what_cannot_be_planned_is_sent_as_it_stands_and_said_so() {
 }
 
 #[tokio::test]
-async fn r5a_a_hostile_text_is_not_sent() {
-    let server = Fake::answering(200, number("42")).await;
-    let failure = Failure::of(FailureClass::BadQuery).because("the query has 4000 operators; at most 500 are sent");
+async fn r5a_query_with_too_many_promql_operators_is_not_sent() {
+    let server = Fake::responding(200, number("42")).await;
+    let failure =
+        Failure::of(FailureClass::BadQuery).because(PlanError::TooManyOperators { operators: 4000 }.to_string());
     assert_eq!(read(&server, &"-".repeat(4000)).await, Reading::Failed(failure));
     assert!(server.seen().is_empty());
 }
 
 #[tokio::test]
-async fn r5_no_time_is_sent_and_the_parameters_and_headers_are() {
-    let server = Fake::answering(200, number("42")).await;
+async fn r5_request_has_the_configured_parameters_and_headers_but_no_time_parameter() {
+    let server = Fake::responding(200, number("42")).await;
     let config = SourceConfig {
         headers: vec![("X-Scope-OrgID".into(), "tenant-1".into())],
         query_parameters: vec![
@@ -52,7 +53,7 @@ async fn r5_no_time_is_sent_and_the_parameters_and_headers_are() {
         ..SourceConfig::new(format!("{}/prefix/", server.url()))
     };
     assert_eq!(
-        client(config).read(&query("sum(m{a=\"b+c\"})"), patient()).await,
+        client(config).read(&query("sum(m{a=\"b+c\"})"), long_deadline()).await,
         fresh(42)
     );
     let [seen] = server.seen().try_into().unwrap();
@@ -73,8 +74,8 @@ async fn r5_no_time_is_sent_and_the_parameters_and_headers_are() {
 }
 
 #[tokio::test]
-async fn the_url_is_read_as_it_was_meant() {
-    let server = Fake::answering(200, number("42")).await;
+async fn url_copied_from_a_browser_is_reduced_to_the_api_prefix() {
+    let server = Fake::responding(200, number("42")).await;
     let table = [
         ("/", ""),
         ("/graph", ""),
@@ -86,7 +87,7 @@ async fn the_url_is_read_as_it_was_meant() {
         ("/api/v1/query?query=up", ""),
         ("/api/v1/query_range", ""),
         ("/thanos/graph/", "/thanos"),
-        // These are real ones.
+        // These paths contain real API prefixes, which must be kept.
         ("/prometheus", "/prometheus"),
         ("/api/prom/api/v1/query", "/api/prom"),
         ("/query", "/query"),
@@ -96,26 +97,26 @@ async fn the_url_is_read_as_it_was_meant() {
             "/api/v1/namespaces/monitoring/services/p:9090/proxy",
         ),
     ];
-    for (typed, prefix) in table {
-        let config = SourceConfig::new(format!("\"{}{typed}\"\n", server.url()));
-        assert_eq!(client(config).read(&query("m"), patient()).await, fresh(42));
+    for (input, prefix) in table {
+        let config = SourceConfig::new(format!("\"{}{input}\"\n", server.url()));
+        assert_eq!(client(config).read(&query("m"), long_deadline()).await, fresh(42));
         let seen = server.seen().pop().unwrap();
-        assert_eq!(seen.path, format!("{prefix}/api/v1/query"), "{typed}");
+        assert_eq!(seen.path, format!("{prefix}/api/v1/query"), "{input}");
     }
 }
 
 #[tokio::test]
-async fn a_long_text_goes_as_a_form_so_that_no_proxy_refuses_its_url() {
-    let server = Fake::answering(200, number("42")).await;
+async fn long_query_is_sent_as_a_post_form() {
+    let server = Fake::responding(200, number("42")).await;
     let config = SourceConfig {
         query_parameters: vec![("dedup".into(), "true".into())],
         ..SourceConfig::new(server.url())
     };
     let client = client(config);
-    // Each of them takes three bytes in a URL.
+    // Each `=` takes three bytes in a URL.
     for (length, method) in [(2000, "GET"), (3000, "POST")] {
         let text = format!("sum(m{{a=\"{}\"}})", "=".repeat(length));
-        assert_eq!(client.read(&query(&text), patient()).await, fresh(42));
+        assert_eq!(client.read(&query(&text), long_deadline()).await, fresh(42));
         let seen = server.seen().pop().unwrap();
         assert_eq!((seen.method.as_str(), seen.path.as_str()), (method, "/api/v1/query"));
         assert_eq!(
@@ -127,11 +128,11 @@ async fn a_long_text_goes_as_a_form_so_that_no_proxy_refuses_its_url() {
 }
 
 #[tokio::test]
-async fn one_connection_serves_one_evaluation_after_the_other() {
-    let server = Fake::answering(200, number("42")).await;
+async fn consecutive_queries_reuse_one_connection() {
+    let server = Fake::responding(200, number("42")).await;
     let prometheus = client(SourceConfig::new(server.url()));
     for text in ["a", "b", "c"] {
-        assert_eq!(prometheus.read(&query(text), patient()).await, fresh(42));
+        assert_eq!(prometheus.read(&query(text), long_deadline()).await, fresh(42));
     }
     let peers: Vec<_> = server.seen().iter().map(|seen| seen.peer).collect();
     assert_eq!(peers, [peers[0]; 3]);
@@ -139,7 +140,7 @@ async fn one_connection_serves_one_evaluation_after_the_other() {
 
 #[tokio::test]
 async fn a_token_is_read_again_when_its_file_changes() {
-    let server = Fake::answering(200, number("42")).await;
+    let server = Fake::responding(200, number("42")).await;
     let directory = tempfile::tempdir().unwrap();
     let token = directory.path().join("token");
     std::fs::write(&token, "first\n").unwrap();
@@ -147,16 +148,16 @@ async fn a_token_is_read_again_when_its_file_changes() {
         bearer_token_file: Some(token.clone()),
         ..SourceConfig::new(server.url())
     });
-    prometheus.read(&query("a"), patient()).await;
+    prometheus.read(&query("a"), long_deadline()).await;
     std::fs::write(&token, "second").unwrap();
-    prometheus.read(&query("b"), patient()).await;
-    // Emptied halfway through a rotation: the last one stays.
+    prometheus.read(&query("b"), long_deadline()).await;
+    // The file is empty halfway through a rotation, so the client keeps the last token.
     std::fs::write(&token, "").unwrap();
-    prometheus.read(&query("c"), patient()).await;
+    prometheus.read(&query("c"), long_deadline()).await;
     std::fs::remove_file(&token).unwrap();
-    prometheus.read(&query("d"), patient()).await;
+    prometheus.read(&query("d"), long_deadline()).await;
     std::fs::write(&token, "third").unwrap();
-    prometheus.read(&query("e"), patient()).await;
+    prometheus.read(&query("e"), long_deadline()).await;
     let sent: Vec<_> = server
         .seen()
         .iter()
@@ -175,8 +176,8 @@ async fn a_token_is_read_again_when_its_file_changes() {
 }
 
 #[tokio::test]
-async fn a_token_projected_by_kubernetes_is_read_again_when_the_link_above_it_is_swapped() {
-    let server = Fake::answering(200, number("42")).await;
+async fn projected_token_is_reloaded_when_kubernetes_swaps_the_symlink() {
+    let server = Fake::responding(200, number("42")).await;
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     for (version, token) in [("..1", "first"), ("..2", "other")] {
@@ -189,10 +190,10 @@ async fn a_token_projected_by_kubernetes_is_read_again_when_the_link_above_it_is
         bearer_token_file: Some(path("token")),
         ..SourceConfig::new(server.url())
     });
-    prometheus.read(&query("a"), patient()).await;
+    prometheus.read(&query("a"), long_deadline()).await;
     std::os::unix::fs::symlink("..2", path("..data_tmp")).unwrap();
     std::fs::rename(path("..data_tmp"), path("..data")).unwrap();
-    prometheus.read(&query("b"), patient()).await;
+    prometheus.read(&query("b"), long_deadline()).await;
     let sent: Vec<_> = server
         .seen()
         .iter()
@@ -202,7 +203,7 @@ async fn a_token_projected_by_kubernetes_is_read_again_when_the_link_above_it_is
 }
 
 #[tokio::test]
-async fn no_secret_shows_in_debug_or_in_an_error() {
+async fn secrets_do_not_appear_in_debug_output_or_errors() {
     let directory = tempfile::tempdir().unwrap();
     let token = directory.path().join("token");
     std::fs::write(&token, "s3cret").unwrap();
@@ -252,8 +253,8 @@ async fn no_secret_shows_in_debug_or_in_an_error() {
 }
 
 #[test]
-fn what_a_source_cannot_be_is_refused_at_once() {
-    let refused = |config: SourceConfig| Prometheus::new(config).unwrap_err();
+fn creating_a_client_fails_if_the_source_configuration_is_invalid() {
+    let rejected = |config: SourceConfig| Prometheus::new(config).unwrap_err();
     for url in [
         "",
         "prometheus:9090",
@@ -265,19 +266,19 @@ fn what_a_source_cannot_be_is_refused_at_once() {
         "http://host#a",
     ] {
         assert!(
-            matches!(refused(SourceConfig::new(url)), SourceError::Url { .. }),
+            matches!(rejected(SourceConfig::new(url)), SourceError::Url { .. }),
             "{url}"
         );
     }
     for name in ["time", "query", "timeout", "limit", "lookback_delta"] {
         let query_parameters = vec![(name.to_owned(), "1".to_owned())];
-        let error = refused(SourceConfig {
+        let error = rejected(SourceConfig {
             query_parameters,
             ..SourceConfig::new("http://host")
         });
         assert!(matches!(error, SourceError::QueryParameter { .. }), "{name}");
     }
-    let error = refused(SourceConfig {
+    let error = rejected(SourceConfig {
         headers: vec![("Authorization".to_owned(), "Basic user:s3cret".to_owned())],
         ..SourceConfig::new("http://host")
     });
@@ -285,13 +286,13 @@ fn what_a_source_cannot_be_is_refused_at_once() {
         error.to_string().contains("base64") && !error.to_string().contains("s3cret"),
         "{error}"
     );
-    let error = refused(SourceConfig {
+    let error = rejected(SourceConfig {
         query_parameters: vec![(String::new(), "s3cret".to_owned())],
         ..SourceConfig::new("http://host")
     });
     assert!(matches!(error, SourceError::NotAPair { .. }) && !error.to_string().contains("s3cret"));
     let missing = Some("/nowhere/token".into());
-    let error = refused(SourceConfig {
+    let error = rejected(SourceConfig {
         bearer_token_file: missing,
         ..SourceConfig::new("http://host")
     });
@@ -299,8 +300,8 @@ fn what_a_source_cannot_be_is_refused_at_once() {
 }
 
 #[tokio::test]
-async fn a_redirect_is_not_followed_and_takes_no_credential_along() {
-    let elsewhere = Fake::answering(200, number("42")).await;
+async fn redirect_is_not_followed() {
+    let elsewhere = Fake::responding(200, number("42")).await;
     let target = elsewhere.url();
     let server = Fake::start(move |_| {
         let target = target.clone();
@@ -314,7 +315,7 @@ async fn a_redirect_is_not_followed_and_takes_no_credential_along() {
     })
     .await;
     let Reading::Failed(failure) = read(&server, "m").await else {
-        panic!("it is read");
+        panic!("the query must fail");
     };
     assert_eq!((failure.class, failure.status), (FailureClass::HttpStatus, Some(302)));
     assert!(elsewhere.seen().is_empty());

@@ -1,4 +1,4 @@
-//! Many callers, one source; many sources, one process.
+//! Tests of concurrency: request sharing and the request limit within one source, and isolation between sources.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,26 +10,27 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::fake::{Fake, answer, number};
-use crate::{Notes, client, failed, fresh, impatient, patient, query, read, until};
+use crate::fake::{Fake, number, respond};
+use crate::{Recorder, client, failed, fresh, long_deadline, query, read, short_deadline, until};
 
-/// A server whose answers wait for a permit each.
+/// Starts a server whose responses each wait for a permit from `gate`.
 async fn gated(gate: &Arc<Semaphore>) -> Fake {
     let gate = Arc::clone(gate);
     Fake::start(move |_| {
         let gate = Arc::clone(&gate);
         async move {
             gate.acquire().await.unwrap().forget();
-            answer(200, number("42"))
+            respond(200, number("42"))
         }
     })
     .await
 }
 
-/// A source with one slot, which another query holds: whoever asks the same meanwhile has all the time to join.
+/// A source that allows one request at a time, and is busy with a first query. Later callers stay queued, so they have
+/// unlimited time to share one request.
 struct Queue {
     gate: Arc<Semaphore>,
-    notes: Arc<Notes>,
+    recorder: Arc<Recorder>,
     server: Fake,
     prometheus: Arc<Prometheus>,
     first: JoinHandle<Reading>,
@@ -37,28 +38,31 @@ struct Queue {
 
 impl Queue {
     async fn new() -> Self {
-        let (gate, notes) = (Arc::new(Semaphore::new(0)), Arc::new(Notes::default()));
+        let (gate, recorder) = (Arc::new(Semaphore::new(0)), Arc::new(Recorder::default()));
         let server = gated(&gate).await;
         let config = SourceConfig {
             max_concurrent: 1,
             ..SourceConfig::new(server.url())
         };
-        let prometheus = Arc::new(Prometheus::observed(config, Arc::clone(&notes) as _).unwrap());
+        let prometheus = Arc::new(Prometheus::observed(config, Arc::clone(&recorder) as _).unwrap());
         let first = read_as_a_task(&prometheus, "first");
-        until("the slot is taken", || server.seen().len() == 1).await;
+        until("the first request has arrived", || server.seen().len() == 1).await;
         Self {
             gate,
-            notes,
+            recorder,
             server,
             prometheus,
             first,
         }
     }
 
-    /// Starts readers of one query, the leader first, and waits until they have joined.
+    /// Starts several readers of one query, and waits until all of them share the first reader's request.
     async fn joined(&self, readers: usize) -> Vec<JoinHandle<Reading>> {
         let readers: Vec<_> = (0..readers).map(|_| read_as_a_task(&self.prometheus, "m")).collect();
-        until("all but one have joined", || self.notes.shared() == readers.len() - 1).await;
+        until("the readers share one request", || {
+            self.recorder.shared() == readers.len() - 1
+        })
+        .await;
         readers
     }
 
@@ -71,11 +75,11 @@ impl Queue {
 
 fn read_as_a_task(prometheus: &Arc<Prometheus>, text: &'static str) -> JoinHandle<Reading> {
     let prometheus = Arc::clone(prometheus);
-    tokio::spawn(async move { prometheus.read(&query(text), patient()).await })
+    tokio::spawn(async move { prometheus.read(&query(text), long_deadline()).await })
 }
 
 #[tokio::test]
-async fn one_query_asked_by_fifty_at_once_is_sent_once() {
+async fn fifty_concurrent_identical_queries_are_sent_once() {
     let mut queue = Queue::new().await;
     let readers = queue.joined(50).await;
     queue.let_the_first_go().await;
@@ -84,11 +88,11 @@ async fn one_query_asked_by_fifty_at_once_is_sent_once() {
         assert_eq!(reading.unwrap(), fresh(42));
     }
     assert_eq!(queue.server.texts(), ["first", "m"]);
-    assert_eq!(queue.notes.finished(), [(RequestKind::Query, Outcome::Answered); 2]);
+    assert_eq!(queue.recorder.finished(), [(RequestKind::Query, Outcome::Answered); 2]);
 }
 
 #[tokio::test]
-async fn the_reader_that_asked_first_may_be_cancelled_and_the_others_are_answered() {
+async fn other_readers_get_the_result_after_the_first_is_cancelled() {
     let mut queue = Queue::new().await;
     let mut readers = queue.joined(3).await;
     queue.let_the_first_go().await;
@@ -103,7 +107,7 @@ async fn the_reader_that_asked_first_may_be_cancelled_and_the_others_are_answere
 }
 
 #[tokio::test]
-async fn no_more_requests_are_under_way_than_allowed_and_the_wait_counts_towards_the_deadline() {
+async fn request_over_the_concurrency_limit_waits_and_times_out_at_its_deadline() {
     let gate = Arc::new(Semaphore::new(0));
     let server = gated(&gate).await;
     let prometheus = Arc::new(client(SourceConfig {
@@ -113,12 +117,12 @@ async fn no_more_requests_are_under_way_than_allowed_and_the_wait_counts_towards
     let readers: Vec<_> = (0..2)
         .map(|n| {
             let prometheus = Arc::clone(&prometheus);
-            tokio::spawn(async move { prometheus.read(&query(&format!("m{n}")), patient()).await })
+            tokio::spawn(async move { prometheus.read(&query(&format!("m{n}")), long_deadline()).await })
         })
         .collect();
     until("two requests have arrived", || server.seen().len() == 2).await;
     assert_eq!(
-        prometheus.read(&query("third"), impatient()).await,
+        prometheus.read(&query("third"), short_deadline()).await,
         failed(FailureClass::Timeout, None)
     );
     assert_eq!(server.seen().len(), 2);
@@ -126,17 +130,17 @@ async fn no_more_requests_are_under_way_than_allowed_and_the_wait_counts_towards
     for reading in join_all(readers).await {
         assert_eq!(reading.unwrap(), fresh(42));
     }
-    assert_eq!(prometheus.read(&query("fourth"), patient()).await, fresh(42));
+    assert_eq!(prometheus.read(&query("fourth"), long_deadline()).await, fresh(42));
 }
 
-/// One user's hanging queries, as many as there are slots.
+/// One user has enough hanging queries to use up all concurrency permits.
 #[tokio::test]
-async fn queries_that_hang_take_half_of_the_slots_at_most_once_they_are_known() {
+async fn hanging_queries_get_only_half_of_the_concurrency_permits_after_a_timeout() {
     let server = Fake::start(|seen| async move {
         if seen.parameters["query"].starts_with("hanging") {
             std::future::pending::<()>().await;
         }
-        answer(200, number("42"))
+        respond(200, number("42"))
     })
     .await;
     let prometheus = Arc::new(client(SourceConfig {
@@ -154,19 +158,23 @@ async fn queries_that_hang_take_half_of_the_slots_at_most_once_they_are_known() 
         assert_eq!(reading.unwrap(), failed(FailureClass::Timeout, None));
     }
     assert_eq!(server.seen().len(), 4);
-    let waiting = hang(patient());
-    until("two of them are under way", || server.seen().len() == 6).await;
+    let waiting = hang(long_deadline());
+    until("two hanging queries are in flight", || server.seen().len() == 6).await;
     for text in ["a", "b", "c", "d", "e"] {
-        assert_eq!(prometheus.read(&query(text), patient()).await, fresh(42), "{text}");
+        assert_eq!(
+            prometheus.read(&query(text), long_deadline()).await,
+            fresh(42),
+            "{text}"
+        );
     }
     assert_eq!(server.seen().len(), 11);
     waiting.iter().for_each(JoinHandle::abort);
 }
 
 #[tokio::test]
-async fn a_source_that_hangs_gives_back_its_slots_and_delays_no_other() {
+async fn hanging_source_does_not_delay_other_sources() {
     let hanging = Fake::start(|_| std::future::pending()).await;
-    let well = Fake::answering(200, number("42")).await;
+    let healthy = Fake::responding(200, number("42")).await;
     let stuck = Arc::new(client(SourceConfig {
         max_concurrent: 2,
         ..SourceConfig::new(hanging.url())
@@ -174,16 +182,19 @@ async fn a_source_that_hangs_gives_back_its_slots_and_delays_no_other() {
     let waiting: Vec<_> = (0..10)
         .map(|n| {
             let stuck = Arc::clone(&stuck);
-            tokio::spawn(async move { stuck.read(&query(&format!("m{n}")), patient()).await })
+            tokio::spawn(async move { stuck.read(&query(&format!("m{n}")), long_deadline()).await })
         })
         .collect();
-    until("the slots are taken", || hanging.seen().len() == 2).await;
-    assert_eq!(read(&well, "m").await, fresh(42));
+    until("the request limit is reached", || hanging.seen().len() == 2).await;
+    assert_eq!(read(&healthy, "m").await, fresh(42));
     waiting.iter().for_each(JoinHandle::abort);
     join_all(waiting).await;
     assert_eq!(
-        stuck.read(&query("next"), impatient()).await,
+        stuck.read(&query("next"), short_deadline()).await,
         failed(FailureClass::Timeout, None)
     );
-    until("the next got a slot", || hanging.texts().contains(&"next".to_owned())).await;
+    until("the next query is sent", || {
+        hanging.texts().contains(&"next".to_owned())
+    })
+    .await;
 }

@@ -1,4 +1,4 @@
-# What the chart of ingress-nginx installs, as far as Prometheus sees it: two controllers, with their names and ports.
+# The parts of the ingress-nginx chart that Prometheus discovers: two controller pods, with their names and ports.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# The fields of a ServiceMonitor that the examples use, and no others: a misspelt one is refused.
+# A ServiceMonitor CRD with only the fields that the examples use, so that a misspelled field is rejected.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -7,11 +7,11 @@ use std::time::Duration;
 use autoscaler_testkit::elasticsearch::Server;
 use autoscaler_testkit::http::answer;
 use autoscaler_testkit::kubelet::sets::{SetOptions, elasticsearch};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::super::member_cluster::{MemberCluster, PATIENCE};
+use super::super::member_cluster::{MemberCluster, TIMEOUT};
 
 /// The port of the server itself, where requests are not recorded.
 const PORT: u16 = 19_200;
@@ -30,8 +30,8 @@ impl Search {
         let installed = tokio::task::spawn_blocking(move || server.locate()).await.unwrap();
         let installed = installed.unwrap_or_else(|error| panic!("{error}"));
         let set = |options: &SetOptions<'_>, files: &Path| elasticsearch(options, files, &installed).unwrap();
-        let cluster = Box::pin(MemberCluster::raise("search", nodes, "Delete", set)).await;
-        cluster.give_rights().await;
+        let cluster = Box::pin(MemberCluster::start_with_set("search", nodes, "Delete", set)).await;
+        cluster.grant_permissions().await;
         let search = Self {
             cluster,
             server,
@@ -55,7 +55,7 @@ impl Search {
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
-        patiently(path, PATIENCE, || self.try_send(Method::GET, path, String::new())).await
+        eventually_slowly(path, TIMEOUT, || self.try_send(Method::GET, path, String::new())).await
     }
 
     pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Value {
@@ -157,7 +157,7 @@ impl Search {
     }
 
     pub(super) async fn wait_health(&self, nodes: u32, status: &str) {
-        patiently(&format!("{nodes} nodes, {status}"), PATIENCE, || async {
+        eventually_slowly(&format!("{nodes} nodes, {status}"), TIMEOUT, || async {
             let health = self.get("_cluster/health").await;
             let is_reached =
                 health["number_of_nodes"] == nodes && health["status"] == status && health["relocating_shards"] == 0;
@@ -170,7 +170,7 @@ impl Search {
     pub(super) async fn scales_to(&self, nodes: u32) {
         self.cluster.env.set_load(f64::from(nodes) * 100.0).await;
         self.cluster.wait_pods(nodes).await;
-        self.cluster.wait_rest().await;
+        self.cluster.wait_steady().await;
         self.wait_health(nodes, "green").await;
     }
 }

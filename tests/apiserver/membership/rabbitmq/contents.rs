@@ -1,5 +1,5 @@
-//! What is in RabbitMQ before it shrinks, and must be there afterwards: persistent sessions of MQTT with messages that wait for
-//! their clients, and a quorum queue.
+//! Test data that must survive a RabbitMQ scale-down: persistent MQTT sessions with queued messages, and a quorum
+//! queue.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,13 +10,13 @@ use autoscaler_testkit::wait::{eventually, within};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
-use super::super::member_cluster::{MemberCluster, PATIENCE};
+use super::super::member_cluster::{MemberCluster, TIMEOUT};
 
 const SESSIONS: u32 = 10;
 const MESSAGES: u32 = 10;
 const ORDERS: u32 = 50;
 
-/// See the module.
+/// A client that writes and verifies the test data.
 pub(super) struct Contents<'a> {
     cluster: &'a MemberCluster,
     client: reqwest::Client,
@@ -28,7 +28,8 @@ impl<'a> Contents<'a> {
         Self { cluster, client }
     }
 
-    /// Sessions begin on each of so many nodes. Every message is acknowledged: a majority has it.
+    /// Creates the sessions, spread over `nodes` nodes, and publishes the messages. A majority acknowledges each
+    /// message.
     pub(super) async fn fill(&self, nodes: u32) {
         for session in 0..SESSIONS {
             let mut client = self
@@ -58,7 +59,7 @@ impl<'a> Contents<'a> {
         publisher.disconnect().await.unwrap();
     }
 
-    /// Each client finds its session on whichever node it comes to, and all of its messages in it.
+    /// Asserts that each client finds its session and all its messages on another node, and that the queue is complete.
     pub(super) async fn assert_all_there(&self, nodes: u32) {
         for session in 0..SESSIONS {
             let mut client = self
@@ -134,7 +135,7 @@ impl<'a> Contents<'a> {
     /// Waits until the cluster reports a resource alarm.
     pub(super) async fn wait_alarm(&self) {
         let url = format!("http://{}:15672/api/health/checks/alarms", self.address(0).unwrap());
-        eventually("an alarm", PATIENCE, || async {
+        eventually("an alarm", TIMEOUT, || async {
             let response = self.client.get(&url).basic_auth("guest", Some("guest")).send().await;
             response.is_ok_and(|response| response.status() == 503)
         })
@@ -148,9 +149,9 @@ impl<'a> Contents<'a> {
         )
     }
 
-    /// Again and again: just after a client has gone, another one of its name may be refused.
+    /// Connects with retries, because the broker may reject a client ID right after that client has disconnected.
     async fn connect(&self, node: u32, identifier: &str, clean: bool) -> Client {
-        eventually(&format!("{identifier} at node {node}"), PATIENCE, || async {
+        eventually(&format!("{identifier} at node {node}"), TIMEOUT, || async {
             Client::connect(self.address(node)?, identifier, clean)
                 .await
                 .map_err(|error| error.to_string())
@@ -158,9 +159,9 @@ impl<'a> Contents<'a> {
         .await
     }
 
-    /// Of the management API, which every node has.
-    async fn manage(&self, method: reqwest::Method, what: &str, body: Value) -> String {
-        let url = format!("http://{}:15672/api/{what}", self.address(0).unwrap());
+    /// Sends a request to the management API of the first node.
+    async fn manage(&self, method: reqwest::Method, path: &str, body: Value) -> String {
+        let url = format!("http://{}:15672/api/{path}", self.address(0).unwrap());
         let request = self
             .client
             .request(method, url)

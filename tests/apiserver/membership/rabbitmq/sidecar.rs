@@ -1,5 +1,5 @@
-//! The example's sidecar beside a node that has the functions of RabbitMQ 4.3 and no others. Real ones of that version are in no
-//! package that tests may use.
+//! Tests the example's sidecar against a mock node that exports only the functions of RabbitMQ 4.3. No package that the
+//! tests may use contains the real 4.3.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,10 +13,11 @@ use autoscaler_testkit::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 const NODE: &str = "rabbit@127.0.0.1";
 
-/// `rabbit_mnesia` still exists there, without what the sidecar called up to 3.12; and a quorum queue has its members as a map.
+/// The mock's Erlang modules. In 4.3, `rabbit_mnesia` lacks the functions that the sidecar called up to 3.12, and a
+/// quorum queue stores its members in a map.
 const MODULES: [(&str, &str); 8] = [
     ("rabbit_mnesia", "-export([dir/0]). dir() -> x."),
     (
@@ -42,8 +43,8 @@ const MODULES: [(&str, &str); 8] = [
     ("rabbit", "-export([is_running/0]). is_running() -> true."),
 ];
 
-/// The node and the sidecar beside it, which listens at this address.
-fn start(directory: &Path, found: &Rabbitmq, own: SocketAddr) -> [Process; 2] {
+/// Starts the mock node and the sidecar, which listens at `address`.
+fn start(directory: &Path, found: &Rabbitmq, address: SocketAddr) -> [Process; 2] {
     let secrets = Secrets {
         cookie: "of-a-test",
         credential: "\u{feff}Bearer of-a-test\r\n",
@@ -58,7 +59,7 @@ fn start(directory: &Path, found: &Rabbitmq, own: SocketAddr) -> [Process; 2] {
     let compile = format!(
         "[{{ok, _}} = compile:file(File, [{{outdir, \"{files}\"}}]) || File <- filelib:wildcard(\"{files}/*.erl\")]."
     );
-    // The one node that there is needs no daemon to be found.
+    // A single node on a fixed port needs no epmd.
     let port = ports::free_address().port();
     let flags = format!("-noinput -setcookie of-a-test -start_epmd false -erl_epmd_port {port} -pa {files}");
     let erl = |name: &str| {
@@ -70,8 +71,8 @@ fn start(directory: &Path, found: &Rabbitmq, own: SocketAddr) -> [Process; 2] {
     let node = erl("node").args(["-name", NODE, "-eval", &compile]);
     let sidecar = erl("sidecar")
         .env("RABBITMQ_NODENAME", NODE)
-        .env("LISTEN_ADDRESS", own.ip().to_string())
-        .env("PORT", own.port().to_string())
+        .env("LISTEN_ADDRESS", address.ip().to_string())
+        .env("PORT", address.port().to_string())
         .env("CREDENTIAL", format!("{files}/credential"))
         .args("-hidden -dist_listen false -run escript start -extra".split(' '))
         .arg(format!("{files}/sidecar.escript"));
@@ -79,7 +80,7 @@ fn start(directory: &Path, found: &Rabbitmq, own: SocketAddr) -> [Process; 2] {
 }
 
 #[tokio::test]
-async fn the_sidecar_calls_what_rabbitmq_4_3_has() {
+async fn sidecar_works_with_the_functions_of_rabbitmq_4_3() {
     let found = tokio::task::spawn_blocking(Rabbitmq::locate).await.unwrap();
     let found = found.unwrap_or_else(|error| panic!("{error}"));
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("sidecar-{}", std::process::id()));
@@ -88,20 +89,20 @@ async fn the_sidecar_calls_what_rabbitmq_4_3_has() {
 
     autoscaler_testkit::install_crypto_provider();
     let client = reqwest::Client::new();
-    let ask = async |method: Method, path: &str| -> Result<Value, String> {
+    let call = async |method: Method, path: &str| -> Result<Value, String> {
         let request = client.request(method, format!("http://{own}{path}"));
         let sent = request.header("authorization", "Bearer of-a-test").send().await;
-        let answered = sent.and_then(reqwest::Response::error_for_status);
-        let answered = answered.map_err(|error| error.to_string())?;
-        answered.json().await.map_err(|error| error.to_string())
+        let response = sent.and_then(reqwest::Response::error_for_status);
+        let response = response.map_err(|error| error.to_string())?;
+        response.json().await.map_err(|error| error.to_string())
     };
-    let listed = eventually("the sidecar lists the members", PATIENCE, || {
-        ask(Method::GET, "/members")
+    let listed = eventually("the sidecar lists the members", TIMEOUT, || {
+        call(Method::GET, "/members")
     });
     let expected = json!({"members": [NODE, "rabbit@gone-1.test"], "running": [NODE], "partitions": 0});
     assert_eq!(listed.await, expected);
-    let queues = ask(Method::GET, "/queues?node=rabbit@gone-1.test").await;
+    let queues = call(Method::GET, "/queues?node=rabbit@gone-1.test").await;
     assert_eq!(queues, Ok(json!({"classic": 0, "quorum": 1, "short": 0})));
-    let forgotten = ask(Method::POST, "/forget?node=rabbit@gone-1.test").await;
+    let forgotten = call(Method::POST, "/forget?node=rabbit@gone-1.test").await;
     assert_eq!(forgotten, Ok(json!({})));
 }

@@ -1,5 +1,5 @@
-//! The two traps of `write-a-profile.md` on real RabbitMQ: data that reaches a member while it leaves, and a degraded cluster
-//! that needs a new member.
+//! The two pitfalls described in `write-a-profile.md` on real RabbitMQ: data that reaches a member while it leaves, and
+//! a degraded cluster that needs a new member.
 
 use std::process::Command;
 
@@ -7,7 +7,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_testkit::rabbitmq::Rabbitmq;
 use autoscaler_testkit::recorder::Side;
 
-use super::super::member_cluster::{MemberCluster, PATIENCE};
+use super::super::member_cluster::{MemberCluster, TIMEOUT};
 use super::contents::Contents;
 use super::{COOKIE, CREDENTIAL};
 use crate::shared::repository;
@@ -37,11 +37,11 @@ impl MemberCluster {
 }
 
 #[tokio::test]
-async fn queues_that_are_declared_during_a_leave_are_kept_and_an_alarm_does_not_block_a_join() {
+async fn queues_declared_during_a_leave_keep_their_messages() {
     let cluster = MemberCluster::rabbitmq("rabbitmq-traps", 3).await;
     cluster.wait_nodes(3).await;
     let (env, contents) = (&cluster.env, Contents::new(&cluster));
-    // Three nodes are enough to show it.
+    // Allow two and three nodes, which is enough for this test.
     let shipped = std::fs::read_to_string(repository().join("config/profiles/rabbitmq.yaml")).unwrap();
     let own = shipped.replacen("  name: rabbitmq\n", &format!("  name: {}\n", env.cluster_name()), 1);
     env.plane.apply(&own.replace("[3, 5, 7, 9]", "[2, 3]")).await.unwrap();
@@ -49,20 +49,20 @@ async fn queues_that_are_declared_during_a_leave_are_kept_and_an_alarm_does_not_
 
     let log = cluster.kubelet.log();
     let mut drain = log.hold(Side::Before, |call| call.path == "/drain");
-    let mut shrink = log.hold(Side::After, |call| call.path.starts_with("/shrink"));
+    let mut shrink_call = log.hold(Side::After, |call| call.path.starts_with("/shrink"));
     cluster.autoscale_by(&env.cluster_name(), 200.0).await;
     // The step `grow` is done, and this queue has its only replica on the leaving node.
-    drain.reached(PATIENCE).await.unwrap();
+    drain.reached(TIMEOUT).await.unwrap();
     contents.declare(2, "after-grow", 1).await;
     drain.release();
     // The node is drained and empty, and still gets a replica of this queue.
-    shrink.reached(PATIENCE).await.unwrap();
+    shrink_call.reached(TIMEOUT).await.unwrap();
     contents.declare(0, "after-shrink", 3).await;
-    shrink.release();
+    shrink_call.release();
     cluster.wait_nodes(2).await;
-    cluster.wait_rest().await;
+    cluster.wait_steady().await;
     assert!(cluster.calls("/shrink") > 1);
-    // RabbitMQ lists the node until the operator has it forgotten, which is not a removal without a drain.
+    // RabbitMQ lists the node until it is forgotten. The operator must not report that as an undrained removal.
     assert!(env.events("broker", reason::UNDRAINED_REMOVAL).await.is_empty());
     assert_eq!(
         contents
@@ -75,6 +75,8 @@ async fn queues_that_are_declared_during_a_leave_are_kept_and_an_alarm_does_not_
     contents.wait_alarm().await;
     env.set_load(300.0).await;
     cluster.wait_nodes(3).await;
-    cluster.wait_result("grew from 2 to 3").await;
+    // The expected text names a VerneMQ member.
+    let joined = cluster.joined_text(3).replace("VerneMQ@", "rabbit@");
+    cluster.wait_result(&joined).await;
     contents.wait_alarm().await;
 }

@@ -1,4 +1,4 @@
-//! Where a walk goes on: a cluster of which some are to go, one after the other, and operators whose every call is recorded.
+//! The fixture of the crash walk: a cluster with test data, and operators whose calls are all recorded.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -11,60 +11,60 @@ use autoscaler_api::profile::ProfileStep;
 use autoscaler_testkit::kubelet::sets::SetOptions;
 use autoscaler_testkit::recorder::{Call, Callee, Held, RecordedApi};
 use autoscaler_testkit::vernemq::Broker;
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::super::member_cluster::{MemberCluster, PATIENCE};
+use super::super::member_cluster::{MemberCluster, TIMEOUT};
 use super::super::numbers::{Measured, Record};
 use super::super::profiles::shipped;
 use super::point::{END, Point, SOFT, effect, is_stored};
 use crate::test_env::Operator;
 
-/// So many at once: whoever is there mostly waits.
-static TURNS: LazyLock<Semaphore> = LazyLock::new(|| {
+/// Limits the number of concurrent cases. Cases mostly wait, so there are four slots per core.
+static SLOTS: LazyLock<Semaphore> = LazyLock::new(|| {
     let cores = available_parallelism().map_or(1, usize::from);
     Semaphore::new(4 * cores)
 });
 
-/// See the module.
+/// A cluster of simulated brokers with its own fast profile, and a recording proxy in front of the API server.
 pub(in super::super) struct CrashCase {
     pub(in super::super) cluster: MemberCluster,
     api: RecordedApi,
     record: Record,
-    /// How long what is sent may be under way, by the profile.
+    /// The profile's `inFlightSeconds`: how long after it was sent a request may still arrive.
     pub(super) in_flight: Duration,
-    /// What was acknowledged.
+    /// The messages that the brokers acknowledged.
     pub(in super::super) published: Vec<String>,
-    _turn: SemaphorePermit<'static>,
+    _slot: SemaphorePermit<'static>,
 }
 
 impl CrashCase {
-    /// So many members, each with a session; what is sent may be under way for so many seconds.
+    /// Starts `members` brokers with one session each. `in_flight` is the profile's `inFlightSeconds`.
     pub(in super::super) async fn new(name: &str, members: u32, in_flight: u32) -> Self {
-        Self::of(name, members, in_flight, |_| ()).await
+        Self::with_options(name, members, in_flight, |_| ()).await
     }
 
-    /// The same with a set that differs.
-    pub(in super::super) async fn of(
+    /// Starts a case whose StatefulSet options are changed by `customize`.
+    pub(in super::super) async fn with_options(
         name: &str,
         members: u32,
         in_flight: u32,
-        differ: impl Fn(&mut SetOptions<'_>),
+        customize: impl Fn(&mut SetOptions<'_>),
     ) -> Self {
-        let turn = TURNS.acquire().await.unwrap();
-        let cluster = MemberCluster::of(name, members, differ).await;
+        let slot = SLOTS.acquire().await.unwrap();
+        let cluster = MemberCluster::with_options(name, members, customize).await;
         install_profile(&cluster, in_flight).await;
         let api = RecordedApi::start(cluster.env.plane, cluster.kubelet.log().clone());
         let mut case = Self {
             api,
-            record: Record::of(&cluster).await,
+            record: Record::start(&cluster).await,
             cluster,
             in_flight: Duration::from_secs(in_flight.into()),
             published: Vec::new(),
-            _turn: turn,
+            _slot: slot,
         };
         for ordinal in case.cluster.ordinals(members) {
             case.publish(ordinal, &format!("client-{ordinal}")).await;
@@ -72,7 +72,7 @@ impl CrashCase {
         case
     }
 
-    /// A session of a client that is away, at this member, with messages that wait for it.
+    /// Creates an offline session with three queued messages on the member with this ordinal.
     pub(in super::super) async fn publish(&mut self, ordinal: u32, client: &str) {
         let messages: Vec<String> = (0..3).map(|number| format!("{client}-{number}")).collect();
         let broker = self.broker(ordinal).unwrap();
@@ -89,36 +89,36 @@ impl CrashCase {
         address.map(|address| Broker::at(address.into()))
     }
 
-    /// Its lease is long enough for a busy machine, and short enough to be waited for.
+    /// Starts an operator whose Lease is long enough for a busy machine, and short enough to wait for its expiry.
     pub(in super::super) async fn operator(&self, name: &str) -> Operator {
         self.operator_with(name, &[]).await
     }
 
-    /// The same with further flags.
+    /// Starts an operator with additional flags.
     pub(in super::super) async fn operator_with(&self, name: &str, flags: &[&str]) -> Operator {
         let env = &self.cluster.env;
         let flags = [&["--lease-duration", "15"], flags].concat();
         env.start_operator_via(self.api.address(), name, &flags).await
     }
 
-    /// The same once it has the lease.
+    /// Starts an operator, and waits until it holds the Lease.
     pub(in super::super) async fn operator_that_leads(&self, name: &str) -> Operator {
         let operator = self.operator(name).await;
         let leases: Api<Lease> = Api::namespaced(self.cluster.env.client.clone(), &self.cluster.env.namespace);
-        patiently(&format!("{name} leads"), PATIENCE, || async {
+        eventually_slowly(&format!("{name} leads"), TIMEOUT, || async {
             let lease = leases
                 .get("metric-autoscaler")
                 .await
                 .map_err(|error| error.to_string())?;
             let holder = lease.spec.and_then(|spec| spec.holder_identity).unwrap_or_default();
-            // A suffix tells processes of one name apart.
+            // The holder identity is the name and a suffix that is unique to the process.
             holder.starts_with(&format!("{name}_")).then_some(()).ok_or(holder)
         })
         .await;
         operator
     }
 
-    /// The lease of a leader that was killed ends in a second: nobody is left who would count on it.
+    /// Shortens the Lease to one second. This is safe only after its holder was killed.
     pub(in super::super) async fn let_lease_expire(&self) {
         let env = &self.cluster.env;
         let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
@@ -129,43 +129,44 @@ impl CrashCase {
             .unwrap();
     }
 
-    /// An autoscaler that wants what there is, by a profile whose times are short.
+    /// Creates an autoscaler with this case's profile, and a load that matches the current member count.
     pub(in super::super) async fn autoscale(&self) {
         let env = &self.cluster.env;
         let members = env.replicas("StatefulSet", "broker").await;
-        self.shrink(members).await;
+        self.recommend(members).await;
         let more = format!("  membership: {{profileName: {}}}\n", env.namespace);
         env.autoscale("broker", "StatefulSet", "broker", &more).await;
     }
 
-    /// Asks for so many.
-    pub(in super::super) async fn shrink(&self, to: u32) {
+    /// Sets the load so that the metric recommends `to` replicas.
+    pub(in super::super) async fn recommend(&self, to: u32) {
         self.cluster.env.set_load(f64::from(to) * 100.0).await;
     }
 
-    /// Waits until there are so many, and nothing is under way.
-    pub(in super::super) async fn rests_with(&self, members: u32) {
+    /// Waits for this member count, with no operation in progress and no finalizer.
+    pub(in super::super) async fn wait_steady_with(&self, members: u32) {
         self.cluster.wait_members(members).await;
-        self.cluster.wait_rest().await;
-        patiently("no finalizer", PATIENCE, || async {
+        self.cluster.wait_steady().await;
+        eventually_slowly("no finalizer", TIMEOUT, || async {
             self.cluster.finalizers().await.is_empty()
         })
         .await;
     }
 
-    /// The next call that does that is held at that side.
+    /// Makes the proxy hold the next call that has the point's effect, at the point's side.
     pub(super) fn hold(&self, point: Point) -> Held {
-        // A status that tells how the operation before this one has ended is not its end.
+        // A status write may still carry the previous operation's result. It counts as `END` only after this one has
+        // begun.
         let has_begun = AtomicBool::new(point.effect != END);
-        let is_it = move |call: &Call| {
+        let matches_point = move |call: &Call| {
             let effect = effect(call).unwrap_or_default();
             has_begun.fetch_or(is_stored(&effect) && effect != END, Ordering::SeqCst);
             effect == point.effect && has_begun.load(Ordering::SeqCst)
         };
-        self.cluster.kubelet.log().hold(point.side, is_it)
+        self.cluster.kubelet.log().hold(point.side, matches_point)
     }
 
-    /// The same for each of these.
+    /// Makes the proxy hold one call for each point.
     pub(super) fn hold_all(&self, points: &[Point]) -> Vec<(Point, Held)> {
         points.iter().map(|point| (*point, self.hold(*point))).collect()
     }
@@ -174,20 +175,20 @@ impl CrashCase {
         self.cluster.operators_calls()
     }
 
-    /// How often this was sent, whether or not it arrived.
+    /// Counts the calls with this effect that were sent, including those that never arrived.
     pub(in super::super) fn tried(&self, wanted: &str) -> usize {
-        let is_it = |call: &&Call| effect(call).as_deref() == Some(wanted);
-        self.calls().iter().filter(is_it).count()
+        let is_wanted = |call: &&Call| effect(call).as_deref() == Some(wanted);
+        self.calls().iter().filter(is_wanted).count()
     }
 
-    /// How often this arrived.
+    /// Counts the calls with this effect that arrived.
     pub(in super::super) fn times(&self, wanted: &str) -> usize {
-        let is_it = |call: &&Call| call.is_passed_on && effect(call).as_deref() == Some(wanted);
-        self.calls().iter().filter(is_it).count()
+        let is_wanted = |call: &&Call| call.is_passed_on && effect(call).as_deref() == Some(wanted);
+        self.calls().iter().filter(is_wanted).count()
     }
 
-    /// Listeners of so many pods that are closed, or suspended.
-    pub(in super::super) async fn listeners_that_do_not_run(&self, pods: u32) -> Vec<String> {
+    /// Returns the closed or suspended listeners of the first `pods` pods.
+    pub(in super::super) async fn stopped_listeners(&self, pods: u32) -> Vec<String> {
         let mut found = Vec::new();
         for ordinal in self.cluster.ordinals(pods) {
             let inside = self.broker(ordinal).unwrap().inside().await.unwrap();
@@ -197,14 +198,14 @@ impl CrashCase {
         found
     }
 
-    /// The steps of the profile of this case.
+    /// Returns the drain steps of this case's profile.
     pub(in super::super) async fn drain(&self) -> Vec<ProfileStep> {
         let profiles: Api<MembershipProfile> = Api::all(self.cluster.env.client.clone());
         let profile = profiles.get(&self.cluster.env.namespace).await.unwrap();
         profile.spec.drain.expect("steps")
     }
 
-    /// Edits the profile of this case, as its admin does.
+    /// Applies a merge patch to the spec of this case's profile.
     pub(in super::super) async fn edit_profile(&self, spec: Value) {
         let env = &self.cluster.env;
         let profiles: Api<MembershipProfile> = Api::all(env.client.clone());
@@ -215,31 +216,35 @@ impl CrashCase {
             .unwrap();
     }
 
-    /// Whether this very call has been answered, or its pod is gone.
+    /// Returns whether this call has received its response, or its pod is gone.
     pub(super) fn is_over(&self, call: &Call) -> bool {
-        let is_it = |known: &&Call| (known.at, &known.path, &known.caller) == (call.at, &call.path, &call.caller);
-        let is_answered = self.calls().iter().filter(is_it).any(|known| known.answered.is_some());
+        let is_same = |known: &&Call| (known.at, &known.path, &known.caller) == (call.at, &call.path, &call.caller);
+        let is_answered = self
+            .calls()
+            .iter()
+            .filter(is_same)
+            .any(|known| known.answered.is_some());
         let Callee { namespace, pod, .. } = &call.callee;
         let is_gone = pod.starts_with("broker-") && self.cluster.kubelet.address(namespace, pod).is_none();
         is_answered || is_gone
     }
 
-    /// How often an operator asked the first member whom it lists.
-    pub(super) fn looks(&self) -> usize {
-        let is_look = |call: &&Call| call.callee.pod == "broker-0" && call.path.starts_with("/api/v1/cluster/show");
-        self.calls().iter().filter(is_look).count()
+    /// Counts the membership checks, by the member list requests that the first member received.
+    pub(super) fn membership_checks(&self) -> usize {
+        let is_check = |call: &&Call| call.callee.pod == "broker-0" && call.path.starts_with("/api/v1/cluster/show");
+        self.calls().iter().filter(is_check).count()
     }
 
-    /// What no final state shows.
-    pub(in super::super) fn broken(&self) -> Vec<String> {
-        let mut broken = self.record.broken(&self.cluster);
-        // What may be repeated is, at most once for a crash; to leave for good is `broken_rules`' own.
+    /// Returns the rule violations during the run, which the final state would not show.
+    pub(in super::super) fn violations(&self) -> Vec<String> {
+        let mut violations = self.record.violations(&self.cluster);
+        // A crash may repeat the soft leave once. `broken_rules` has already checked the hard leave.
         let too_often = self.soft_leaves().into_iter().filter(|(_, times)| *times > 2);
-        broken.extend(too_often.map(|(pod, times)| format!("{pod} was made to leave softly {times} times")));
-        broken
+        violations.extend(too_often.map(|(pod, times)| format!("{pod} received the soft leave {times} times")));
+        violations
     }
 
-    /// How often each pod was made to leave softly.
+    /// Counts the soft leaves that each pod received.
     fn soft_leaves(&self) -> BTreeMap<String, usize> {
         let mut times: BTreeMap<String, usize> = BTreeMap::new();
         let calls = self.calls().into_iter();
@@ -249,21 +254,21 @@ impl CrashCase {
         times
     }
 
-    /// What was stored and done, in order: when, by whom, and whether it arrived.
-    pub(in super::super) fn story(&self) -> Vec<String> {
-        let told = |call: Call| {
+    /// Returns one line per effect, in order: its time, caller and recipient, and whether it arrived.
+    pub(in super::super) fn trace(&self) -> Vec<String> {
+        let line = |call: Call| {
             let effect = effect(&call)?;
             let Call { at, caller, callee, .. } = call;
             let (passed, heard) = (call.is_passed_on, call.heard);
             Some(format!(
-                "{at} {caller} > {}: {effect}; arrived {passed}, heard {heard:?}",
+                "{at} {caller} > {}: {effect}; arrived {passed}, response {heard:?}",
                 callee.pod
             ))
         };
-        self.calls().into_iter().filter_map(told).collect()
+        self.calls().into_iter().filter_map(line).collect()
     }
 
-    /// What this operation adds to the numbers.
+    /// Returns this case's measurements for the table in `numbers.rs`.
     pub(in super::super) fn measured(&self) -> Measured {
         let mut measured = self.record.measured(&self.cluster);
         let most = self.soft_leaves().into_values().max().unwrap_or(0);
@@ -272,7 +277,7 @@ impl CrashCase {
     }
 }
 
-/// VerneMQ's own profile, for a cluster whose times are a twentieth of VerneMQ's.
+/// Creates a copy of the VerneMQ profile with short times, because the simulator runs 20 times faster than VerneMQ.
 async fn install_profile(cluster: &MemberCluster, in_flight: u32) {
     let namespace = &cluster.env.namespace;
     let mut profile = shipped();
@@ -283,7 +288,7 @@ async fn install_profile(cluster: &MemberCluster, in_flight: u32) {
         ("timeoutSeconds: 60", "timeoutSeconds: 10".to_owned()),
         ("inFlightSeconds: 90", format!("inFlightSeconds: {in_flight}")),
         ("settleSeconds: 30", "settleSeconds: 2".to_owned()),
-        // A client that does not go is waited for as long as the test wants.
+        // The hard leave waits for a stuck client for as long as the test needs.
         ("value: \"300\"", "value: \"100000\"".to_owned()),
     ] {
         assert!(profile.contains(slow), "{slow}");

@@ -1,37 +1,38 @@
-//! How a leader is cut off at a point, and another one takes over.
+//! Kills or pauses the leader at a point of the walk, and lets another operator take over.
 
 use std::time::Instant;
 
 use autoscaler_testkit::recorder::{Call, Held};
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 
-use super::super::member_cluster::PATIENCE;
+use super::super::member_cluster::TIMEOUT;
 use super::crash_case::CrashCase;
 use super::point::Point;
 use crate::test_env::Operator;
 
-/// How the leader is cut off.
+/// A way to interrupt the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cut {
     Killed,
-    /// What it sent to a member or to the target arrives when another replica has taken over, and then it goes on.
+    /// Paused at a call to a member or the target. The call arrives after the takeover, and then the old leader
+    /// resumes.
     PausedAtAct,
-    /// The same of whatever else it wrote: what was to follow from it is never done.
+    /// Paused at any other write. The old leader never performs the act that would have followed the write.
     PausedAtWrite,
 }
 
-/// Why a case came to nothing.
+/// The reason why a case has no result.
 #[derive(Debug)]
-pub(super) enum Trouble {
-    /// What was held was released so late that the profile's time for it may have been over: that breaks the assumption of M15, so
-    /// the run says nothing about it.
+pub(super) enum WalkError {
+    /// The held call may have been released after the profile's `inFlightSeconds`. That breaks the assumption of M15,
+    /// so the run is invalid.
     TooLate,
-    /// Something else went wrong.
+    /// Any other failure.
     Failed(String),
 }
 
 impl Cut {
-    /// At most as many as members that go; less where each has to be waited for.
+    /// Returns the number of operations per case: at most the three leaves of a case, and fewer if each takes long.
     pub(super) fn operations_of_a_case(self) -> usize {
         match self {
             Self::Killed | Self::PausedAtWrite => 3,
@@ -39,7 +40,7 @@ impl Cut {
         }
     }
 
-    /// What the profile allows, at first. It is waited out by whoever takes over.
+    /// Returns the initial `inFlightSeconds` of the profile. A new leader waits that long for calls of the old one.
     pub(super) fn in_flight(self) -> u32 {
         match self {
             Self::Killed | Self::PausedAtWrite => 15,
@@ -47,43 +48,44 @@ impl Cut {
         }
     }
 
-    /// Cuts the leader off at each of these points, and returns those that still run: the last one leads.
-    pub(super) async fn off_at_all(
+    /// Interrupts the leader at each point. Returns the last two operators, of which the second is the leader.
+    pub(super) async fn interrupt_at_all(
         self,
         case: &CrashCase,
         leader: Operator,
         points: Vec<(Point, Held)>,
         name: &str,
-    ) -> Result<Vec<Operator>, Trouble> {
+    ) -> Result<Vec<Operator>, WalkError> {
         let mut leaders = vec![leader];
         for (number, (point, mut held)) in (1..).zip(points) {
-            let call = match held.reached(PATIENCE).await {
+            let call = match held.reached(TIMEOUT).await {
                 Ok(call) => call,
                 Err(why) => {
-                    let (told, story) = (case.cluster.describe().await, case.story());
-                    let never = format!("{point} is never reached: {why}\n{told}\n{story:#?}");
-                    return Err(Trouble::Failed(never));
+                    let (description, trace) = (case.cluster.describe().await, case.trace());
+                    let never = format!("{point} is never reached: {why}\n{description}\n{trace:#?}");
+                    return Err(WalkError::Failed(never));
                 }
             };
-            // Whoever was paused before has gone on until now, and would take over in place of the next.
+            // Stop the leader that was paused earlier. It has resumed, and could otherwise win the Lease before the
+            // next one.
             leaders.drain(..leaders.len() - 1);
             let held_since = Instant::now();
             let name = format!("{name}-{number}");
-            let leader = leaders.last().expect("one leads");
-            let next = self.off(case, leader, (held, &call), &name).await;
-            let (next, released) = next.map_err(Trouble::Failed)?;
-            // It was intended some calls before it was held.
+            let leader = leaders.last().expect("there is a leader");
+            let next = self.interrupt(case, leader, (held, &call), &name).await;
+            let (next, released) = next.map_err(WalkError::Failed)?;
+            // Leave a margin, because the in-flight time began when the intent was stored, a few calls before this one.
             let is_in_time = released.duration_since(held_since) < case.in_flight * 2 / 3;
             if self == Self::PausedAtAct && !is_in_time {
-                return Err(Trouble::TooLate);
+                return Err(WalkError::TooLate);
             }
             leaders.push(next);
         }
         Ok(leaders)
     }
 
-    /// Cuts a leader off whose call is held, and returns the one that takes over, and when what was held was let go.
-    async fn off(
+    /// Interrupts a leader whose call is held. Returns the next leader, and the time at which the call was released.
+    async fn interrupt(
         self,
         case: &CrashCase,
         leader: &Operator,
@@ -97,12 +99,16 @@ impl Cut {
         }
         leader.process.pause().map_err(|error| error.to_string())?;
         let next = case.operator_that_leads(name).await;
-        let before = case.looks();
-        patiently("it has looked twice", PATIENCE, || async { case.looks() >= before + 2 }).await;
+        let before = case.membership_checks();
+        eventually_slowly("the new leader has run two checks", TIMEOUT, || async {
+            case.membership_checks() >= before + 2
+        })
+        .await;
         let released = Instant::now();
         held.release();
-        // What runs where it was asked ends with whoever asked: it would come to nothing, and rightly be sent again.
-        patiently("what was held is over", PATIENCE, || async { case.is_over(call) }).await;
+        // Resume only after the call has finished. The old leader would time out and close the connection, which
+        // cancels the command on the member, and the new leader would rightly send it again.
+        eventually_slowly("the held call has finished", TIMEOUT, || async { case.is_over(call) }).await;
         leader.process.resume().map_err(|error| error.to_string())?;
         Ok((next, released))
     }

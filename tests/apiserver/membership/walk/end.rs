@@ -1,41 +1,41 @@
-//! What must be the same however an operation went: sizes, members, claims, whatever was acknowledged, and nothing left over.
+//! The final state of a case, which must not depend on where the leader was interrupted.
 
 use std::collections::BTreeSet;
 
-use autoscaler_testkit::wait::patiently;
+use autoscaler_testkit::wait::eventually_slowly;
 use kube::ResourceExt;
 use kube::api::ListParams;
 
-use super::super::member_cluster::PATIENCE;
+use super::super::member_cluster::TIMEOUT;
 use super::crash_case::CrashCase;
 
-/// See the module.
+/// The replicas, members, claims, data and leftovers after the last operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in super::super) struct End {
     pub(super) replicas: u32,
     pods: Vec<String>,
     claims: Vec<String>,
-    /// For each pod, whom it lists.
+    /// The members that each pod lists.
     members: Vec<Vec<String>>,
-    /// Whose sessions are kept.
+    /// The clients that have a session.
     sessions: Vec<String>,
-    /// Of everything that was ever acknowledged.
+    /// The queued messages on all members.
     pub(in super::super) messages: Vec<String>,
-    /// Listeners that do not run.
+    /// The listeners that are not running.
     pub(in super::super) residue: Vec<String>,
     finalizers: Vec<String>,
 }
 
 impl CrashCase {
-    /// Waits for the end with so many members, and tells it.
+    /// Waits for the steady state with `left` members, and returns that state.
     pub(in super::super) async fn end(&self, left: u32) -> End {
-        self.rests_with(left).await;
+        self.wait_steady_with(left).await;
         let all = ListParams::default();
         let set = self.cluster.env.api("StatefulSet").get("broker").await.unwrap();
         let templates = set.data["spec"]["volumeClaimTemplates"].as_array().map_or(0, Vec::len);
         let wanted = self.cluster.ordinals(left).len() * templates;
         let claims = self.cluster.claims();
-        let claims = patiently(&format!("{wanted} claims"), PATIENCE, || async {
+        let claims = eventually_slowly(&format!("{wanted} claims"), TIMEOUT, || async {
             let listed = claims.list(&all).await.map_err(|error| error.to_string())?;
             let names = sorted(listed.iter().map(ResourceExt::name_any));
             (names.len() == wanted)
@@ -63,7 +63,7 @@ impl CrashCase {
             members,
             sessions: sorted(sessions),
             messages: sorted(messages),
-            residue: self.listeners_that_do_not_run(left).await,
+            residue: self.stopped_listeners(left).await,
             finalizers: self.cluster.finalizers().await,
         }
     }

@@ -1,27 +1,28 @@
-//! The points of the walk by name: an effect of the operation, and the side of it at which the operator is cut off.
+//! The points of the crash walk. A point is an effect of the operation, and the side of it at which the leader is
+//! interrupted.
 
 use std::fmt;
 
 use autoscaler_testkit::recorder::{Call, Side};
 use serde_json::Value;
 
-/// Stored just before it is made to leave for good: from then on there is only forward (M1).
+/// The status write just before the hard leave. After it, the leave cannot be aborted (M1).
 pub(in super::super) const COMMIT: &str = "intend leave:draining:1:committed";
-pub(in super::super) const SOFT: &str = "make it leave softly";
-/// The act of [`COMMIT`].
-pub(in super::super) const HARD: &str = "make it leave for good";
-/// One member less, or one more.
+pub(in super::super) const SOFT: &str = "send the soft leave";
+/// The irreversible leave request that follows [`COMMIT`].
+pub(in super::super) const HARD: &str = "send the hard leave";
+/// The patch that adds or removes one replica.
 pub(in super::super) const RESIZE: &str = "change the replicas";
-/// The undo of [`SOFT`].
+/// The request that undoes [`SOFT`].
 pub(in super::super) const REOPEN: &str = "open a listener again";
 
-/// Of a member that left without a drain, told to another one.
-pub(in super::super) const FORGET: &str = "make it forgotten";
+/// The request that makes a survivor forget a member that was removed without a drain.
+pub(in super::super) const FORGET: &str = "send the forget request";
 pub(super) const END: &str = "store the end";
 const FINALIZER: &str = "take the finalizer";
 const RELEASE: &str = "release the finalizer";
 
-/// What is stored and done while one member leaves, in order. "Intend" is what is stored just before an act.
+/// The effects of one leave, in order. "Intend" marks the status write just before an act.
 pub(in super::super) const EFFECTS: [&str; 16] = [
     "store leave:gating",
     "store leave:draining:0",
@@ -41,7 +42,7 @@ pub(in super::super) const EFFECTS: [&str; 16] = [
     RELEASE,
 ];
 
-/// See the module.
+/// A place at which the leader is interrupted: just before or just after an effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Point {
     pub(super) effect: &'static str,
@@ -54,16 +55,16 @@ impl Point {
     }
 }
 
-/// The effects at which the operator is cut off: all, or with `CRASH_WALK=short` what is sent to the member or to the target, and of
-/// what is stored the finalizer, the commit and the end.
+/// Returns the effects at which the leader is interrupted. With `CRASH_WALK=short`, these are only the acts, the
+/// finalizer changes, the commit and the end.
 pub(super) fn walked() -> Vec<&'static str> {
     let is_key = |effect: &str| is_act(effect) || [FINALIZER, COMMIT, END, RELEASE].contains(&effect);
     let walked = EFFECTS.into_iter().filter(|effect| !is_short() || is_key(effect));
     walked.collect()
 }
 
-/// Whether a case of other work than a leave is walked: each, or with `CRASH_WALK=short` those that are cut off where something is
-/// sent to a member or to the target. What is stored is stored as in a leave.
+/// Returns whether to run a case of an operation other than a leave. `CRASH_WALK=short` keeps only the cases that
+/// interrupt a call to a member or the target, because the walk of a leave already covers status writes.
 pub(super) fn is_walked(points: &[Point]) -> bool {
     !is_short()
         || points
@@ -75,7 +76,7 @@ fn is_short() -> bool {
     std::env::var_os("CRASH_WALK").is_some_and(|length| length == "short")
 }
 
-/// Both sides of each of these effects, two to an operation: one of the earlier half, and one of the later.
+/// Groups both sides of each effect into pairs: one point from the first half, and one from the second.
 pub(super) fn operations(effects: &[&'static str]) -> Vec<Vec<Point>> {
     let points: Vec<Point> = effects.iter().copied().flat_map(Point::both).collect();
     let (early, late) = points.split_at(points.len() / 2);
@@ -102,17 +103,17 @@ impl fmt::Debug for Point {
     }
 }
 
-/// Sent to a member or to the target: whoever takes over has to count on it.
+/// Returns whether the effect is a call to a member or the target that a new leader must assume may still arrive.
 pub(super) fn is_act(effect: &str) -> bool {
-    effect.starts_with("make it ") || effect == RESIZE
+    effect.starts_with("send ") || effect == RESIZE
 }
 
-/// Stored, whatever it is for.
+/// Returns whether the effect is a status write.
 pub(super) fn is_stored(effect: &str) -> bool {
     effect.starts_with("store ") || effect.starts_with("intend ")
 }
 
-/// What a call does, if it does anything that outlives it.
+/// Returns the name of a call's effect, or `None` if the call changes nothing.
 pub(in super::super) fn effect(call: &Call) -> Option<String> {
     if call.callee.pod == "kube-apiserver" {
         stored(call)
@@ -121,7 +122,7 @@ pub(in super::super) fn effect(call: &Call) -> Option<String> {
     }
 }
 
-/// Each effect once, in the order in which they came first.
+/// Returns the distinct effects in the order of their first occurrence.
 pub(super) fn first_effects(calls: &[Call]) -> Vec<String> {
     let mut effects: Vec<String> = Vec::new();
     for effect in calls.iter().filter_map(effect) {

@@ -1,4 +1,5 @@
-//! The rate policies: `calculateScaleUpLimitWithScalingRules`, `calculateScaleDownLimitWithBehaviors`, `storeScaleEvent`.
+//! The HPA's rate policies: `calculateScaleUpLimitWithScalingRules`, `calculateScaleDownLimitWithBehaviors`,
+//! `storeScaleEvent`.
 
 use autoscaler_core::{RatePolicy, RateUnit, ScalingRules, SelectPolicy};
 use jiff::Timestamp;
@@ -6,20 +7,20 @@ use jiff::Timestamp;
 use super::Model;
 use crate::side_by_side::difference::Difference;
 
-/// A change of size.
+/// A change of the replica count.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Event {
     pub(super) by: i64,
     pub(super) at: Timestamp,
-    /// Somebody else's, which the HPA knows nothing of.
+    /// Whether another writer made the change. The HPA does not record such changes.
     pub(super) foreign: bool,
-    /// Older than the longest period of its own direction: its place is the next one to be used.
+    /// Whether the event is older than the longest period of its direction, so that the HPA may overwrite it.
     pub(super) forgotten: bool,
 }
 
 impl Model<'_> {
-    /// The HPA writes a new event over the last one that is too old for its own direction, though the other direction may
-    /// have a longer period in which it counts.
+    /// Records an event. The HPA overwrites the last event that has expired for its own direction, even if a longer
+    /// period of the other direction still counts it.
     pub(super) fn store(&mut self, event: Event) {
         let own = if event.by > 0 {
             &self.policy.scale_up
@@ -49,7 +50,7 @@ impl Model<'_> {
         self.events.push(event);
     }
 
-    pub(super) fn growth_limit(&self, base: i64, now: Timestamp) -> i64 {
+    pub(super) fn scale_up_limit(&self, base: i64, now: Timestamp) -> i64 {
         let limits = |policy: &RatePolicy| {
             let start = base - self.added(policy, now, true) + self.removed(policy, now, false);
             let value = i64::from(policy.value);
@@ -62,7 +63,7 @@ impl Model<'_> {
         select(&self.policy.scale_up, base, limits, i64::max, i64::min)
     }
 
-    pub(super) fn shrink_limit(&self, base: i64, now: Timestamp) -> i64 {
+    pub(super) fn scale_down_limit(&self, base: i64, now: Timestamp) -> i64 {
         let limits = |policy: &RatePolicy| {
             let start = base - self.added(policy, now, false) + self.removed(policy, now, true);
             let value = i64::from(policy.value);
@@ -75,7 +76,7 @@ impl Model<'_> {
         select(&self.policy.scale_down, base, limits, i64::min, i64::max)
     }
 
-    /// Replicas added within the period of a policy; those of others only where they use the budget up.
+    /// Returns the replicas added within a policy's period. Changes by other writers count only if `others` is set.
     fn added(&self, policy: &RatePolicy, now: Timestamp, others: bool) -> i64 {
         self.moved(policy, now, others).map(|by| by.max(0)).sum()
     }
@@ -107,12 +108,12 @@ fn select(
     selected.unwrap_or(base)
 }
 
-/// Numbers as Go has them.
+/// Floating-point conversions that behave like Go's.
 pub(super) mod float {
     #![expect(
         clippy::cast_possible_truncation,
         clippy::cast_precision_loss,
-        reason = "as the HPA does"
+        reason = "the HPA uses the same lossy conversions"
     )]
 
     pub(in crate::side_by_side::model) const fn from(number: i64) -> f64 {

@@ -1,4 +1,5 @@
-//! From a sample of each pod to the count that they ask for: `groupPods`, `calcPlainMetricReplicas`, `GetMetricUsageRatio`.
+//! The replica recommendation of a Pods metric: the HPA's `groupPods`, `calcPlainMetricReplicas` and
+//! `GetMetricUsageRatio`.
 
 use std::cmp::Ordering;
 
@@ -7,27 +8,27 @@ use super::proposal::{Fraction, ONE};
 use crate::side_by_side::case::Case;
 use crate::side_by_side::difference::Difference;
 use crate::side_by_side::pods::{PodLoad, PodState, Pods};
-use crate::side_by_side::record::Look;
+use crate::side_by_side::record::Evaluation;
 
-/// Loads by what is known of the pods.
+/// The samples, grouped by the state of their pod.
 #[derive(Default)]
 struct Groups {
     measured: Vec<i64>,
     young: Vec<i64>,
     unready: usize,
     missing: usize,
-    /// How many of those that are measured are pods: the HPA counts these, and averages over samples of others too.
+    /// The number of samples that belong to listed pods. The HPA multiplies by this, but averages over all samples.
     pods: usize,
 }
 
 impl Model<'_> {
-    /// None where no sample counts.
-    pub(super) fn by_pods(&self, look: &Look, pods: &Pods, spec: i64) -> Option<i64> {
-        let groups = self.group(look, pods);
+    /// Returns the recommended replicas, or `None` if no sample is usable.
+    pub(super) fn by_pods(&self, evaluation: &Evaluation, pods: &Pods, spec: i64) -> Option<i64> {
+        let groups = self.group(evaluation, pods);
         let (direction, mut loads) = self.direct(&groups)?;
         let before = loads.len();
         match direction {
-            // At the target exactly; or what is known of young pods contradicts the others.
+            // The load is exactly at the target, or the samples of young pods contradict the others.
             Ordering::Equal => return Some(spec),
             Ordering::Less => {
                 loads.extend(groups.young.iter().map(|load| *load.max(&ONE)));
@@ -44,10 +45,10 @@ impl Model<'_> {
         Some(self.multiply(ratio, count, spec, is_filled))
     }
 
-    /// Whether a sample reaches back to before replicas were removed.
-    pub(super) fn lags(&self, look: &Look) -> bool {
-        let longest = look.loads.iter().map(PodLoad::range).max().unwrap_or_default();
-        let is_recent = |removed| look.at.duration_since(removed) < longest;
+    /// Returns whether a sample's range reaches back to before the last scale-down.
+    pub(super) fn lags(&self, evaluation: &Evaluation) -> bool {
+        let longest = evaluation.loads.iter().map(PodLoad::range).max().unwrap_or_default();
+        let is_recent = |removed| evaluation.at.duration_since(removed) < longest;
         self.has(Difference::SamplesOfRemoved) && self.removed.is_some_and(is_recent)
     }
 
@@ -68,7 +69,7 @@ impl Model<'_> {
         }
     }
 
-    /// Which way the samples point, and those by which that is found.
+    /// Returns whether the load is above or below the target, and the samples that show it.
     fn direct(&self, groups: &Groups) -> Option<(Ordering, Vec<i64>)> {
         let all = [groups.measured.as_slice(), &groups.young].concat();
         let direction = self.average(&all)?.cmp_one();
@@ -80,9 +81,9 @@ impl Model<'_> {
         Some((direction.min(Ordering::Equal), measured))
     }
 
-    fn group(&self, look: &Look, pods: &Pods) -> Groups {
+    fn group(&self, evaluation: &Evaluation, pods: &Pods) -> Groups {
         let mut groups = Groups::default();
-        let mut samples = look.loads.clone();
+        let mut samples = evaluation.loads.clone();
         for (number, state) in (0..).zip(&pods.states) {
             let sample = samples.iter().position(|sample| sample.pod == number);
             let ended = match state {
@@ -123,7 +124,7 @@ impl Model<'_> {
         }
     }
 
-    /// The average against the target. The HPA's is a whole number of thousandths, towards zero.
+    /// Returns the average load divided by the target. The HPA truncates the average to whole thousandths.
     fn average(&self, loads: &[i64]) -> Option<Fraction> {
         let (total, count) = (Case::quantity(loads.iter().sum()), narrow(loads.len()));
         let target = Case::quantity(ONE);

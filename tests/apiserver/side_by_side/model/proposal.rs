@@ -1,5 +1,5 @@
-//! From readings to the count that they ask for: `computeReplicasForMetrics`, `GetExternalMetricReplicas`,
-//! `GetExternalPerPodMetricReplicas`. Metrics of pods are in `per_pod`.
+//! The replica recommendation of all metrics: the HPA's `computeReplicasForMetrics`, `GetExternalMetricReplicas` and
+//! `GetExternalPerPodMetricReplicas`. Pods metrics are in `per_pod`.
 
 use std::cmp::Ordering;
 
@@ -8,29 +8,29 @@ use super::limits::float;
 use crate::side_by_side::case::{Case, Kind, Source};
 use crate::side_by_side::difference::Difference;
 use crate::side_by_side::pods::Pods;
-use crate::side_by_side::record::Look;
+use crate::side_by_side::record::Evaluation;
 use crate::side_by_side::series::Sample;
 
-/// What all metrics together ask for.
+/// The combined recommendation of all metrics.
 pub(super) enum Proposed {
-    /// Too little can be read.
+    /// Too few metrics are readable to recommend a count.
     Nothing,
     Count {
         count: i64,
-        /// Some metric could not be read in full.
+        /// Whether any metric was unreadable or partial.
         blocked: bool,
     },
 }
 
-/// Loads are thousandths of the target.
+/// The load that equals the target. Loads are thousandths of the target.
 pub(super) const ONE: i64 = 1000;
 
-/// Load by the target. The HPA has a float.
+/// The exact ratio of load to target. The HPA uses a float.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fraction(pub(super) i64, pub(super) i64);
 
 impl Fraction {
-    fn of(load: i64, count: i64) -> Self {
+    fn from_load(load: i64, count: i64) -> Self {
         Self(Case::quantity(load), Case::quantity(ONE) * count)
     }
 
@@ -44,12 +44,12 @@ impl Fraction {
 }
 
 impl Model<'_> {
-    /// Of each metric too, whether it keeps the size from being lowered.
-    pub(super) fn propose(&self, look: &Look, pods: &Pods) -> (Proposed, Vec<bool>) {
-        let spec = i64::from(look.spec);
-        let mut blocking = Vec::with_capacity(look.samples.len());
+    /// Returns the recommendation, and for each metric whether it blocks a scale-down.
+    pub(super) fn propose(&self, evaluation: &Evaluation, pods: &Pods) -> (Proposed, Vec<bool>) {
+        let spec = i64::from(evaluation.spec);
+        let mut blocking = Vec::with_capacity(evaluation.samples.len());
         let mut best: Option<i64> = None;
-        for sample in &look.samples {
+        for sample in &evaluation.samples {
             let load = match *sample {
                 Sample::Stale(_) if self.has(Difference::DoubtfulReadings) => None,
                 sample => sample.number(),
@@ -57,8 +57,8 @@ impl Model<'_> {
             let partial = matches!(sample, Sample::Partial(_)) && self.has(Difference::DoubtfulReadings);
             let count = load.and_then(|load| match self.case.kind {
                 Kind::Value => Some(self.by_ratio(load, spec, i64::from(pods.ready))),
-                Kind::AverageValue => Some(self.by_total(load, spec, i64::from(look.status))),
-                Kind::Pods => self.by_pods(look, pods, spec),
+                Kind::AverageValue => Some(self.by_total(load, spec, i64::from(evaluation.status))),
+                Kind::Pods => self.by_pods(evaluation, pods, spec),
             });
             blocking.push(count.is_none() || partial);
             let Some(count) = count else { continue };
@@ -73,7 +73,7 @@ impl Model<'_> {
     }
 
     fn by_ratio(&self, load: i64, spec: i64, ready: i64) -> i64 {
-        let ratio = Fraction::of(load, 1);
+        let ratio = Fraction::from_load(load, 1);
         if self.is_within(ratio) {
             return spec;
         }
@@ -90,7 +90,7 @@ impl Model<'_> {
     fn by_total(&self, load: i64, spec: i64, status: i64) -> i64 {
         let load = match load {
             ..0 if self.has(Difference::NegativeIsNoLoad) => 0,
-            // The HPA takes a negative sum of External metrics for an overflow.
+            // The HPA treats a negative sum of External metrics as an overflow.
             ..0 if self.case.source == Source::External => return i64::from(i32::MAX),
             load => load,
         };
@@ -99,14 +99,14 @@ impl Model<'_> {
         } else {
             status
         };
-        if self.is_within(Fraction::of(load, count)) {
+        if self.is_within(Fraction::from_load(load, count)) {
             count
         } else {
             -(-load).div_euclid(ONE)
         }
     }
 
-    /// `ceil(ratio * count)`.
+    /// Returns `ceil(ratio * count)`.
     pub(super) fn times(&self, ratio: Fraction, count: i64) -> i64 {
         if self.has(Difference::ExactNumbers) {
             -(-ratio.0 * count).div_euclid(ratio.1)
@@ -115,7 +115,7 @@ impl Model<'_> {
         }
     }
 
-    /// Whether it is close enough to one.
+    /// Returns whether the ratio is within the tolerance.
     pub(super) fn is_within(&self, ratio: Fraction) -> bool {
         let (down, up) = (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance);
         if self.has(Difference::ExactNumbers) {

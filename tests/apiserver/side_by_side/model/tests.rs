@@ -1,4 +1,4 @@
-//! Rows that the drawn experiments find now and then, written out.
+//! Fixed examples of differences that the random experiment finds only occasionally.
 
 use std::time::Duration;
 
@@ -7,15 +7,15 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::side_by_side::case::{Kind, Source};
-use crate::side_by_side::pods::{Habits, PodLoad, PodState};
+use crate::side_by_side::pods::{PodBehavior, PodLoad, PodState};
 use crate::side_by_side::random::Random;
 use crate::side_by_side::replay::Replay;
 use crate::side_by_side::series::Sample;
 
-/// A look at so many replicas, so many seconds after the first, that ends with so many.
-fn look(seconds: i64, spec: u32, load: i64, result: u32) -> Look {
+/// Returns an evaluation at `seconds` after the start, in which the HPA scaled from `spec` to `result`.
+fn evaluation(seconds: i64, spec: u32, load: i64, result: u32) -> Evaluation {
     let at = Timestamp::from_second(1_795_348_000 + seconds).expect("a time of this century");
-    Look {
+    Evaluation {
         began: at,
         at,
         spec,
@@ -41,15 +41,15 @@ fn case(kind: Kind, behavior: Value) -> Case {
         behavior: Some(behavior),
         metrics: vec![Vec::new()],
         loads: Vec::new(),
-        habits: Habits::draw(&mut Random::new(0)),
+        pod_behavior: PodBehavior::draw(&mut Random::new(0)),
         lag: Duration::ZERO,
-        meddling: None,
+        manual_scaling: None,
         random: Random::new(0),
     }
 }
 
 #[test]
-fn the_hpa_forgets_a_growth_that_the_budget_of_shrinking_still_counts() {
+fn hpa_forgets_an_earlier_scale_up_that_the_operator_counts_in_its_scale_down_policy() {
     let behavior = json!({
         "scaleUp": {"policies": [{"type": "Pods", "value": 10, "periodSeconds": 1}]},
         "scaleDown": {
@@ -62,17 +62,17 @@ fn the_hpa_forgets_a_growth_that_the_budget_of_shrinking_still_counts() {
     let mut keeping = Model::new(&case, &policy, Differences::NONE.and(Difference::ChangesAreKept));
     let mut ours = Replay::new(&case, &policy);
 
-    // A minute ago there were 10. The growth to 17 overwrites the one to 14, which is older than a second.
-    let looks = [
-        look(0, 10, 14_000, 14),
-        look(25, 14, 17_000, 17),
-        look(30, 17, 2_000, 17),
+    // A minute ago there were 10 replicas. The scale-up to 17 overwrites the one to 14, which is over a second old.
+    let evaluations = [
+        evaluation(0, 10, 14_000, 14),
+        evaluation(25, 14, 17_000, 17),
+        evaluation(30, 17, 2_000, 17),
     ];
-    let decided = looks.each_ref().map(|look| {
+    let decided = evaluations.each_ref().map(|evaluation| {
         let counts = (
-            hpa.decide(look, &look.pods[0]),
-            keeping.decide(look, &look.pods[0]),
-            ours.decide(look, &look.pods[0]),
+            hpa.decide(evaluation, &evaluation.pods[0]),
+            keeping.decide(evaluation, &evaluation.pods[0]),
+            ours.decide(evaluation, &evaluation.pods[0]),
         );
         (counts.0, counts.1, i64::from(counts.2))
     });
@@ -83,19 +83,19 @@ const PENDING: PodState = PodState::Pending;
 const RUNNING: PodState = PodState::Running;
 const SUCCEEDED: PodState = PodState::Succeeded;
 
-/// Pods and their loads, thousandths of the target each; a negative number is the load of a young pod.
+/// Each load is in thousandths of the target value. A negative sign marks the load of a recently started pod.
 #[rstest]
-#[case::the_same(4, &[RUNNING; 4], &[1500; 4], 6, None, 6)]
+#[case::no_difference(4, &[RUNNING; 4], &[1500; 4], 6, None, 6)]
 #[case::missing_below_the_target(4, &[RUNNING; 4], &[200, 200], 3, None, 3)]
 #[case::missing_above_the_target(4, &[RUNNING; 4], &[3000, 3000], 6, None, 6)]
 #[case::at_the_target_nothing_is_filled_in(4, &[RUNNING; 4], &[1000, 1000], 4, None, 4)]
 #[case::pending_below_the_target(4, &[RUNNING, RUNNING, PENDING, PENDING], &[500; 4], 1, Some(Difference::PodsShrinkFromSpec), 2)]
 #[case::a_surge_below_the_target(4, &[RUNNING; 6], &[800; 6], 5, Some(Difference::PodsShrinkFromSpec), 4)]
 #[case::one_listed_above_the_target(4, &[RUNNING], &[2000], 2, Some(Difference::PodsGrowFromSpec), 4)]
-#[case::a_stranger(2, &[RUNNING; 2], &[1000, 1000, 7000], 6, Some(Difference::ForeignSamples), 2)]
+#[case::sample_of_a_foreign_pod(2, &[RUNNING; 2], &[1000, 1000, 7000], 6, Some(Difference::ForeignSamples), 2)]
 #[case::succeeded(2, &[RUNNING, RUNNING, SUCCEEDED, SUCCEEDED], &[2000, 2000], 2, Some(Difference::SucceededPods), 4)]
 #[case::young(4, &[RUNNING; 4], &[200, 200, -10, -10], 1, Some(Difference::YoungPods), 3)]
-fn metrics_of_every_pod_are_reckoned_by_the_hpa_as_it_does_but_for_one_rule(
+fn at_most_one_rule_explains_each_difference_from_the_hpa_on_a_pods_metric(
     #[case] spec: u32,
     #[case] states: &[PodState],
     #[case] loads: &[i64],
@@ -112,14 +112,14 @@ fn metrics_of_every_pod_are_reckoned_by_the_hpa_as_it_does_but_for_one_rule(
         load: load.abs(),
         young: *load < 0,
     });
-    let look = Look {
+    let evaluation = Evaluation {
         loads: loads.collect(),
-        ..look(0, spec, 1000, spec)
+        ..evaluation(0, spec, 1000, spec)
     };
     let pods = Pods::each(states);
-    let decide = |differences| Model::new(&case, &policy, differences).decide(&look, &pods);
+    let decide = |differences| Model::new(&case, &policy, differences).decide(&evaluation, &pods);
     let with_rule = rule.map_or(Differences::NONE, |rule| Differences::NONE.and(rule));
-    let core = Replay::new(&case, &policy).decide(&look, &pods);
+    let core = Replay::new(&case, &policy).decide(&evaluation, &pods);
     let decided = (
         decide(Differences::NONE),
         decide(with_rule),

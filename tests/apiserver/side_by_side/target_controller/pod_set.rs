@@ -1,13 +1,13 @@
-//! The pods of a target that is measured pod by pod: they follow its size, and now and then something happens to one.
+//! The pods of a `Pods` case. They follow the replica count, and occasionally one changes state at random.
 //!
-//! Whatever is not wanted is held back by a finalizer while it is terminating, so that it can be seen.
+//! A finalizer keeps a deleted pod visible as terminating.
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
-use super::Notes;
+use super::PodLog;
 use crate::side_by_side::case::Case;
 use crate::side_by_side::hpa_cluster::{create_pod, patch_status, pod_name};
 use crate::side_by_side::pods::{PodState, Pods};
@@ -15,7 +15,7 @@ use crate::side_by_side::random::Random;
 
 pub(super) struct PodSet {
     api: Api<Pod>,
-    notes: Notes,
+    pod_log: PodLog,
     case: Case,
     random: Random,
     wanted: usize,
@@ -23,14 +23,14 @@ pub(super) struct PodSet {
 }
 
 impl PodSet {
-    /// As `hpa_cluster` has made them.
-    pub(super) fn new(api: Api<Pod>, notes: Notes, case: Case) -> Self {
+    /// Starts from the pods that `hpa_cluster` created.
+    pub(super) fn new(api: Api<Pod>, pod_log: PodLog, case: Case) -> Self {
         let mut random = case.random.clone();
         let states: Vec<PodState> = (0..case.max).map(|index| case.first_state(index)).collect();
-        notes.begin(Pods::each(&states));
+        pod_log.begin(Pods::each(&states));
         Self {
             api,
-            notes,
+            pod_log,
             random: random.fork(),
             wanted: usize::try_from(case.start).expect("a small count"),
             states,
@@ -38,23 +38,23 @@ impl PodSet {
         }
     }
 
-    /// As many as are wanted begin or end.
+    /// Starts or ends pods until `size` of them are active.
     pub(super) async fn follow(&mut self, size: u32) {
         self.wanted = usize::try_from(size).expect("a small count").min(self.states.len());
         for index in 0..self.states.len() {
             let (wanted, over) = (index < self.wanted, self.states[index].is_over());
             if wanted && over {
-                let slow = self.case.habits.slow_start;
+                let slow = self.case.pod_behavior.slow_start;
                 let begins = if slow { PodState::Pending } else { PodState::Running };
                 self.set(index, begins).await;
             } else if !wanted && !over {
-                self.set(index, self.case.habits.ending).await;
+                self.set(index, self.case.pod_behavior.ending).await;
             }
         }
     }
 
-    /// What is wanted and does not run mostly does so now; else something may happen to one of them.
-    pub(super) async fn go_on(&mut self) {
+    /// Usually starts the desired pods that are not running. If all are running, may change the state of one.
+    pub(super) async fn advance(&mut self) {
         let wanted = 0..self.wanted;
         if let Some(index) = wanted.clone().find(|index| self.states[*index] != PodState::Running) {
             if self.random.percent(60) {
@@ -62,7 +62,7 @@ impl PodSet {
                     self.set(index, PodState::Running).await;
                 }
             }
-        } else if !wanted.is_empty() && self.random.percent(self.case.habits.accidents) {
+        } else if !wanted.is_empty() && self.random.percent(self.case.pod_behavior.accidents) {
             let wanted: Vec<usize> = wanted.collect();
             let index = self.random.pick(&wanted);
             let accident = self.random.pick(&ACCIDENTS);
@@ -73,7 +73,7 @@ impl PodSet {
     async fn set(&mut self, index: usize, state: PodState) {
         let name = pod_name(&self.case.name, u32::try_from(index).expect("a small index"));
         if self.states[index] == PodState::Terminating && state != PodState::Terminating {
-            // Nothing brings it back: another one gets its name.
+            // A terminating pod cannot be revived, so replace it with a new pod of the same name.
             let patch = Patch::Merge(json!({"metadata": {"finalizers": null}}));
             let sent = Timestamp::now();
             self.api.patch(&name, &PatchParams::default(), &patch).await.unwrap();
@@ -96,7 +96,7 @@ impl PodSet {
 
     fn note(&mut self, sent: Timestamp, index: usize, state: PodState) {
         self.states[index] = state;
-        self.notes.add(sent, Pods::each(&self.states));
+        self.pod_log.add(sent, Pods::each(&self.states));
     }
 }
 

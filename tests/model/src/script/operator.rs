@@ -1,6 +1,7 @@
-//! The operator around the machine, as far as it counts here: it looks every second, and again at once where a look has only led on
-//! (`crates/operator/src/membership/driver.rs`); after a shrink that was taken back it rests (`PastOperations`); and a new leader
-//! sends nothing to members before what the last one sent has arrived (`takeover.rs`).
+//! The parts of the operator around the state machine that scenarios need. It runs a membership check every second, and
+//! another at once if a check only advanced the operation (`crates/operator/src/membership/driver.rs`). It backs off
+//! after an aborted scale-down (`PastOperations`). A new leader sends nothing to members until the old leader's
+//! requests have arrived (`takeover.rs`).
 
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Aborts, Effect, Ended, Idle, Leave, Operation, Retry, Wait, Work};
@@ -10,8 +11,8 @@ use scenario::Form;
 use super::words;
 use crate::{Cluster, step};
 
-/// So many looks fit into a second.
-const LOOKS: usize = 10;
+/// The maximum number of membership checks in one second.
+const MAX_CHECKS: usize = 10;
 
 #[derive(Debug)]
 pub(super) struct Operator {
@@ -19,27 +20,27 @@ pub(super) struct Operator {
     aborts: Aborts,
     /// The last operation that ended, and how.
     pub(super) last: Option<(Operation, Ended)>,
-    /// What has ended since that was told.
+    /// The operations that have ended since the last `at`.
     pub(super) ended: Vec<(Operation, Ended)>,
-    /// What came of its last look.
+    /// The outcome of the last membership check.
     pub(super) seen: Seen,
-    /// Until then what another leader has sent may arrive.
+    /// The time until which the previous leader's requests may arrive.
     arrives: Option<Timestamp>,
-    /// How far the looks since then have led: it counts from when the wait is over.
+    /// The operation as advanced by checks during that wait. It replaces the stored one when the wait ends.
     ahead: Option<Operation>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Seen {
-    /// Nobody looks.
+    /// No operator is running.
     Down,
     Idle(Idle),
-    /// After a shrink that was taken back.
-    Rests(Retry),
+    /// The operator is backing off after an aborted scale-down.
+    BacksOff(Retry),
     Waits(Wait),
     Sends(Effect),
-    /// It looks again at once.
-    LedOn,
+    /// The check advanced the operation, so the next one follows at once.
+    Advanced,
 }
 
 impl Operator {
@@ -55,13 +56,13 @@ impl Operator {
         }
     }
 
-    /// All looks of one second. There is one decision in it.
+    /// Runs all membership checks of one second. Only the first sees a new decision.
     pub(super) fn looks(&mut self, cluster: &mut Cluster, now: Timestamp) {
         cluster.env.is_new = true;
-        for _ in 0..LOOKS {
+        for _ in 0..MAX_CHECKS {
             self.seen = self.look(cluster, now);
             cluster.env.is_new = false;
-            if self.seen != Seen::LedOn {
+            if self.seen != Seen::Advanced {
                 break;
             }
         }
@@ -84,7 +85,7 @@ impl Operator {
             let retry = self.aborts.retry(now);
             if begun.work == Work::Leave(Leave::Gating) && retry != Retry::Now {
                 cluster.stored = None;
-                return Seen::Rests(retry);
+                return Seen::BacksOff(retry);
             }
             cluster.env.number += 1;
         }
@@ -94,7 +95,7 @@ impl Operator {
         match (&cluster.waits, &cluster.idle) {
             (Some(wait), _) => Seen::Waits(wait.clone()),
             (None, Some(idle)) => Seen::Idle(idle.clone()),
-            (None, None) => Seen::LedOn,
+            (None, None) => Seen::Advanced,
         }
     }
 
@@ -112,7 +113,7 @@ impl Operator {
         must_wait
     }
 
-    /// Looks where the operation would be by now, and lowers the replicas if it would; everything else waits.
+    /// Runs a check during the takeover wait. Only a patch that lowers the replicas is sent; all other acts wait.
     fn look_ahead(&mut self, cluster: &mut Cluster) -> Seen {
         let mut next = cluster.clone();
         next.stored = self.ahead.take().or(next.stored);
@@ -123,20 +124,20 @@ impl Operator {
             *cluster = next;
             return Seen::Sends(effect);
         }
-        let has_led_on = !has_ended && sent.is_none() && next.waits.is_none();
+        let has_advanced = !has_ended && sent.is_none() && next.waits.is_none();
         self.ahead = if has_ended || sent.is_some() {
             before
         } else {
             next.stored
         };
-        if has_led_on {
-            Seen::LedOn
+        if has_advanced {
+            Seen::Advanced
         } else {
             Seen::Waits(Wait::UnderWay)
         }
     }
 
-    /// A second is over.
+    /// Advances time by one second.
     pub(super) fn tick(&mut self) {
         self.ahead = self.ahead.as_ref().map(crate::older);
     }
@@ -147,7 +148,7 @@ impl Operator {
         self.last = Some((operation, ended));
     }
 
-    /// An edit of the spec, or the annotation with the id of the last operation, lets the next shrink begin.
+    /// Ends the back-off after an edit of the spec (`None`), or a `retry` annotation with the last operation's ID.
     pub(super) fn let_retry(&mut self, id: Option<&str>) {
         let last = self.last.as_ref().map(|(operation, _)| operation.id.as_str());
         if id.is_none() || id == last {
@@ -155,56 +156,56 @@ impl Operator {
         }
     }
 
-    /// What a user reads of what is under way, or why nothing is.
+    /// Returns the status text about the current operation, or about why there is none.
     pub(super) fn summary(&self, cluster: &Cluster) -> String {
         let Some(operation) = &cluster.stored else {
             return match &self.seen {
                 Seen::Idle(idle) => explain::idle(idle),
-                Seen::Rests(retry) => {
+                Seen::BacksOff(retry) => {
                     let id = self.last.as_ref().map_or("", |(operation, _)| &operation.id);
                     explain::back_off(self.aborts, *retry, id).unwrap_or_default()
                 }
-                Seen::Down | Seen::Waits(_) | Seen::Sends(_) | Seen::LedOn => String::new(),
+                Seen::Down | Seen::Waits(_) | Seen::Sends(_) | Seen::Advanced => String::new(),
             };
         };
         let doing = explain::operation(operation);
         match &self.seen {
             Seen::Waits(wait) => format!("{doing}; {}", explain::wait(operation, wait)),
-            Seen::Down | Seen::Idle(_) | Seen::Rests(_) | Seen::Sends(_) | Seen::LedOn => doing,
+            Seen::Down | Seen::Idle(_) | Seen::BacksOff(_) | Seen::Sends(_) | Seen::Advanced => doing,
         }
     }
 
-    /// What a user reads of the operation that ended last.
+    /// Returns the status text about the last operation's result.
     pub(super) fn result(&self) -> Option<String> {
         self.last
             .as_ref()
             .map(|(operation, ended)| explain::ended(operation, *ended))
     }
 
-    /// The end of a sentence: what is under way, or why nothing is.
+    /// Returns the last part of an `at`: the current operation, or why there is none.
     pub(super) fn words(&self, cluster: &Cluster) -> String {
         match &self.seen {
             Seen::Down => "down".to_owned(),
-            Seen::Idle(idle) => format!("idle {}", words::of_idle(idle)),
-            Seen::Rests(Retry::Held) => format!("idle {}", words::HELD),
-            Seen::Rests(Retry::Now | Retry::After(_)) => format!("idle {}", words::BACKING_OFF),
-            Seen::Waits(wait) => format!("{} waits {}", under_way(cluster), words::of_wait(wait)),
-            Seen::Sends(effect) => format!("{} sends {}", under_way(cluster), sent(*effect)),
-            Seen::LedOn => format!("{} waits soon", under_way(cluster)),
+            Seen::Idle(idle) => format!("idle {}", words::idle_keyword(idle)),
+            Seen::BacksOff(Retry::Held) => format!("idle {}", words::HELD),
+            Seen::BacksOff(Retry::Now | Retry::After(_)) => format!("idle {}", words::BACKING_OFF),
+            Seen::Waits(wait) => format!("{} waits {}", in_progress(cluster), words::wait_keyword(wait)),
+            Seen::Sends(effect) => format!("{} sends {}", in_progress(cluster), sent(*effect)),
+            Seen::Advanced => format!("{} waits soon", in_progress(cluster)),
         }
     }
 }
 
 fn through_text(operation: &Operation) -> Operation {
-    Operation::decode(&operation.encode()).expect("what is written can be read")
+    Operation::decode(&operation.encode()).expect("an encoded operation decodes")
 }
 
-/// `leave 2`: what an operation does, and to whom.
+/// Returns the kind and ordinal of an operation, such as `leave 2`.
 pub(super) fn aim(operation: &Operation) -> String {
     format!("{} {}", operation.work.kind().to_lowercase(), operation.member.ordinal)
 }
 
-fn under_way(cluster: &Cluster) -> String {
+fn in_progress(cluster: &Cluster) -> String {
     let Some(operation) = &cluster.stored else {
         return String::new();
     };

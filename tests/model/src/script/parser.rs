@@ -1,41 +1,42 @@
-//! From text to scenarios. Strict: what this language does not know is refused, with its line.
+//! The parser of membership scenarios. It is strict, and rejects unknown input with its line number.
 //!
-//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few words: write
-//! `?`, and the error message lists them or points to `words.rs`. `tests/scenarios/README.md` has the order of statements,
-//! and `scenarios/leaving.scale` has examples.
+//! `[x]` is optional, `a|b` is a choice, `...` repeats, and capitals stand for a value. `?` stands for one of a few
+//! words: write `?`, and the error message lists them or points to `words.rs`. `tests/scenarios/README.md` has the
+//! order of statements, and `scenarios/leaving.scale` has examples.
 //!
 //! ```text
 //! policy                                # each setting may be left out
 //!     bounds MIN MAX                    # default 1 5; there are never more than 5 members
 //!     ordinals from N                   # spec.ordinals.start; default 0
-//!     members leave|are-forgotten|are-shut-out   # as in VerneMQ (default), RabbitMQ, or Elasticsearch (by its exclude list)
-//!     claims none|deleted|kept          # what is left of a pod that is removed; default none
-//!     pods|sizes|quorum ?               # podManagementPolicy, and two fields of the profile; default in-order, any, one
-//! event TIME replicas N                 # somebody sets spec.replicas
-//! event TIME wish N [not-fresh]         # what the metrics ask for from now on
+//!     members leave|are-forgotten|are-shut-out   # as in VerneMQ (default), RabbitMQ, or Elasticsearch
+//!     claims none|deleted|kept          # what happens to the claim of a removed pod; default none
+//!     pods|sizes|quorum ?               # podManagementPolicy and two profile fields; default in-order, any, one
+//! event TIME replicas N                 # the user sets spec.replicas
+//! event TIME wish N [not-fresh]         # the replicas that the metrics recommend from now on
 //! event TIME evict|crash N              # the pod of member N is deleted, or only its process ends
 //! event TIME rejoin N                   # a member that has left joins again, with its old data
 //! event TIME delete-claim N             # the claim of a pod that is gone
 //! event TIME hold|release ? [N]         # pauses or resumes an activity, such as a leave, for one pod or all
-//! event TIME act ?                      # what becomes of the request that is sent next
-//! event TIME forget|shut-out N          # a person sets this annotation, or puts a name on the list of Elasticsearch
-//! event TIME abort|retry op-N           # a person sets this annotation; the first operation is op-1
-//! event TIME autoscaler|gate|target ?   # its state from now on
-//! event TIME progress N|unknown         # what the profile reads while a member leaves
+//! event TIME act ?                      # the fate of the next request
+//! event TIME forget|shut-out N          # the user sets this annotation, or puts the member on the exclude list
+//! event TIME abort|retry op-N           # the user sets this annotation; the first operation is op-1
+//! event TIME autoscaler|gate|target ?   # sets this object's state from now on
+//! event TIME progress N|unknown         # the result of the profile's progress query
 //! event TIME policy bounds|ordinals ... # edits this setting
 //! event TIME profile|leader|status ?    # one of "profile edited", "leader another", "status wiped"
 //! event TIME restart for TIME           # the operator is killed for this long
 //! at TIME REPLICAS members N... [unready N...] [shut-out N...] [ended leave|join|forget N ?]... NOW
-//!     summary "TEXT"                    # what a user reads of the operation
-//!     result "TEXT"                     # what a user reads of the one that ended last
+//!     summary "TEXT"                    # the status text of the current operation contains TEXT
+//!     result "TEXT"                     # the last result contains TEXT; " ... " in TEXT matches any text
 //! ```
 //!
-//! - **`ended`** names each operation that has ended since the `at` above. `NOW` is `idle ?`, `down` if no operator runs,
-//!   or an operation with what it waits for or sends, such as `leave 2 Drained waits proof`.
-//! - **Each second** the operator checks the cluster, and an `at` states the result. Then the operator's requests arrive,
-//!   and everything advances unless it is on `hold`. The times of the profile are a few seconds (`environment.rs`).
+//! - **`ended`** names each operation that has ended since the `at` above. `NOW` is `idle ?`, `down` if no operator
+//!   runs, or an operation with what it waits for or sends, such as `leave 2 Drained waits proof`.
+//! - **Each second** the operator checks the cluster, and an `at` states the result. Then the operator's requests
+//!   arrive, and everything advances unless it is on `hold`. The times of the profile are a few seconds
+//!   (`environment.rs`).
 //! - **Mistakes** of the operator, such as removing a pod before its member has left, make every later `at` fail.
-//! - **Not imitated**: clocks, and the windows and cooldowns of decisions. There is one decision each second.
+//! - **Not simulated**: clocks, and the windows and cooldowns of decisions. There is one decision each second.
 //! - `words.rs` explains each phase, each wait, and each reason why nothing begins.
 
 mod sentence;
@@ -50,10 +51,10 @@ use crate::{Action, ORDINALS, Progress, Storage, System};
 
 const VERBS: [&str; 4] = ["scenario", "policy", "event", "at"];
 
-/// No scenario is longer.
+/// The maximum duration of a scenario, in seconds.
 const LONGEST: u32 = 86_400;
 
-/// Reads all scenarios of a file, in their order.
+/// Parses all scenarios of a file, in order.
 pub fn parse(text: &str) -> Result<Vec<Scenario>, ParseError> {
     text::scenarios(text, &VERBS)?.into_iter().map(scenario).collect()
 }
@@ -74,7 +75,7 @@ fn scenario(written: Written<'_>) -> Result<Scenario, ParseError> {
     })
 }
 
-/// The model has five ordinals, so there are fewer pods where they begin later.
+/// Checks that every pod's ordinal stays below five, which is the model's limit.
 fn ordinals_fit(settings: &[Setting], timeline: &[Entry]) -> Result<(), ParseError> {
     let mut first = 0;
     for setting in settings {
@@ -182,18 +183,18 @@ const SETTINGS: [(&str, Read<Setting>); 7] = [
     }),
 ];
 
-const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
+const EVENT_PARSERS: [(&str, Read<ScriptEvent>); 22] = [
     ("replicas", |words| count(words).map(ScriptEvent::Replicas)),
     ("wish", |words| {
         let desired = count(words)?;
         let is_fresh = !words.take("not-fresh");
         Ok(ScriptEvent::Wish { desired, is_fresh })
     }),
-    ("evict", |words| mishap(words, Action::Evict)),
-    ("crash", |words| mishap(words, Action::Crash)),
-    ("rejoin", |words| mishap(words, Action::Rejoin)),
-    ("delete-claim", |words| mishap(words, Action::Delete)),
-    ("forget", |words| mishap(words, Action::Allow)),
+    ("evict", |words| disturbance(words, Action::Evict)),
+    ("crash", |words| disturbance(words, Action::Crash)),
+    ("rejoin", |words| disturbance(words, Action::Rejoin)),
+    ("delete-claim", |words| disturbance(words, Action::Delete)),
+    ("forget", |words| disturbance(words, Action::Allow)),
     ("shut-out", |words| ordinal(words).map(ScriptEvent::ShutOut)),
     ("abort", |words| id(words).map(ScriptEvent::Abort)),
     ("retry", |words| id(words).map(ScriptEvent::Retry)),
@@ -202,7 +203,7 @@ const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
     ("act", act),
     ("leader", |words| {
         words.keyword("another")?;
-        Ok(ScriptEvent::Mishap(Action::Takeover))
+        Ok(ScriptEvent::Disturbance(Action::Takeover))
     }),
     ("restart", |words| {
         words.keyword("for")?;
@@ -210,7 +211,7 @@ const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
     }),
     ("status", |words| {
         words.keyword("wiped")?;
-        Ok(ScriptEvent::Mishap(Action::Wipe))
+        Ok(ScriptEvent::Disturbance(Action::Wipe))
     }),
     ("autoscaler", autoscaler),
     ("policy", |words| {
@@ -219,7 +220,7 @@ const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
     }),
     ("profile", |words| {
         words.keyword("edited")?;
-        Ok(ScriptEvent::Mishap(Action::Edit))
+        Ok(ScriptEvent::Disturbance(Action::Edit))
     }),
     ("gate", |words| {
         let gates = [("open", Fact::Yes), ("shut", Fact::No), ("unknown", Fact::Unknown)];
@@ -238,11 +239,11 @@ const HAPPENINGS: [(&str, Read<ScriptEvent>); 22] = [
 fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     let Statement { mut words, block, .. } = statement;
     if let Some(line) = block.first() {
-        return Err(line.words().refuse("no indented line below an event"));
+        return Err(line.words().unexpected("no indented line below an event"));
     }
     let (line, text) = (words.line, words.rest());
     let time = time(&mut words)?;
-    let read = words.one_of::<Read<ScriptEvent>>(&HAPPENINGS)?;
+    let read = words.one_of::<Read<ScriptEvent>>(&EVENT_PARSERS)?;
     let happening = read(&mut words)?;
     words.end()?;
     Ok(Event {
@@ -253,7 +254,7 @@ fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     })
 }
 
-/// A number of members, or of the pod that one is.
+/// Parses a member count from 0 to 5.
 fn count(words: &mut Words<'_>) -> Result<u8, ParseError> {
     words.number(0, 5).map(narrow)
 }
@@ -294,8 +295,8 @@ fn sizes(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     Ok(Setting::Sizes(Sizes::List(sizes)))
 }
 
-fn mishap(words: &mut Words<'_>, of: fn(usize) -> Action) -> Result<ScriptEvent, ParseError> {
-    ordinal(words).map(of).map(ScriptEvent::Mishap)
+fn disturbance(words: &mut Words<'_>, action: fn(usize) -> Action) -> Result<ScriptEvent, ParseError> {
+    ordinal(words).map(action).map(ScriptEvent::Disturbance)
 }
 
 fn id(words: &mut Words<'_>) -> Result<String, ParseError> {

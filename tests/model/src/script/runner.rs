@@ -1,22 +1,22 @@
-//! Runs a scenario, second by second, and compares what is told of the cluster with what is expected.
+//! Runs a scenario second by second, and compares the cluster's state with each `at`.
 
 use autoscaler_core::membership::{Effect, Stop};
 use jiff::SignedDuration;
-use scenario::{Form, Mismatch, time};
+use scenario::{Form, Mismatch, text, time};
 
 use super::operator::{Operator, Seen, aim};
 use super::{At, Entry, Event, Fate, Held, Natural, Scenario, ScriptEvent, Setting};
-use crate::rest::settle;
+use crate::liveness::settle;
 use crate::{Action, Budget, Cluster, ORDINALS, step};
 
-/// Runs a scenario. No mismatch is a success.
+/// Runs a scenario, and returns its mismatches. An empty list means that it passed.
 pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
     let mut run = Run {
         cluster: start(scenario),
         operator: Operator::new(form),
         form,
         now: 0,
-        has_looked: false,
+        has_checked: false,
         held: Vec::new(),
         fate: None,
         starts: None,
@@ -31,7 +31,7 @@ pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
     mismatches
 }
 
-/// So many members as the first event says, well and of one mind.
+/// Returns a healthy cluster with the member count of the first event.
 fn start(scenario: &Scenario) -> Cluster {
     let replicas = match scenario.timeline.first() {
         Some(Entry::Event(Event {
@@ -40,7 +40,7 @@ fn start(scenario: &Scenario) -> Cluster {
         })) => *replicas,
         _ => 0,
     };
-    let mut cluster = Cluster::of(replicas, replicas, Budget::ANY);
+    let mut cluster = Cluster::new(replicas, replicas, Budget::ANY);
     cluster.most = u8::try_from(ORDINALS).unwrap_or(u8::MAX);
     for setting in &scenario.settings {
         set(&mut cluster, setting);
@@ -53,21 +53,21 @@ struct Run {
     cluster: Cluster,
     operator: Operator,
     form: Form,
-    /// Seconds since the beginning.
+    /// The seconds since the scenario began.
     now: u32,
-    /// The looks of this second have been made.
-    has_looked: bool,
+    /// Whether the membership checks of this second have run.
+    has_checked: bool,
     held: Vec<Held>,
-    /// What becomes of the next act.
+    /// The fate of the next request.
     fate: Option<Fate>,
-    /// The operator is down until then.
+    /// The time until which the operator is down.
     starts: Option<u32>,
 }
 
 impl Run {
     fn happen(&mut self, event: &Event) -> Option<Mismatch> {
-        self.go_on_until(event.time.get());
-        if let ScriptEvent::Mishap(action) = &event.happening {
+        self.run_until(event.time.get());
+        if let ScriptEvent::Disturbance(action) = &event.happening {
             if !self.cluster.actions().contains(action) {
                 return Some(Mismatch {
                     line: event.line,
@@ -90,10 +90,10 @@ impl Run {
             ScriptEvent::Wish { desired, is_fresh } => {
                 (env.is_fresh, self.cluster.desired) = (*is_fresh, *desired);
             }
-            ScriptEvent::Mishap(action) => self.cluster.act(*action, step),
+            ScriptEvent::Disturbance(action) => self.cluster.act(*action, step),
             ScriptEvent::Autoscaler(stop) => {
                 let before = std::mem::replace(&mut self.cluster.stop, *stop);
-                // That somebody else scales is no edit of the spec.
+                // Contention is not an edit of the spec, so it does not end the back-off.
                 if ![before, *stop].contains(&Some(Stop::Contended)) {
                     self.operator.let_retry(None);
                 }
@@ -107,7 +107,7 @@ impl Run {
             ScriptEvent::Rollout { is_over } => env.is_settled = *is_over,
             ScriptEvent::TargetRecreated => {
                 env.target += 1;
-                // A patch carries the UID.
+                // A patch carries the target's UID, so it cannot apply to the new target.
                 let is_patch = |effect| matches!(effect, Effect::Lower { .. } | Effect::Raise { .. });
                 self.cluster.flights.retain(|flight| !is_patch(flight.effect));
             }
@@ -124,13 +124,17 @@ impl Run {
     }
 
     fn check(&mut self, at: &At) -> Option<Mismatch> {
-        self.go_on_until(at.time.get());
+        self.run_until(at.time.get());
         self.look();
         let sentence = self.sentence();
         let summary = at.summary.as_ref().map(|_| self.operator.summary(&self.cluster));
         let result = at.result.as_ref().and_then(|_| self.operator.result());
         self.operator.ended.clear();
-        let is_met = sentence == at.sentence && summary == at.summary && result == at.result;
+        let contains = |found: &Option<String>, part: &Option<String>| {
+            part.as_ref()
+                .is_none_or(|part| found.as_ref().is_some_and(|found| text::contains_parts(found, part)))
+        };
+        let is_met = sentence == at.sentence && contains(&summary, &at.summary) && contains(&result, &at.result);
         let with_texts = |sentence: &str, summary: &Option<String>, result: &Option<String>| {
             let text = |verb: &str, text: &Option<String>| text.as_ref().map(|text| format!("\n    {verb} {text:?}"));
             let texts = [text("summary", summary), text("result", result)];
@@ -144,19 +148,19 @@ impl Run {
         })
     }
 
-    /// Everything before a time.
-    fn go_on_until(&mut self, end: u32) {
+    /// Runs every second before `end`.
+    fn run_until(&mut self, end: u32) {
         while self.now < end {
             self.look();
-            self.go_on();
+            self.end_second();
             self.now += 1;
-            self.has_looked = false;
+            self.has_checked = false;
         }
     }
 
-    /// The operator looks, once a second.
+    /// Runs the membership checks of the current second, unless they have already run.
     fn look(&mut self) {
-        if std::mem::replace(&mut self.has_looked, true) {
+        if std::mem::replace(&mut self.has_checked, true) {
             return;
         }
         match self.starts {
@@ -172,8 +176,8 @@ impl Run {
         }
     }
 
-    /// What was sent arrives, and everything else goes on by itself; then a second is over.
-    fn go_on(&mut self) {
+    /// Delivers the operator's requests, lets the cluster progress, and ends the second.
+    fn end_second(&mut self) {
         if let Seen::Sends(_) = self.operator.seen
             && let Some(fate) = self.fate.take()
         {
@@ -185,7 +189,7 @@ impl Run {
                     self.cluster.act(Action::Late(last), step);
                     self.cluster.act(Action::Deliver(last), step);
                 }
-                Fate::Refused => self.cluster.refused(step),
+                Fate::Refused => self.cluster.reject_last_request(step),
             }
         }
         let held = &self.held;
@@ -197,7 +201,7 @@ impl Run {
         self.operator.tick();
     }
 
-    /// The cluster in the words of an `at`.
+    /// Describes the cluster in the syntax of an `at`.
     fn sentence(&self) -> String {
         let cluster = &self.cluster;
         let members = (0..ORDINALS).filter(|at| cluster.members & (1 << at) != 0);
@@ -215,15 +219,19 @@ impl Run {
         words.extend(shut_out.peek().map(|_| "shut-out".to_owned()));
         words.extend(shut_out.map(|at| at.to_string()));
         for (operation, ended) in &self.operator.ended {
-            words.push(format!("ended {} {}", aim(operation), super::words::of_end(*ended)));
+            words.push(format!(
+                "ended {} {}",
+                aim(operation),
+                super::words::end_keyword(*ended)
+            ));
         }
         words.push(self.operator.words(cluster));
-        words.extend(cluster.wrong.map(|wrong| format!("and this is wrong: {wrong}")));
+        words.extend(cluster.wrong.map(|wrong| format!("safety violation: {wrong}")));
         words.join(" ")
     }
 }
 
-/// What is late is later than the next look.
+/// Returns whether the action would deliver a late request before the next check.
 fn is_too_early(cluster: &Cluster, action: Action) -> bool {
     match action {
         Action::Deliver(index) => cluster

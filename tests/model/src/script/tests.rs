@@ -1,13 +1,15 @@
-//! What the parser reads, and what it says of what it does not.
+//! Tests of the parser's error messages and the runner's mismatch reports.
 
+use autoscaler_core::explain::membership as explain;
+use autoscaler_core::membership::Idle;
 use proptest::prelude::*;
 use rstest::rstest;
 use scenario::Form;
 
 use super::*;
 
-/// The least that is a scenario; the tests below break it.
-const WHOLE: &str = "\
+/// A minimal valid scenario, which the tests below modify.
+const MINIMAL: &str = "\
 scenario A sentence
 policy
     bounds 1 4
@@ -79,12 +81,12 @@ at 1s 3 members 0 1 2 idle at-goal
 #[case(
     5,
     "at 1s 3 members 0 idle",
-    "line 5: expected why nothing begins, of src/script/words.rs, found the end of the line"
+    "line 5: expected an idle reason from src/script/words.rs, found the end of the line"
 )]
 #[case(
     5,
     "at 1s 3 members 0 leave 2 Leaving",
-    "line 5: expected a phase of src/script/words.rs, found \"Leaving\""
+    "line 5: expected a phase from src/script/words.rs, found \"Leaving\""
 )]
 #[case(
     5,
@@ -94,7 +96,7 @@ at 1s 3 members 0 1 2 idle at-goal
 #[case(
     5,
     "at 1s 3 members 0 leave 2 Gating waits tea",
-    "line 5: expected what is waited for, of src/script/words.rs, found \"tea\""
+    "line 5: expected a wait from src/script/words.rs, found \"tea\""
 )]
 #[case(
     5,
@@ -106,22 +108,22 @@ at 1s 3 members 0 1 2 idle at-goal
     "at 1s 3 members 0 idle at-goal\n    told \"x\"",
     "line 6: expected a summary, then a result, each at most once, found \"told\""
 )]
-fn what_the_grammar_does_not_know_is_refused(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
-    let mut lines: Vec<&str> = WHOLE.lines().collect();
+fn syntax_error_is_reported_with_its_line_number(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
+    let mut lines: Vec<&str> = MINIMAL.lines().collect();
     lines[line - 1] = text;
     assert_eq!(parse(&lines.join("\n")).unwrap_err().to_string(), error);
 }
 
-/// What is told of the whole scenario with something else in place of its last line.
+/// Runs the minimal scenario with `end` in place of its last line, and returns the mismatches.
 fn mismatches(end: &str) -> Vec<String> {
-    let text = WHOLE.replace("at 1s 3 members 0 1 2 idle at-goal\n", end);
+    let text = MINIMAL.replace("at 1s 3 members 0 1 2 idle at-goal\n", end);
     let scenarios = parse(&text).unwrap();
     let mismatches = run(&scenarios[0], Form::Uninterrupted);
     mismatches.iter().map(ToString::to_string).collect()
 }
 
 #[test]
-fn what_is_not_met_is_told_with_its_line() {
+fn unmet_expectation_is_reported_with_its_line_number() {
     let found = "\n     found: 3 members 0 1 2 idle at-goal";
     for wrong in [
         "2 members 0 1 2 idle at-goal",
@@ -136,31 +138,34 @@ fn what_is_not_met_is_told_with_its_line() {
         );
     }
     let summary = "at 1s 3 members 0 1 2 idle at-goal\n    summary \"busy\"";
+    let text = explain::idle(&Idle::AtGoal);
+    let expected = "5\n  expected: 3 members 0 1 2 idle at-goal\n    summary \"busy\"";
     assert_eq!(
         mismatches(summary),
-        [
-            "5\n  expected: 3 members 0 1 2 idle at-goal\n    summary \"busy\"\n     found: 3 members 0 1 2 idle at-goal\n    \
-          summary \"no operation is under way\""
-        ]
+        [format!("{expected}{found}\n    summary {text:?}")]
     );
+    let part = summary.replace("busy", &text[1..]);
+    assert_eq!(mismatches(&part), Vec::<String>::new());
+    let no_result = "at 1s 3 members 0 1 2 idle at-goal\n    result \"broker\"";
+    assert_eq!(mismatches(no_result).len(), 1);
 }
 
 #[test]
-fn what_cannot_happen_is_told() {
+fn impossible_event_is_reported_as_a_mismatch() {
     let end = "event 1s forget 2\nat 1s 3 members 0 1 2 idle at-goal";
-    let told = "5\n  expected: event 1s forget 2\n     found: it cannot happen now: 3 members 0 1 2 idle at-goal";
-    assert_eq!(mismatches(end), [told]);
+    let report = "5\n  expected: event 1s forget 2\n     found: it cannot happen now: 3 members 0 1 2 idle at-goal";
+    assert_eq!(mismatches(end), [report]);
 }
 
 proptest! {
     #[test]
-    fn no_words_of_the_language_make_parser_or_runner_panic(
+    fn random_input_never_panics_the_parser_or_runner(
         words in prop::collection::vec(prop::sample::select(WORDS.to_vec()), 0..6),
         more in prop::collection::vec(prop::sample::select(EVENTS.to_vec()), 0..12),
     ) {
-        drop(parse(&format!("{WHOLE}{}", words.join(" "))));
+        drop(parse(&format!("{MINIMAL}{}", words.join(" "))));
         let events: Vec<String> = more.iter().zip(1..).map(|(event, at)| format!("event {at}s {event}\n")).collect();
-        let text = WHOLE.replace("at 1s", &format!("{}at 1m", events.concat()));
+        let text = MINIMAL.replace("at 1s", &format!("{}at 1m", events.concat()));
         for scenario in parse(&text).unwrap() {
             drop(run(&scenario, Form::ThroughText));
         }

@@ -1,21 +1,24 @@
-//! The words of an `at` for what is waited for, and for why nothing begins.
+//! The vocabulary of an `at`: phases, waits, and the reasons why no operation begins.
 
 use autoscaler_core::membership::{Ended, Idle, Stop, Wait};
 
-/// Words of one meaning, and that meaning.
+/// A group of keywords and their explanation.
 pub type Row = (&'static [&'static str], &'static str);
 
-/// What an operation is doing: the phases of the status.
+/// The phases of an operation, as the status shows them.
 pub const PHASES: [Row; 9] = [
     (&["Gating"], "nothing has been done yet"),
     (
         &["Draining"],
-        "a step of the drain: `soft` closes the door of the member, `hard` makes it leave",
+        "a drain step: `soft` closes the member's listeners, `hard` makes the member leave",
     ),
-    (&["Drained"], "every step is done, and the proof is looked for (M2)"),
+    (
+        &["Drained"],
+        "every step is done, and the operator waits for the proof (M2)",
+    ),
     (
         &["Patched"],
-        "the replicas are being changed, and the pod comes or goes (M3)",
+        "the replicas are being changed, and the pod is being created or deleted (M3)",
     ),
     (
         &["Gone"],
@@ -23,12 +26,12 @@ pub const PHASES: [Row; 9] = [
     ),
     (
         &["Verifying", "Settling"],
-        "a member has left or has come: all must agree for a while",
+        "a member has left or joined, and all members must agree for a while",
     ),
-    (&["Aborting"], "it is taken back, for the cause that follows"),
+    (&["Aborting"], "the leave is being undone; the next word is the cause"),
     (
         &["Withdrawing"],
-        "a join is taken back: the pod never came into the cluster (M8)",
+        "a join is being undone, because the pod never joined (M8)",
     ),
     (
         &["Forgetting"],
@@ -36,9 +39,12 @@ pub const PHASES: [Row; 9] = [
     ),
 ];
 
-/// What is waited for.
+/// The conditions that an operation can wait for.
 pub const WAITS: [Row; 26] = [
-    (&["agreement"], "every pod Ready, and all members well and agreed"),
+    (
+        &["agreement"],
+        "every pod Ready, and all members healthy and in agreement",
+    ),
     (&["gate"], "the gate of the profile (M19)"),
     (&["rollout"], "the end of a rollout"),
     (&["quorum"], "enough members for a quorum without this one (M9)"),
@@ -51,22 +57,28 @@ pub const WAITS: [Row; 26] = [
         "the step to be done; `stalled`: for too long (M7)",
     ),
     (&["in-doubt"], "to know whether the leave has begun (M1)"),
-    (&["proof"], "every survivor to affirm that the member has left (M2)"),
+    (&["proof"], "every survivor to confirm that the member has left (M2)"),
     (
         &["nobody-affirms"],
-        "the same, but every pod that could affirm it was made anew (M2)",
+        "like `proof`, but every pod that could confirm it was recreated (M2)",
     ),
     (
         &["serves-alone"],
         "the stop of a member that has left but serves clients (M2)",
     ),
-    (&["leaver-unknown"], "the member to tell whether it serves clients (M2)"),
-    (&["patch"], "the API server to take the new count"),
-    (&["pod-gone"], "the pod to go (M4)"),
-    (&["lingers"], "the same, but the controller waits for a lower pod (M18)"),
+    (
+        &["leaver-unknown"],
+        "the member to report whether it serves clients (M2)",
+    ),
+    (&["patch"], "the API server to accept the new replica count"),
+    (&["pod-gone"], "the pod to disappear (M4)"),
+    (
+        &["lingers"],
+        "like `pod-gone`, but the controller waits for a lower pod (M18)",
+    ),
     (
         &["deletion-stalled"],
-        "the same, but it takes too long: its node may be lost",
+        "like `pod-gone`, but the deletion takes too long: the node may be lost",
     ),
     (
         &["left-and-stays"],
@@ -79,56 +91,62 @@ pub const WAITS: [Row; 26] = [
         "the new pod to be Ready and listed by all; `join-stalled`: for too long (M8)",
     ),
     (&["settled"], "all members to agree for a while"),
-    (&["under-way"], "the arrival of what was sent last"),
+    (&["under-way"], "the arrival of the last request"),
     (&["undone"], "the drain to be undone"),
     (
         &["target-replaced"],
-        "a person: the target is another one, or its `spec.ordinals.start` was changed (M14)",
+        "the user: the target was recreated, or its `spec.ordinals.start` was changed (M14)",
     ),
     (&["stopped"], "all members to be back (M11)"),
     (&["deposed"], "nothing: another replica of the operator leads (M15)"),
-    (&["soon"], "nothing: it looks again at once"),
+    (&["soon"], "nothing: the next check follows at once"),
 ];
 
-/// Why no operation is under way.
+/// The reasons why no operation is in progress.
 pub const IDLES: [Row; 13] = [
-    (&["at-goal"], "the cluster has the size wished for"),
+    (&["at-goal"], "the cluster has the desired replicas"),
     (
         &["between-sizes"],
-        "it is held between two sizes that it may rest at (M20)",
+        "the cluster is held between two allowed member counts (M20)",
     ),
     (&["stopped"], "spec.replicas is 0 (M11)"),
     (
         &["paused", "without-membership", "profile-changed"],
-        "this was edited (M9)",
+        "the user edited the spec or the profile (M9)",
     ),
     (&["contended"], "another writer sets the replicas (M12)"),
     (
         &["deleted", "target-going"],
         "the autoscaler or its target is being deleted (M13)",
     ),
-    (&["no-allowed-size"], "no allowed size lies within the bounds (M20)"),
+    (
+        &["no-allowed-size"],
+        "no allowed member count lies within the bounds (M20)",
+    ),
     (&["undrained"], "a member was removed without a drain (M10)"),
-    (&["no-pod"], "the pod that would leave is not there"),
+    (&["no-pod"], "the pod that would leave does not exist"),
     (
         &["record-lost"],
-        "the status was lost, and what was sent before may still arrive (M13)",
+        "the status was lost, and earlier requests may still arrive (M13)",
     ),
     (
         &["highest-leaving"],
-        "the highest member leaves, the status was lost, and the others are not well (M13)",
+        "the highest member leaves, the status was lost, and the others are unhealthy (M13)",
     ),
     (
         &["backing-off"],
-        "a leave was taken back, and the next one has to wait (M6)",
+        "a leave was aborted, and the next one has to wait (M6)",
     ),
-    (&["held"], "three leaves were taken back: a person has to look (M6)"),
+    (
+        &["held"],
+        "three leaves were aborted, so the user has to intervene (M6)",
+    ),
 ];
 
 pub(super) const BACKING_OFF: &str = "backing-off";
 pub(super) const HELD: &str = "held";
 
-pub(super) fn of_wait(wait: &Wait) -> &'static str {
+pub(super) fn wait_keyword(wait: &Wait) -> &'static str {
     match wait {
         Wait::Agreement => "agreement",
         Wait::Gate(_) => "gate",
@@ -160,7 +178,7 @@ pub(super) fn of_wait(wait: &Wait) -> &'static str {
     }
 }
 
-pub(super) fn of_idle(idle: &Idle) -> &'static str {
+pub(super) fn idle_keyword(idle: &Idle) -> &'static str {
     match idle {
         Idle::AtGoal => "at-goal",
         Idle::Held => "between-sizes",
@@ -179,7 +197,7 @@ pub(super) fn of_idle(idle: &Idle) -> &'static str {
     }
 }
 
-pub(super) fn of_end(ended: Ended) -> String {
+pub(super) fn end_keyword(ended: Ended) -> String {
     match ended {
         Ended::Done => "done".to_owned(),
         Ended::Aborted(cause) => format!("aborted {}", cause.as_str()),
@@ -188,7 +206,7 @@ pub(super) fn of_end(ended: Ended) -> String {
     }
 }
 
-/// The word, if the table has it.
+/// Returns the word if the table contains it.
 pub(super) fn known<'a>(table: &[Row], word: &'a str) -> Option<&'a str> {
     table.iter().any(|(known, _)| known.contains(&word)).then_some(word)
 }

@@ -1,4 +1,4 @@
-//! The settings of a policy. Bounds of numbers are those of the custom resource's schema.
+//! Parses the settings of a policy. Numbers have the same limits as in the CRD's schema.
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
@@ -29,7 +29,7 @@ const SELECT: [(&str, SelectPolicy); 3] = [
     ("Disabled", SelectPolicy::Disabled),
 ];
 
-/// The policy of a scenario.
+/// Parses the `policy` statement of a scenario.
 pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
     let Statement { verb: _, words, block } = statement;
     let line = words.line;
@@ -40,7 +40,7 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
         let read = setting(&mut words)?;
         words.end()?;
         if settings.iter().any(|earlier| is_same(earlier, &read)) {
-            return Err(line.words().refuse("each setting once"));
+            return Err(line.words().unexpected("each setting once"));
         }
         settings.push(read);
     }
@@ -70,7 +70,7 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
     Ok(spec)
 }
 
-/// Whether a second setting would replace the first.
+/// Returns whether the second setting would replace the first.
 fn is_same(one: &Setting, other: &Setting) -> bool {
     match (one, other) {
         (Setting::Metric(one), Setting::Metric(other)) => one.policy.name == other.policy.name,
@@ -78,7 +78,7 @@ fn is_same(one: &Setting, other: &Setting) -> bool {
     }
 }
 
-/// One setting.
+/// Parses one setting.
 pub(super) fn setting(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     let read = words.one_of::<fn(&mut Words<'_>) -> Result<Setting, ParseError>>(&[
         ("bounds", bounds),
@@ -117,21 +117,21 @@ fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         .map_err(|_| ParseError::new(words.line, "a target above zero", Found::Text(amount.to_string())))?;
     words.keyword("of")?;
     let query = words.read(promql::QUERY, promql::query)?;
-    let when_missing = words.behind("whenMissing", |words| words.one_of(&WHEN_MISSING))?;
-    let when_nan = words.behind("whenNaN", |words| words.one_of(&WHEN_NAN))?;
-    let look_back = words.behind("lookBack", |words| words.seconds(1, DAY))?;
+    let when_missing = words.after_keyword("whenMissing", |words| words.one_of(&WHEN_MISSING))?;
+    let when_nan = words.after_keyword("whenNaN", |words| words.one_of(&WHEN_NAN))?;
+    let look_back = words.after_keyword("lookBack", |words| words.seconds(1, DAY))?;
     let planned = PlannedQuery::new(&query.text, look_back);
     let look_back = look_back.map(Seconds::duration);
     let max_sample_age = words
-        .behind("maxSampleAge", |words| words.seconds(1, DAY))?
+        .after_keyword("maxSampleAge", |words| words.seconds(1, DAY))?
         .map(Seconds::duration);
     if words.peek() == Some("perPod") && (kind != TargetKind::AverageValue || query.sum) {
-        return Err(words.refuse("perPod with averageValue and a query without sum only"));
+        return Err(words.unexpected("perPod with averageValue and a query without sum only"));
     }
     let per_pod = words.take("perPod");
-    let is_checked = words.behind("dataChecks", |words| words.one_of(&DATA_CHECKS))?;
+    let is_checked = words.after_keyword("dataChecks", |words| words.one_of(&DATA_CHECKS))?;
     if words.peek().is_some() {
-        return Err(words.refuse("whenMissing, whenNaN, lookBack, maxSampleAge, perPod, dataChecks, in this order"));
+        return Err(words.unexpected("whenMissing, whenNaN, lookBack, maxSampleAge, perPod, dataChecks, in this order"));
     }
     let reach = look_back.unwrap_or_else(|| query.look_back());
     let reach = Seconds::new(u32::try_from(reach.as_millis().unsigned_abs().div_ceil(1000)).unwrap_or(DAY));
@@ -153,15 +153,16 @@ fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     })))
 }
 
-/// Rules of one direction: what is given replaces what is there by default, the policies as a whole.
+/// Parses the scaling rules of one direction. Each given field replaces its default, and policies replace the whole
+/// list.
 fn rules(words: &mut Words<'_>, defaults: ScalingRules) -> Result<ScalingRules, ParseError> {
     let expected = "window, tolerance, select, then pods or percent, in this order";
     if words.peek().is_none() {
-        return Err(words.refuse(expected));
+        return Err(words.unexpected(expected));
     }
-    let window = words.behind("window", |words| words.seconds(0, HOUR))?;
-    let tolerance = words.behind("tolerance", Words::quantity)?;
-    let select = words.behind("select", |words| words.one_of(&SELECT))?;
+    let window = words.after_keyword("window", |words| words.seconds(0, HOUR))?;
+    let tolerance = words.after_keyword("tolerance", Words::quantity)?;
+    let select = words.after_keyword("select", |words| words.one_of(&SELECT))?;
     let mut policies = Vec::new();
     while words.peek().is_some() {
         let unit = words.read(expected, |word| match word {
@@ -191,10 +192,10 @@ fn rate(words: &mut Words<'_>, unit: RateUnit) -> Result<RatePolicy, ParseError>
 }
 
 fn cooldown(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let up = words.behind("up", |words| words.seconds(0, DAY))?;
-    let down = words.behind("down", |words| words.seconds(0, DAY))?;
+    let up = words.after_keyword("up", |words| words.seconds(0, DAY))?;
+    let down = words.after_keyword("down", |words| words.seconds(0, DAY))?;
     if up.or(down).is_none() {
-        return Err(words.refuse("up or down"));
+        return Err(words.unexpected("up or down"));
     }
     Ok(Setting::Cooldown(Cooldown {
         up: up.unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! The few forms of PromQL that a scenario knows: names, labels, selectors, queries.
+//! Parses the subset of PromQL that scenarios use: names, labels, selectors and queries.
 
 use jiff::SignedDuration;
 
@@ -6,13 +6,13 @@ use crate::query::Query;
 use crate::series::{Labels, NAME, Selector};
 use crate::time;
 
-/// What is expected where a query is due.
+/// The description of a valid query in error messages.
 pub(super) const QUERY: &str = "a query such as load, sum(load{pod=\"web-0\"}) or sum(rate(requests[1m]))";
 
-/// Below it a range makes no sense, and the steps of a probe would be without number.
+/// The minimum range of a rate. A shorter one is meaningless, and would give a probe too many steps.
 const SHORTEST_RANGE: SignedDuration = SignedDuration::from_secs(1);
 
-/// A query, to its end.
+/// Parses the whole text as a query.
 pub(super) fn query(text: &str) -> Option<Query> {
     let (sum, inner) = match text.strip_prefix("sum(") {
         Some(inner) => (true, inner.strip_suffix(')')?),
@@ -35,18 +35,18 @@ pub(super) fn query(text: &str) -> Option<Query> {
     })
 }
 
-/// A series: a name with its labels.
+/// Parses a series: a metric name with optional labels.
 pub(super) fn series(text: &str) -> Option<Labels> {
     labels_of(text).filter(|labels| labels.contains_key(NAME))
 }
 
-/// The name of a metric in a policy, as the custom resource has it.
+/// Validates the name of a metric in a policy, by the CRD's rule.
 pub(super) fn metric_name(text: &str) -> Option<&str> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
     (!text.is_empty() && text.bytes().all(is_plain)).then_some(text)
 }
 
-/// `name{label="value"}`: a name, labels, or both.
+/// Parses `name{label="value"}`. Either the name or the labels may be omitted.
 fn labels_of(text: &str) -> Option<Labels> {
     let (name, braces) = text.split_at(text.find('{').unwrap_or(text.len()));
     let mut labels = Labels::new();
@@ -74,7 +74,7 @@ fn labels_of(text: &str) -> Option<Labels> {
     (!labels.is_empty()).then_some(labels)
 }
 
-/// Letters, digits, `_` and what is given; no digit first.
+/// Returns whether the text consists of letters, digits, `_` and the characters in `also`, and starts with no digit.
 fn is_name(text: &str, also: &str) -> bool {
     let is_letter = |character: char| character.is_ascii_alphabetic() || character == '_' || also.contains(character);
     text.starts_with(is_letter)

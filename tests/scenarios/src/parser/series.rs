@@ -1,4 +1,5 @@
-//! Series in promtool's notation (`promql/parser/generated_parser.y`, `series_values`), one sample every step from zero on.
+//! Parses series in promtool's notation (`series_values` in `promql/parser/generated_parser.y`). Samples start at time
+//! zero, one per step.
 
 use jiff::SignedDuration;
 
@@ -7,12 +8,12 @@ use crate::series::{Point, Series};
 use crate::text::{Found, Line, ParseError, Statement, whole};
 use crate::time;
 
-/// A series of a scenario is never longer: a slip in a number must not fill the memory.
+/// The maximum length of a series, so that a mistyped count cannot exhaust memory.
 const MOST_POINTS: usize = 100_000;
 
 const ITEM: &str = "a value such as 5, 5x3, 0+10x3, _, _x3 or stale";
 
-/// The series of a `load`.
+/// Parses the series of a `load` statement.
 pub(super) fn load(statement: Statement<'_>) -> Result<Vec<Series>, ParseError> {
     let Statement {
         verb: _,
@@ -31,7 +32,7 @@ pub(super) fn load(statement: Statement<'_>) -> Result<Vec<Series>, ParseError> 
     for line in &block {
         let read = series(line, step)?;
         if all.iter().any(|other| other.labels == read.labels) {
-            return Err(line.words().refuse("a series that is not there yet"));
+            return Err(line.words().unexpected("a series that is not there yet"));
         }
         all.push(read);
     }
@@ -44,10 +45,10 @@ fn series(line: &Line<'_>, step: SignedDuration) -> Result<Series, ParseError> {
     let mut items: Vec<Option<Point>> = Vec::new();
     loop {
         let word = words.next(ITEM)?;
-        let refuse = |expected: &str| ParseError::new(line.number, expected, Found::Text(word.to_owned()));
-        let item = Item::of(word).ok_or_else(|| refuse(ITEM))?;
+        let reject = |expected: &str| ParseError::new(line.number, expected, Found::Text(word.to_owned()));
+        let item = Item::parse(word).ok_or_else(|| reject(ITEM))?;
         if item.count() > MOST_POINTS - items.len() {
-            return Err(refuse(&format!("at most {MOST_POINTS} samples in a series")));
+            return Err(reject(&format!("at most {MOST_POINTS} samples in a series")));
         }
         items.extend(item.points());
         if words.peek().is_none() {
@@ -68,7 +69,7 @@ fn series(line: &Line<'_>, step: SignedDuration) -> Result<Series, ParseError> {
     }
 }
 
-/// One item of the notation.
+/// One item of the series notation, such as `5x3`, `_` or `stale`.
 enum Item {
     Gap { count: u32 },
     Stale,
@@ -76,7 +77,7 @@ enum Item {
 }
 
 impl Item {
-    fn of(word: &str) -> Option<Self> {
+    fn parse(word: &str) -> Option<Self> {
         if word == "stale" {
             return Some(Self::Stale);
         }
@@ -110,7 +111,7 @@ impl Item {
         usize::try_from(count).unwrap_or(usize::MAX)
     }
 
-    /// One more than the count behind the `x`, for values; exactly as many gaps.
+    /// Expands the item. As in promtool, `5x3` gives four values, but `_x3` gives three gaps.
     fn points(&self) -> Vec<Option<Point>> {
         match self {
             Self::Gap { .. } => vec![None; self.count()],
@@ -122,7 +123,7 @@ impl Item {
     }
 }
 
-/// Where the step of `3-1x2` begins: at a sign that neither begins the number nor its exponent.
+/// Returns where the step of an item such as `3-1x2` begins: at a sign that starts neither the number nor its exponent.
 fn sign_within(values: &str) -> Option<usize> {
     let bytes = values.as_bytes();
     (1..bytes.len()).find(|at| matches!(bytes[*at], b'+' | b'-') && !matches!(bytes[at - 1], b'e' | b'E'))

@@ -1,4 +1,4 @@
-//! What the parser reads, and what it says of what it does not.
+//! Tests of valid input and of the parser's error messages.
 
 mod settings;
 mod timeline;
@@ -8,8 +8,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::{Form, run};
 
-/// The least that is a scenario; the tests below break it.
-const WHOLE: &str = "\
+/// A minimal valid scenario, which the tests below modify.
+const MINIMAL: &str = "\
 scenario A sentence
 policy
     bounds 1 10
@@ -21,8 +21,8 @@ at 0s 3 because within-tolerance
 ";
 
 #[test]
-fn the_least_scenario_is_read() {
-    let scenarios = parse(WHOLE).unwrap();
+fn minimal_scenario_parses() {
+    let scenarios = parse(MINIMAL).unwrap();
     let [scenario] = scenarios.as_slice() else {
         panic!("{} scenarios", scenarios.len());
     };
@@ -31,7 +31,7 @@ fn the_least_scenario_is_read() {
 }
 
 #[test]
-fn the_example_of_the_readme_is_read_and_met() {
+fn readme_example_parses_and_passes() {
     let readme = include_str!("../../README.md");
     let example = readme.split("```").nth(1).unwrap();
     let scenarios = parse(example).unwrap();
@@ -40,93 +40,93 @@ fn the_example_of_the_readme_is_read_and_met() {
 }
 
 #[test]
-fn an_empty_text_holds_no_scenario() {
+fn empty_file_has_no_scenarios() {
     assert_eq!(parse("\n  # nothing\n"), Ok(Vec::new()));
 }
 
-/// The whole scenario with one line replaced, and what is said of it.
+/// Asserts that the minimal scenario with one line replaced fails with this error.
 #[track_caller]
-fn refused(line: usize, text: &str, error: &str) {
-    let mut lines: Vec<&str> = WHOLE.lines().collect();
+fn assert_rejected(line: usize, text: &str, error: &str) {
+    let mut lines: Vec<&str> = MINIMAL.lines().collect();
     lines[line - 1] = text;
     let found = parse(&lines.join("\n")).expect_err(text).to_string();
     assert_eq!(found, error, "{text:?}");
 }
 
 #[test]
-fn what_is_no_scenario_is_refused() {
-    refused(
+fn malformed_scenario_structure_is_rejected() {
+    assert_rejected(
         1,
         "scenario",
         "line 1: expected a title, which is a sentence, found the end of the line",
     );
-    refused(
+    assert_rejected(
         1,
         "",
         "line 2: expected a scenario before anything else, found \"policy\"",
     );
-    refused(
+    assert_rejected(
         1,
         "  scenario A",
         "line 1: expected a verb at the beginning of the line, found \"scenario\"",
     );
-    refused(
+    assert_rejected(
         1,
         "Scenario A",
         "line 1: expected one of the verbs scenario, policy, load, event and at, found \"Scenario\"",
     );
-    refused(
+    assert_rejected(
         2,
         "",
         "line 3: expected no indented line below a scenario, found \"bounds\"",
     );
-    refused(2, "load 15s", "line 2: expected the policy first, found \"load\"");
-    refused(
+    assert_rejected(2, "load 15s", "line 2: expected the policy first, found \"load\"");
+    assert_rejected(
         5,
         "policy",
         "line 5: expected one policy, then at most one load, then events and ats, found \"policy\"",
     );
-    refused(
+    assert_rejected(
         7,
         "",
         "line 8: expected \"event 0s replicas <count>\" first, found \"something at 0s\"",
     );
-    refused(
+    assert_rejected(
         8,
         "",
         "line 7: expected an at after the last event, found the end of the scenario",
     );
-    let twice = format!("{WHOLE}{WHOLE}");
+    let twice = format!("{MINIMAL}{MINIMAL}");
     let found = parse(&twice).unwrap_err().to_string();
     assert_eq!(found, "line 9: expected a title of its own, found \"A sentence\"");
 }
 
 proptest! {
     #[test]
-    fn no_text_makes_the_parser_panic(text in ".{0,200}") {
+    fn random_text_never_panics_the_parser(text in ".{0,200}") {
         drop(parse(&text));
     }
 
     #[test]
-    fn no_scenario_with_broken_words_makes_the_parser_panic(
-        at in 0_usize..WHOLE.len(),
+    fn corrupted_scenario_never_panics_the_parser(
+        at in 0_usize..MINIMAL.len(),
         length in 0_usize..8,
         text in "[a-z0-9{}()\\[\\]\"#=,:x+_ \n-]{0,12}",
     ) {
-        let mut broken = WHOLE.to_owned();
-        broken.replace_range(at..(at + length).min(WHOLE.len()), &text);
+        let mut broken = MINIMAL.to_owned();
+        broken.replace_range(at..(at + length).min(MINIMAL.len()), &text);
         drop(parse(&broken));
     }
 
     #[test]
-    fn no_words_of_the_language_make_the_parser_panic(
+    fn random_keywords_never_panic_the_parser(
         words in prop::collection::vec(prop::sample::select(WORDS.to_vec()), 0..40),
     ) {
-        drop(parse(&format!("{WHOLE}{}", words.join(""))));
+        drop(parse(&format!("{MINIMAL}{}", words.join(""))));
     }
 }
 
-/// What a scenario is made of, with its blanks.
+/// Tokens of the language, each with its trailing space.
 const WORDS: [&str; 36] = [
     "scenario ",
     "policy ",

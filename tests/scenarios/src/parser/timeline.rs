@@ -1,4 +1,4 @@
-//! What happens, and what is expected.
+//! Parses the `event` and `at` statements of a scenario.
 
 use autoscaler_core::{FailureClass, Replicas};
 use jiff::SignedDuration;
@@ -6,14 +6,16 @@ use jiff::SignedDuration;
 use super::{policy, promql};
 use crate::probe::STATEFUL_SET;
 use crate::reasons;
-use crate::scenario::{Answers, At, Event, Mode, Next, PodState, Readiness, RolloutSeen, Setting, TimelineEvent};
+use crate::scenario::{
+    Answers, At, Event, Mode, Next, PodState, Readiness, RolloutSeen, Setting, SummaryCheck, TimelineEvent,
+};
 use crate::text::{Found, Line, ParseError, Statement, Words, whole};
 use crate::time;
 
-/// What is expected where a pod is due.
+/// The description of a valid pod name in error messages.
 const POD: &str = "a pod such as web-0";
 
-/// An `event`.
+/// Parses an `event` statement.
 pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
     let Statement {
         verb: _,
@@ -21,7 +23,7 @@ pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
         block,
     } = statement;
     if let Some(line) = block.first() {
-        return Err(line.words().refuse("no indented line below an event"));
+        return Err(line.words().unexpected("no indented line below an event"));
     }
     let line = words.line;
     let time = words.duration()?;
@@ -45,7 +47,7 @@ pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
 }
 
 fn ready(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
-    if let Some(delay) = words.behind("after", Words::duration)? {
+    if let Some(delay) = words.after_keyword("after", Words::duration)? {
         return Ok(TimelineEvent::Ready(Readiness::After(delay)));
     }
     let readiness = words.read("a count, unknown, at-once or after", |word| match word {
@@ -74,7 +76,7 @@ fn rollout(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
             found,
         ));
     }
-    let until = words.behind("until", Words::duration)?;
+    let until = words.after_keyword("until", Words::duration)?;
     Ok(TimelineEvent::Rollout(Some(RolloutSeen::Updating {
         updated,
         replicas,
@@ -98,22 +100,22 @@ fn pods(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     Ok(TimelineEvent::Pods { state, ordinals })
 }
 
-/// The number of a pod of the target.
+/// Parses the name of one of the target's pods, and returns its ordinal.
 fn ordinal(word: &str) -> Option<u32> {
     whole(word.strip_prefix(STATEFUL_SET)?.strip_prefix('-')?)
 }
 
 fn source(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
-    let failures = FailureClass::ALL.map(|class| (reasons::of_failure(class), Answers::Fails(class)));
+    let failures = FailureClass::ALL.map(|class| (reasons::failure_word(class), Answers::Fails(class)));
     let well = [("answers", Answers::Well), ("warns", Answers::WithWarning)];
     let answers = words.one_of(&[&well[..], &failures[..]].concat())?;
-    let metric = words.behind("for", |words| words.next("the name of a metric").map(str::to_owned))?;
+    let metric = words.after_keyword("for", |words| words.next("the name of a metric").map(str::to_owned))?;
     Ok(TimelineEvent::Source { answers, metric })
 }
 
 fn signed(words: &mut Words<'_>) -> Result<SignedDuration, ParseError> {
     words.read("a duration such as 20s or -20s", |word| match word.strip_prefix('-') {
-        Some(behind) => time::parse(behind).map(|skew| -skew),
+        Some(after_keyword) => time::parse(after_keyword).map(|skew| -skew),
         None => time::parse(word),
     })
 }
@@ -129,7 +131,7 @@ fn mode(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
 
 fn edit(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     if words.peek() == Some("interval") {
-        return Err(words.refuse("a setting other than interval"));
+        return Err(words.unexpected("a setting other than interval"));
     }
     let setting: Setting = policy::setting(words)?;
     Ok(TimelineEvent::Policy(setting))
@@ -147,7 +149,7 @@ fn restart(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     Ok(TimelineEvent::Restart { graceful, down })
 }
 
-/// An `at`.
+/// Parses an `at` statement.
 pub(super) fn at(statement: Statement<'_>) -> Result<At, ParseError> {
     let Statement {
         verb: _,
@@ -159,16 +161,16 @@ pub(super) fn at(statement: Statement<'_>) -> Result<At, ParseError> {
     let from = words.count()?;
     let other = |count: Replicas| move |word| whole(word).map(Replicas::new).filter(|read| *read != count);
     let to = words
-        .behind("->", |words| words.read("another count", other(from)))?
+        .after_keyword("->", |words| words.read("another count", other(from)))?
         .unwrap_or(from);
     let expected = "a count other than the one decided";
-    let wants = words.behind("wants", |words| words.read(expected, other(to)))?;
+    let wants = words.after_keyword("wants", |words| words.read(expected, other(to)))?;
     words.keyword("because")?;
     let mut because = vec![words.read("a word of src/reasons.rs", reason)?.to_owned()];
     while words.peek().is_some_and(|word| word != "next") {
         because.push(words.read("a word of src/reasons.rs, or next", reason)?.to_owned());
     }
-    let next = words.behind("next", next)?;
+    let next = words.after_keyword("next", next)?;
     words.end()?;
     let summary = summary(&block)?;
     Ok(At {
@@ -183,22 +185,23 @@ pub(super) fn at(statement: Statement<'_>) -> Result<At, ParseError> {
     })
 }
 
-/// The one line that may stand below an `at`.
-fn summary(block: &[Line<'_>]) -> Result<Option<String>, ParseError> {
+/// Parses the optional `summary` line below an `at`.
+fn summary(block: &[Line<'_>]) -> Result<Option<SummaryCheck>, ParseError> {
     let Some((line, more)) = block.split_first() else {
         return Ok(None);
     };
     let mut words = line.words();
     words.keyword("summary")?;
-    let summary = words.string()?;
+    let is_negated = words.take("not");
+    let pattern = words.string()?;
     words.end()?;
     match more.first() {
-        Some(line) => Err(line.words().refuse("nothing more below the at")),
-        None => Ok(Some(summary)),
+        Some(line) => Err(line.words().unexpected("nothing more below the at")),
+        None => Ok(Some(SummaryCheck { pattern, is_negated })),
     }
 }
 
-/// A word of the list, with the name of a metric or without.
+/// Validates a reason from `reasons::WORDS`, which may have a metric name as a prefix.
 fn reason(word: &str) -> Option<&str> {
     let plain = match word.split_once(':') {
         Some((metric, plain)) => promql::metric_name(metric).map(|_| plain)?,

@@ -1,4 +1,5 @@
-//! Writes the series of a generated world while it runs, because the target's pods are among their suppliers.
+//! Generates the series of a simulated workload during the run, because they depend on the pods that the operator
+//! scales.
 
 use std::collections::VecDeque;
 
@@ -14,10 +15,10 @@ use crate::world::World;
 /// The time between two evaluations.
 pub(super) const INTERVAL: SignedDuration = SignedDuration::from_secs(15);
 
-/// The load of one needed replica. The target value is 100, and the count is outside the tolerance of its neighbours.
+/// The load of one needed replica. With the target value 100, it is outside the tolerance of the next count.
 const LOAD_PER_REPLICA: f64 = 97.0;
 
-/// What exports the series.
+/// The pods that export the series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Supplier {
     /// The target's pods, summed by the query.
@@ -28,7 +29,7 @@ pub(super) enum Supplier {
     Exporters(u32),
 }
 
-/// How a workload is monitored.
+/// The way in which a workload is monitored.
 #[derive(Debug, Clone)]
 pub(super) struct Setup {
     pub supplier: Supplier,
@@ -37,14 +38,14 @@ pub(super) struct Setup {
     pub range: Option<SignedDuration>,
     /// The time from a sample's timestamp to its arrival.
     pub delay: SignedDuration,
-    /// Pushed data has no `up` and no staleness markers.
+    /// Whether the data is pushed, and so has no `up` series and no staleness markers.
     pub is_pushed: bool,
-    /// Only this many pods serve requests; the others have no series.
+    /// The number of pods that serve requests, if limited. The others have no series.
     pub busy_pods: Option<usize>,
-    /// Each supplier has a series without load for one minute in four.
+    /// Whether each supplier has an extra series without load for one minute in four.
     pub has_rare_series: bool,
     pub replaced_every: Option<SignedDuration>,
-    /// A pod failed before the first evaluation, was replaced, and stays in `up` with 0.
+    /// Whether a pod failed before the first evaluation, was replaced, and still has `up` 0.
     pub has_failed_pod: bool,
 }
 

@@ -1,4 +1,4 @@
-//! One line as words, and reading them one after another.
+//! Splits a line into words, and parses them one by one.
 
 use jiff::SignedDuration;
 
@@ -10,9 +10,9 @@ use crate::time;
 /// A line that is neither empty nor a comment.
 #[derive(Debug)]
 pub struct Line<'a> {
-    /// Counted from 1.
+    /// The line number, counted from 1.
     pub number: usize,
-    /// It begins with blanks.
+    /// Whether the line begins with whitespace.
     pub indented: bool,
     text: &'a str,
     words: Vec<&'a str>,
@@ -21,18 +21,18 @@ pub struct Line<'a> {
 /// The words of a line that have not been read yet.
 #[derive(Debug)]
 pub struct Words<'a> {
-    /// Counted from 1.
+    /// The line number, counted from 1.
     pub line: usize,
     text: &'a str,
     left: std::vec::IntoIter<&'a str>,
 }
 
 impl<'a> Line<'a> {
-    /// Splits a line at its blanks, save those between quotation marks. None if it says nothing.
-    pub fn of(number: usize, text: &'a str) -> Result<Option<Self>, ParseError> {
+    /// Splits a line at whitespace outside quotation marks. Returns `None` for an empty line or a comment.
+    pub fn split(number: usize, text: &'a str) -> Result<Option<Self>, ParseError> {
         let mut words = Vec::new();
         let mut rest = text.trim_start();
-        // A title is not split: it may hold what a word may not.
+        // A title is free text, so it may contain an unmatched quotation mark.
         let is_title = rest.len() == text.len() && rest.split_whitespace().next() == Some("scenario");
         while !rest.is_empty() && !rest.starts_with('#') {
             let mut quoted = false;
@@ -57,7 +57,7 @@ impl<'a> Line<'a> {
         }))
     }
 
-    /// Its words, from the first on.
+    /// Returns a reader at the line's first word.
     pub fn words(&self) -> Words<'a> {
         Words {
             line: self.number,
@@ -68,25 +68,25 @@ impl<'a> Line<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// The next word, whatever it is.
+    /// Consumes the next word.
     pub fn next(&mut self, expected: &str) -> Result<&'a str, ParseError> {
         self.left
             .next()
             .ok_or_else(|| ParseError::new(self.line, expected, Found::EndOfLine))
     }
 
-    /// The next word, if it makes sense.
-    pub fn read<T>(&mut self, expected: &str, sense: impl FnOnce(&'a str) -> Option<T>) -> Result<T, ParseError> {
+    /// Consumes the next word and converts it with `parse`. Fails if `parse` returns `None`.
+    pub fn read<T>(&mut self, expected: &str, parse: impl FnOnce(&'a str) -> Option<T>) -> Result<T, ParseError> {
         let word = self.next(expected)?;
-        sense(word).ok_or_else(|| ParseError::new(self.line, expected, Found::Text(word.to_owned())))
+        parse(word).ok_or_else(|| ParseError::new(self.line, expected, Found::Text(word.to_owned())))
     }
 
-    /// The next word without reading it.
+    /// Returns the next word without consuming it.
     pub fn peek(&self) -> Option<&'a str> {
         self.left.as_slice().first().copied()
     }
 
-    /// Reads the next word if it is this one.
+    /// Consumes the next word if it is `keyword`, and returns whether it was.
     pub fn take(&mut self, keyword: &str) -> bool {
         let is_next = self.peek() == Some(keyword);
         if is_next {
@@ -95,8 +95,8 @@ impl<'a> Words<'a> {
         is_next
     }
 
-    /// What stands behind a keyword, if that is next.
-    pub fn behind<T>(
+    /// Parses the value after `keyword` if that is the next word, and otherwise returns `None`.
+    pub fn after_keyword<T>(
         &mut self,
         keyword: &str,
         read: impl FnOnce(&mut Self) -> Result<T, ParseError>,
@@ -108,12 +108,12 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// Exactly this word.
+    /// Consumes the next word, which must be `keyword`.
     pub fn keyword(&mut self, keyword: &str) -> Result<(), ParseError> {
         self.read(&format!("{keyword:?}"), |word| (word == keyword).then_some(()))
     }
 
-    /// One of a few words, for what it stands for.
+    /// Consumes one of the words in `choices`, and returns its value.
     pub fn one_of<T: Copy>(&mut self, choices: &[(&str, T)]) -> Result<T, ParseError> {
         let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
         let expected = format!("one of {}", names.join(", "));
@@ -125,13 +125,13 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// A count of replicas.
+    /// Parses a replica count.
     pub fn count(&mut self) -> Result<Replicas, ParseError> {
         let expected = "a whole number from 0 to 2147483647";
         self.read(expected, whole).map(Replicas::new)
     }
 
-    /// A whole number within bounds.
+    /// Parses a whole number from `least` to `most`.
     pub fn number(&mut self, least: u32, most: u32) -> Result<u32, ParseError> {
         let expected = format!("a whole number from {least} to {most}");
         self.read(&expected, |word| {
@@ -139,12 +139,12 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// A duration.
+    /// Parses a duration.
     pub fn duration(&mut self) -> Result<SignedDuration, ParseError> {
         self.read("a duration such as 0s, 90s or 1h30m", time::parse)
     }
 
-    /// A duration of whole seconds within bounds.
+    /// Parses a duration in whole seconds from `least` to `most`.
     pub fn seconds(&mut self, least: u32, most: u32) -> Result<Seconds, ParseError> {
         let expected = format!("a duration from {least}s to {most}s, in whole seconds");
         self.read(&expected, |word| {
@@ -154,12 +154,12 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// A quantity as Kubernetes writes it.
+    /// Parses a Kubernetes quantity.
     pub fn quantity(&mut self) -> Result<Quantity, ParseError> {
         self.read("a quantity such as 100, 0.5 or 60m", |word| word.parse().ok())
     }
 
-    /// A text between quotation marks.
+    /// Parses a text between quotation marks.
     pub fn string(&mut self) -> Result<String, ParseError> {
         self.read("a text between quotation marks", |word| {
             let text = word.strip_prefix('"')?.strip_suffix('"')?;
@@ -167,7 +167,7 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// Nothing more.
+    /// Checks that no words are left.
     pub fn end(mut self) -> Result<(), ParseError> {
         match self.left.next() {
             None => Ok(()),
@@ -179,15 +179,15 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// The next word is not what was expected.
-    pub fn refuse(&self, expected: &str) -> ParseError {
+    /// Returns an error that reports the next word as unexpected.
+    pub fn unexpected(&self, expected: &str) -> ParseError {
         let found = self
             .peek()
             .map_or(Found::EndOfLine, |word| Found::Text(word.to_owned()));
         ParseError::new(self.line, expected, found)
     }
 
-    /// The line behind its first word, as it stands.
+    /// Returns the unparsed text after the line's first word.
     pub fn rest(&self) -> &'a str {
         let line = self.text.trim();
         line.find(char::is_whitespace)
@@ -195,7 +195,7 @@ impl<'a> Words<'a> {
     }
 }
 
-/// A whole number without a sign that fits a count.
+/// Parses an unsigned whole number that fits a replica count.
 pub fn whole(text: &str) -> Option<u32> {
     let digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let number: u32 = text.parse().ok().filter(|_| digits)?;

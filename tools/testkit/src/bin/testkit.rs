@@ -1,8 +1,8 @@
-//! For people and the Makefile: builds the programs of the local control plane, or runs one to play with.
+//! A CLI for developers and the Makefile: builds the local control plane's programs, or starts a cluster to explore.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "it talks to a person and to make"
+    reason = "this CLI prints for the user and for make"
 )]
 
 use std::env;
@@ -25,32 +25,32 @@ use tokio::sync::oneshot;
 #[derive(Debug, Parser)]
 #[command(name = "testkit")]
 enum Command {
-    /// Find or build every program and print where it is.
+    /// Find or build every program and print its path.
     Binaries {
-        /// Those of a real node too.
+        /// Include the programs of a real node.
         #[arg(long)]
         node: bool,
-        /// Also the monitoring backends.
+        /// Include the monitoring backends.
         #[arg(long)]
         backends: bool,
     },
-    /// Run a command so that nothing it starts or sets up outlasts it: processes, mounts, the network, cgroups. Needs root.
+    /// Run a command in isolation, so that its processes, mounts, network and cgroups end with it. Requires root.
     Isolated {
         /// The command with its arguments.
         #[arg(trailing_var_arg = true, required = true)]
         command: Vec<String>,
     },
-    /// Start two real nodes, a Prometheus and metrics-server, and run a command for which kubectl means them; all of it ends with the command.
-    /// Only within `isolated`.
+    /// Start two real nodes, Prometheus and metrics-server, and run a command with kubectl pointed at them. Everything
+    /// stops when the command exits. Must run inside `isolated`.
     Nodes {
-        /// An archive with the image of the operator, for the nodes to import.
+        /// An archive of the operator's image, which the nodes import.
         #[arg(long)]
         image: Option<PathBuf>,
-        /// The command with its arguments; without it a shell.
+        /// The command with its arguments. Defaults to a shell.
         #[arg(trailing_var_arg = true)]
         command: Vec<String>,
     },
-    /// Start a control plane whose pods become Ready, and a Prometheus, and stay until Ctrl-C or the end of standard input.
+    /// Start Prometheus and a control plane whose pods become Ready. Runs until Ctrl-C or the end of standard input.
     Up,
 }
 
@@ -79,15 +79,15 @@ fn binaries(node: bool, backends: bool) -> anyhow::Result<()> {
         println!("victoria-metrics {}", VictoriaMetrics::locate()?.display());
     }
     for program in &programs {
-        if let Some(why) = Versions::Tested.why_passed_over(*program) {
+        if let Some(why) = Versions::default().skip_warning(*program) {
             eprintln!("{why}");
         }
-        println!("{} {}", program.name(), Versions::Tested.locate(*program)?.display());
+        println!("{} {}", program.name(), Versions::default().locate(*program)?.display());
     }
     Ok(())
 }
 
-/// Whatever pod has a port for it, the operator's too.
+/// A scrape config for every pod with a port whose name ends in `metrics`, including the operator.
 const EVERY_POD: &str = "- job_name: pods
   honor_labels: true
   fallback_scrape_protocol: PrometheusText0.0.4
@@ -102,19 +102,17 @@ const EVERY_POD: &str = "- job_name: pods
 async fn nodes(image: Option<PathBuf>, command: &[String]) -> anyhow::Result<ExitCode> {
     println!("starting two nodes (half a minute) ...");
     let mut images = vec![Image::python()?];
-    images.extend(image.map(|archive| Image::of_archive(OPERATOR_IMAGE, archive)));
+    images.extend(image.map(|archive| Image::from_archive(OPERATOR_IMAGE, archive)));
     let cluster = Box::pin(Cluster::start(&images)).await?;
     cluster.start_prometheus(EVERY_POD).await?;
     cluster.start_first_workload().await?;
     let _metrics = RealMetrics::start(&cluster).await?;
     println!(
-        "# kubectl means two real nodes on this machine; all of it ends with this shell. docs/guide/install.md works here."
+        "# kubectl points at two real nodes on this machine, which stop with this shell. docs/quickstart.md works here."
     );
     println!("# Images to run: localhost/busybox:1, localhost/python:1, and what you push to registry.example.com.");
-    println!(
-        "# Prometheus:    http://prometheus-operated.monitoring:9090; it scrapes every port that is called metrics."
-    );
-    println!("# To scale:      the Deployment web, of the README's first autoscaler; it has 145 requests a second.");
+    println!("# Prometheus:    http://prometheus-operated.monitoring:9090; it scrapes every port named metrics.");
+    println!("# To scale:      the Deployment web from the README's autoscaler, at 145 requests per second.");
     println!("# Logs:          {}", cluster.directory().display());
     let shell = [env::var("SHELL").unwrap_or_else(|_| "/bin/sh".to_owned())];
     let command = if command.is_empty() { &shell[..] } else { command };
@@ -141,7 +139,8 @@ async fn up() -> anyhow::Result<()> {
     }
 }
 
-/// On a thread that nobody waits for: a read of standard input cannot be abandoned.
+/// Returns a receiver that fires at the end of standard input. Uses a detached thread, because the read cannot be
+/// cancelled.
 fn end_of_input() -> oneshot::Receiver<()> {
     let (ended, end) = oneshot::channel();
     std::thread::spawn(move || {

@@ -1,6 +1,6 @@
-//! Answers: how is a program built from pinned Go modules, once per machine?
+//! Builds a program from pinned Go modules, once per machine.
 //!
-//! One build at a time and cache folder, under a file lock; a binary appears under its name only when it is complete.
+//! A file lock allows one build at a time per cache folder. A binary gets its final name only when it is complete.
 
 use std::fs;
 use std::io::Read;
@@ -10,15 +10,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::{BinaryError, Program, Versions};
-use crate::cache::{lock, tell};
+use crate::cache::{lock, print_progress};
 
-/// How often a running build says that it still runs.
+/// The interval between progress messages during a build.
 const PROGRESS: Duration = Duration::from_secs(15);
 
-/// Of a compiler that failed.
+/// The number of output lines to report when the compiler fails.
 const LAST_LINES: usize = 5;
 
-/// A folder with a go.mod that pins programs, and what of it decides how they come out.
+/// A folder whose go.mod pins programs, with the settings that affect the built binaries.
 struct Module {
     folder: &'static str,
     version: &'static str,
@@ -28,7 +28,7 @@ struct Module {
     ldflags: &'static str,
 }
 
-// Without the -X flags these servers call themselves v0.0.0, and clients choose their behaviour by version.
+// Without the -X flags these servers report v0.0.0, and clients choose their behaviour by server version.
 static KUBERNETES: Module = Module {
     folder: "kubernetes",
     version: "v1.36.3",
@@ -39,8 +39,8 @@ static KUBERNETES: Module = Module {
               -X k8s.io/component-base/version.gitMinor=36 -X sigs.k8s.io/kwok/pkg/consts.Version=v0.8.0",
 };
 
-// Prometheus tags its Go module v0.3xx for release 3.xx; without service discovery of clouds it links in half the time.
-// In a pod it finds what it scrapes by asking Kubernetes.
+// Prometheus tags release 3.xx as Go module v0.3xx. Omitting cloud service discovery halves the link time. Kubernetes
+// service discovery stays, because Prometheus needs it in a pod.
 static PROMETHEUS: Module = Module {
     folder: "prometheus",
     version: "v3.13.5",
@@ -77,7 +77,8 @@ static REGISTRY: Module = Module {
     ldflags: "-s -w",
 };
 
-// Like the next one, the newest that builds with the Go of the others. It shares its libraries with Prometheus.
+// The newest version that builds with the same Go release as the other programs (also true of KEDA below). It shares
+// the Prometheus module, and so its libraries.
 static KUBE_STATE_METRICS: Module = Module {
     version: "v2.20.0",
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=2.20.0",
@@ -113,26 +114,27 @@ static THANOS: Module = Module {
 
 pub(crate) const KEDA_VERSION: &str = "v2.20.2";
 
-/// Of the Kubernetes release above: the version that the API server's own client is tested with.
+/// The etcd version that the API server's client is tested with in the pinned Kubernetes release.
 const ETCD: &str = "v3.6.8";
-// These two are pinned in the module of Kubernetes, so that its libraries are compiled once.
+// kwok and the test adapter are pinned in the Kubernetes module, so that its libraries are compiled only once.
 const KWOK: &str = "v0.8.0";
 const TEST_ADAPTER: &str = "v1.36.0";
-// Likewise in that of Prometheus. In that of Kubernetes it would raise the API server's version of CEL.
+// metrics-server is pinned in the Prometheus module. In the Kubernetes module it would raise the API server's CEL
+// version.
 const METRICS_SERVER: &str = "v0.9.0";
 
-/// How one program is built.
+/// The build recipe for one program.
 pub(super) struct GoBuild {
     program: Program,
     module: &'static Module,
     package: &'static str,
     version: &'static str,
-    /// On two cores with an empty Go cache, for the line that announces it.
+    /// The build time on two cores with an empty Go cache, shown when the build starts.
     estimate: &'static str,
 }
 
 impl GoBuild {
-    pub(super) fn of(program: Program) -> Self {
+    pub(super) fn new(program: Program) -> Self {
         let (module, package, estimate) = match program {
             Program::Etcd => (&KUBERNETES, "go.etcd.io/etcd/server/v3", "a minute"),
             Program::KubeApiserver => (&KUBERNETES, "k8s.io/kubernetes/cmd/kube-apiserver", "4 minutes"),
@@ -212,7 +214,7 @@ impl GoBuild {
         }
     }
 
-    /// Where the built program is or will be: another pin, another folder.
+    /// Returns the program's path in the cache. Changing a pin or a build flag changes the folder.
     pub(super) fn cached(&self, cache: &Path) -> PathBuf {
         let Module {
             folder,
@@ -237,7 +239,7 @@ impl GoBuild {
         };
         let _lock = lock(folder).map_err(failed)?;
         if target.is_file() {
-            return Ok(()); // by the process that had the lock before us
+            return Ok(()); // The previous lock holder has built it.
         }
         let name = self.program.name();
         let temporary = folder.join(format!(".{name}.{}", std::process::id()));
@@ -257,26 +259,26 @@ impl GoBuild {
             program: name,
             wanted: self.program.wanted(versions).to_string(),
         })?;
-        tell(&format!(
+        print_progress(&format!(
             "building {name} {version} from Go modules (first time only, about {}) ...",
             self.estimate
         ));
-        let said = watch(name, go.stderr.take().expect("the compiler's standard error is piped"));
+        let messages = watch(name, go.stderr.take().expect("the compiler's standard error is piped"));
         let status = go.wait().map_err(|source| BinaryError::Cache {
             path: output.to_owned(),
             source,
         })?;
         if !status.success() {
             let downloading = |line: &&str| line.starts_with("go: downloading");
-            let said: Vec<_> = said.lines().filter(|line| !downloading(line)).collect();
-            let output = said[said.len().saturating_sub(LAST_LINES)..].join("; ");
+            let messages: Vec<_> = messages.lines().filter(|line| !downloading(line)).collect();
+            let output = messages[messages.len().saturating_sub(LAST_LINES)..].join("; ");
             return Err(BinaryError::Build {
                 program: name,
                 status,
                 output,
             });
         }
-        tell(&format!("built {name} {version} in {} s", started.elapsed().as_secs()));
+        print_progress(&format!("built {name} {version} in {} s", started.elapsed().as_secs()));
         Ok(())
     }
 
@@ -286,10 +288,10 @@ impl GoBuild {
         } = self.module;
         let mut go = Command::new("go");
         go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools").join(folder))
-            // A compiler lives for seconds: without collecting its garbage it needs a third less time.
+            // Compiler processes are short-lived, and disabling garbage collection saves a third of their time.
             .envs([("GOGC", "off"), ("GOMEMLIMIT", "2GiB")])
             .args(["build", "-trimpath", "-mod=readonly", "-buildvcs=false"])
-            // Nothing that a debugger would read: the linker leaves it out anyway.
+            // Skip debug information, because the linker strips it anyway.
             .arg("-gcflags=all=-dwarf=false")
             .args(["-ldflags", ldflags, "-tags", tags, "-o"])
             .arg(output)
@@ -301,25 +303,25 @@ impl GoBuild {
     }
 }
 
-/// All that a compiler says until it ends, telling now and then that it still runs.
+/// Returns the compiler's standard error once it exits, and prints progress messages meanwhile.
 fn watch(name: &str, mut stderr: impl Read + Send + 'static) -> String {
-    let said = thread::spawn(move || {
+    let reader = thread::spawn(move || {
         let mut bytes = Vec::new();
         let _ = stderr.read_to_end(&mut bytes);
         String::from_utf8_lossy(&bytes).into_owned()
     });
     let (started, mut next) = (Instant::now(), PROGRESS);
-    while !said.is_finished() {
+    while !reader.is_finished() {
         thread::sleep(Duration::from_millis(100));
         if started.elapsed() >= next {
-            tell(&format!("  ... {name}: {} s", next.as_secs()));
+            print_progress(&format!("  ... {name}: {} s", next.as_secs()));
             next += PROGRESS;
         }
     }
-    said.join().unwrap_or_default()
+    reader.join().unwrap_or_default()
 }
 
-/// FNV-1a, 64 bits: the same in every process and release, which the standard library's hasher does not promise.
+/// Computes a 64-bit FNV-1a hash. Unlike the standard library's hasher, it is stable across processes and releases.
 fn fnv1a(parts: &[&str]) -> u64 {
     let separated = parts.iter().flat_map(|part| part.bytes().chain([0]));
     separated.fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
@@ -332,9 +334,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_that_are_built_alike_share_a_folder_and_others_do_not() {
+    fn programs_share_a_cache_folder_only_if_built_from_the_same_module() {
         let folder = |program| {
-            GoBuild::of(program)
+            GoBuild::new(program)
                 .cached(Path::new("/cache"))
                 .parent()
                 .map(Path::to_owned)
@@ -344,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_versions_told_are_those_that_the_go_modules_pin() {
+    fn reported_versions_match_the_pins_in_go_mod() {
         let prometheus = PROMETHEUS.version.replacen("v3.", "v0.3", 1);
         for (module, pin) in [
             (&KUBERNETES, format!("k8s.io/kubernetes {}", KUBERNETES.version)),
@@ -382,15 +384,15 @@ mod tests {
             let pinned = |line: &str| line.trim_start_matches("require").trim().starts_with(&pin);
             assert!(module.go_mod.lines().any(pinned), "{pin} is not in go.mod");
             let number = module.version.trim_start_matches('v');
-            let told = module.ldflags.contains(number);
+            let is_in_ldflags = module.ldflags.contains(number);
             // CoreDNS has its version in its sources, and the other two report none.
             let is_elsewhere = ["coredns", "registry", "prometheus-adapter"].contains(&module.folder);
-            assert!(told || is_elsewhere, "{number} is not in the ldflags");
+            assert!(is_in_ldflags || is_elsewhere, "{number} is not in the ldflags");
         }
     }
 
     #[test]
-    fn the_key_depends_on_every_part_and_on_where_it_ends() {
+    fn cache_key_differs_if_the_same_text_is_split_into_different_parts() {
         assert_eq!(fnv1a(&[]), 0xcbf2_9ce4_8422_2325);
         assert_ne!(fnv1a(&["ab", "c"]), fnv1a(&["a", "bc"]));
     }

@@ -1,4 +1,4 @@
-//! Answers: does the machine already have a program that is new enough?
+//! Searches `KUBEBUILDER_ASSETS` and the PATH for a program in an acceptable version.
 
 use std::env;
 use std::fmt;
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use super::{Program, Versions};
 
-/// As much of a version as decides here.
+/// A major and minor version. The patch level is ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Version {
     pub(super) major: u32,
@@ -21,12 +21,12 @@ impl fmt::Display for Version {
     }
 }
 
-/// The versions of a program that will do.
+/// The acceptable versions of a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wanted {
-    /// This one and no other.
+    /// Exactly this version.
     Only(Version),
-    /// This one or a newer one.
+    /// This version or a newer one.
     From(Version),
 }
 
@@ -60,14 +60,14 @@ pub(super) fn in_assets(program: Program, versions: Versions) -> Option<PathBuf>
     usable(program, versions, &assets()?.join(program.name()))
 }
 
-/// The one that [`in_assets`] passes over, with its version.
+/// Returns the path and version of a program in `KUBEBUILDER_ASSETS` that [`in_assets`] skips because of its version.
 pub(super) fn unfit_in_assets(program: Program, versions: Versions) -> Option<(PathBuf, Version)> {
     let path = assets()?.join(program.name());
     let version = version_of(program, &path)?;
     (!program.wanted(versions).fits(version)).then_some((path, version))
 }
 
-/// The directory that `setup-envtest` of controller-runtime fills.
+/// Returns `KUBEBUILDER_ASSETS`, the directory that controller-runtime's `setup-envtest` fills.
 fn assets() -> Option<PathBuf> {
     let directory = env::var_os("KUBEBUILDER_ASSETS").filter(|value| !value.is_empty())?;
     Some(directory.into())
@@ -114,7 +114,7 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
     parse_version(&text).or_else(|| parse_version(&errors))
 }
 
-/// The first `1.2` of a text, wherever it stands: `v1.36.3`, `etcd Version: 3.6.8`, `prometheus, version 3.13.5 (…`.
+/// Parses the first `major.minor` in a text such as `v1.36.3`, `etcd Version: 3.6.8` or `prometheus, version 3.13.5`.
 fn parse_version(text: &str) -> Option<Version> {
     let words = text.split(|character: char| !character.is_ascii_digit() && character != '.');
     words.filter_map(|word| word.split_once('.')).find_map(|(major, rest)| {
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_read_from_what_each_program_prints() {
+    fn version_is_parsed_from_each_programs_output() {
         let read = |text| parse_version(text).map(|version| (version.major, version.minor));
         assert_eq!(read("Kubernetes v1.36.3\n"), Some((1, 36)));
         assert_eq!(
@@ -151,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_minor_version_is_enough_and_an_older_major_version_is_not() {
+    fn minimum_version_accepts_a_newer_minor_and_rejects_an_older_major() {
         let wanted = Program::Prometheus.wanted(Versions::Tested);
         assert!(wanted.fits(Version { major: 3, minor: 13 }));
         assert!(!wanted.fits(Version { major: 2, minor: 42 }));
     }
 
     #[test]
-    fn the_tests_are_meant_for_one_version_of_kubernetes() {
+    fn tested_versions_allow_one_kubernetes_minor_while_supported_versions_allow_a_range() {
         let fits = |versions, minor| {
             Program::KubeApiserver
                 .wanted(versions)

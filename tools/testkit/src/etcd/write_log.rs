@@ -1,4 +1,4 @@
-//! What a client of etcd has noted, and what of it breaks a rule.
+//! The writes and membership changes that an etcd client recorded, and a check of them for safety violations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,36 +6,37 @@ use k8s_openapi::jiff::Timestamp;
 
 use crate::revisions::Revision;
 
-/// Who belonged to the cluster at one moment.
+/// The member list of the cluster at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Members {
-    /// How many there are.
+    /// The number of members.
     pub count: usize,
-    /// Their numbers.
+    /// The member IDs.
     pub ids: BTreeSet<String>,
-    /// The names of those that have started.
+    /// The names of the members that have started.
     pub started: BTreeSet<String>,
-    /// How many have no vote.
+    /// The number of non-voting members.
     pub learners: usize,
 }
 
-/// The same, and for how long it was told without a change.
+/// A member list, and the period during which it was observed unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Seen {
-    /// Who belonged to it.
+    /// The observed member list.
     pub members: Members,
-    /// When this was first asked for.
+    /// The time of the first request that returned this list.
     pub since: Timestamp,
-    /// When this was last asked for: it was still so then.
+    /// The time of the last request that returned this list.
     pub until: Timestamp,
 }
 
-/// What is noted. Keys and values are texts of digits whose length makes them valid base64, as the API has them.
+/// The record of a [`super::Writer`]. Keys and values are digit strings whose length makes them valid base64, as etcd's
+/// JSON API requires.
 #[derive(Debug, Clone, Default)]
 pub struct WriteLog {
-    /// What was acknowledged.
+    /// The acknowledged keys and their values.
     pub written: BTreeMap<String, String>,
-    /// Each change of who belongs to the cluster.
+    /// The observed member lists, with one entry per change.
     pub seen: Vec<Seen>,
 }
 
@@ -51,13 +52,13 @@ impl WriteLog {
         }
     }
 
-    /// How many there were, change by change.
+    /// Returns the member count after each change.
     pub fn sizes(&self) -> Vec<usize> {
         self.seen.iter().map(|seen| seen.members.count).collect()
     }
 
-    /// Every way in which members came or went as they must not: two at once, without a quorum that has started, or, by the
-    /// revisions of the set whose pods they are, a pod before its member had left.
+    /// Describes every unsafe membership change: two changes at once, fewer started members than a quorum, or a pod
+    /// removed before its member left. `revisions` is the StatefulSet's replica history.
     pub fn broken(&self, revisions: &[Revision]) -> Vec<String> {
         let mut broken = Vec::new();
         for Seen { members, .. } in &self.seen {
@@ -87,7 +88,7 @@ impl WriteLog {
         broken
     }
 
-    /// Who was a member when this revision told its pod to go, and still was when asked after that.
+    /// Reports a violation if the cluster still had too many members after the revision `shrunk` removed a pod.
     fn stayed(&self, shrunk: &Revision) -> Option<String> {
         let count = usize::try_from(shrunk.replicas).unwrap_or(usize::MAX);
         let stayed = self
@@ -108,7 +109,7 @@ mod tests {
         Timestamp::from_second(second).expect("a time")
     }
 
-    /// With members 0, 1 and so on, of which the first have started.
+    /// Returns members 0 to `count - 1`, of which the first `started` have started.
     fn members(count: usize, started: usize) -> Members {
         let names = |count: usize| (0..count).map(|number| number.to_string()).collect();
         Members {
@@ -137,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn members_that_come_and_go_one_by_one_before_their_pods_break_nothing() {
+    fn checker_accepts_members_that_join_or_leave_one_at_a_time() {
         let seen = [
             (1, members(3, 3)),
             (2, members(4, 3)),
@@ -153,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_goes_before_its_member_has_left_is_told() {
+    fn checker_flags_a_pod_that_was_removed_before_its_member_left() {
         let write_log = write_log(&[(1, members(4, 4)), (6, members(4, 4)), (7, members(3, 3))]);
         let broken = write_log.broken(&revisions(&[(0, 4), (5, 3)]));
         assert_eq!(broken.len(), 1, "{broken:?}");
@@ -164,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn two_at_once_and_a_quorum_that_has_not_started_are_told() {
+    fn checker_flags_simultaneous_member_changes_and_a_lost_quorum() {
         let broken = write_log(&[(1, members(3, 3)), (2, members(5, 3)), (3, members(4, 2))])
             .broken(&revisions(&[(0, 3), (1, 5)]));
         for part in [

@@ -1,4 +1,4 @@
-//! Answers: how large is it after so much time, and how much has come together by then? Pure.
+//! Load shapes: functions of time, with their integrals. No I/O.
 
 use std::f64::consts::TAU;
 use std::time::Duration;
@@ -6,23 +6,23 @@ use std::time::Duration;
 /// A function of the time since it was set.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Shape {
-    /// Always the same.
+    /// A constant value.
     Constant(f64),
-    /// Starts in the middle and rises first.
+    /// A sine wave that starts at its mean and rises first.
     Sinusoid {
         /// The mean.
         middle: f64,
-        /// How far it goes up and down from there.
+        /// The maximum deviation from the mean.
         amplitude: f64,
-        /// From one rise through the middle to the next.
+        /// The duration of one full cycle.
         period: Duration,
     },
-    /// One level after the other, each for so long; the last one stays.
+    /// A sequence of levels, each with its duration. The last level lasts forever.
     Steps(Vec<(Duration, f64)>),
 }
 
 impl Shape {
-    /// The value after `elapsed`.
+    /// Returns the value after `elapsed`.
     pub fn at(&self, elapsed: Duration) -> f64 {
         match self {
             Self::Constant(value) => *value,
@@ -42,7 +42,7 @@ impl Shape {
         }
     }
 
-    /// The integral from zero to `elapsed`: what a counter with this rate has counted.
+    /// Returns the integral from zero to `elapsed`, which is the total of a counter with this rate.
     pub fn integral(&self, elapsed: Duration) -> f64 {
         match self {
             Self::Constant(value) => value * elapsed.as_secs_f64(),
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sinusoid_starts_in_the_middle_and_rises_first() {
+    fn sinusoid_starts_at_its_middle_value_and_rises_first() {
         let [_, sinusoid, _] = shapes();
         let expected = [(0, 30.0), (2, 55.0), (4, 30.0), (6, 5.0), (8, 30.0)];
         assert!(
@@ -102,16 +102,16 @@ mod tests {
     }
 
     #[test]
-    fn steps_change_at_their_ends_and_the_last_one_stays() {
+    fn step_shape_keeps_each_value_until_its_step_ends_and_the_last_value_forever() {
         let [_, _, steps] = shapes();
         let values: Vec<f64> = [0, 1, 2, 4, 5, 6, 100].map(|second| steps.at(second * SECOND)).to_vec();
         assert_eq!(values, [10.0, 10.0, 0.0, 0.0, 50.0, 50.0, 50.0]);
         assert!(close(Shape::Steps(Vec::new()).at(SECOND), 0.0, 0.0));
     }
 
-    /// Against a sum of thin slices.
+    /// Compares the integral with a Riemann sum.
     #[test]
-    fn the_integral_is_the_sum_of_the_values() {
+    fn integral_of_each_shape_matches_the_sum_of_its_sampled_values() {
         let slice = Duration::from_millis(1);
         for shape in shapes() {
             let mut sum = 0.0;

@@ -24,7 +24,7 @@ async fn gauges_are_served_as_text_with_their_type() {
 }
 
 #[test]
-fn a_counter_grows_at_its_rate_and_keeps_its_count_when_the_rate_changes() {
+fn counter_keeps_its_total_when_its_rate_changes() {
     let exporter = Exporter::start();
     exporter.set_rate("requests_total", 1000.0);
     let (load, now) = (
@@ -65,13 +65,13 @@ async fn a_removed_series_is_no_longer_exposed() {
 }
 
 #[tokio::test]
-async fn told_to_fail_it_answers_500_and_told_to_refuse_it_does_not_listen() {
+async fn exporter_can_simulate_http_500_and_refused_connections() {
     let exporter = Exporter::start();
     exporter.set("a", 1.0);
     exporter.fail(true);
     assert_eq!(
         scraped(&exporter).await.unwrap_err(),
-        "500 Internal Server Error: told to fail\n"
+        "500 Internal Server Error: injected failure\n"
     );
     exporter.fail(false);
     exporter.refuse(true);

@@ -1,4 +1,4 @@
-//! Answers: how does a misbehaving Prometheus look on the wire?
+//! The faults that the proxy can inject, and their implementation at the HTTP level.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,67 +20,67 @@ use crate::http_server::{BoxError, Reply, full, respond};
 const JSON: &str = "application/json";
 const MEGABYTE: usize = 1 << 20;
 
-/// What happens to a request instead of being passed on unchanged.
+/// A fault that replaces the normal forwarding of a request.
 #[derive(Debug, Clone)]
 pub enum Fault {
-    /// It is never answered; the connection stays open.
+    /// Never responds, and keeps the connection open.
     Hang,
-    /// The connection is closed without an answer.
+    /// Closes the connection without a response.
     HangUp,
-    /// It is passed on after so long.
+    /// Forwards the request after this delay.
     Slow(Duration),
-    /// It is passed on as soon as the gate is open.
+    /// Forwards the request once the gate is open.
     Held(Gate),
-    /// The answer is this, whatever it was: an HTML page with 200, a 503, …
+    /// Returns a fixed response, such as an HTML page with status 200, or a 503.
     Respond {
         /// The HTTP status.
         status: u16,
-        /// The header `Content-Type`.
+        /// The `Content-Type` header.
         content_type: String,
         /// The body.
         body: String,
     },
-    /// The client is sent to this URL (302), as a proxy does that wants a log-in.
+    /// Redirects to this URL with status 302, as a login proxy does.
     Redirect(String),
-    /// The answer is this JSON, with status 200.
+    /// Returns this JSON with status 200.
     Answer(Value),
-    /// A well-formed vector of so many megabytes is streamed, without saying beforehand how long it is.
+    /// Streams a large, well-formed vector without a `Content-Length`.
     Huge {
-        /// Its size.
+        /// The size of the response.
         megabytes: usize,
     },
-    /// The real answer, cut off after so many bytes although more were promised.
+    /// Cuts the real response off after this many bytes, short of its `Content-Length`.
     Truncated(usize),
-    /// The real answer with these `warnings` added.
+    /// Adds these `warnings` to the real response.
     Warnings(Vec<String>),
-    /// The real answer with these `infos` added.
+    /// Adds these `infos` to the real response.
     Infos(Vec<String>),
 }
 
-/// Where requests wait until a test lets them pass, so that something can be made to happen between two of them.
+/// A barrier that holds requests until the test opens it, so that the test can act between two requests.
 #[derive(Debug, Clone)]
 pub struct Gate(watch::Sender<bool>);
 
 impl Gate {
-    /// A gate that is closed.
+    /// Creates a closed gate.
     pub fn closed() -> Self {
         Self(watch::Sender::new(false))
     }
 
-    /// Lets those who wait pass, and all who come later.
+    /// Releases all waiting and future requests.
     pub fn open(&self) {
         self.0.send_replace(true);
     }
 
-    /// Waits until it is open.
+    /// Waits until the gate is open.
     pub async fn pass(&self) {
-        // We hold the sender, so the only error there is, its end, cannot happen.
+        // `wait_for` fails only if the sender is dropped, and `self` holds the sender.
         let _ = self.0.subscribe().wait_for(|open| *open).await;
     }
 }
 
 impl Fault {
-    /// An HTML page with status 200, as a login page or a misrouted Ingress gives.
+    /// Returns a fault that serves an HTML page with status 200, as a login page or a misrouted Ingress does.
     pub fn html() -> Self {
         let body = "<!doctype html><html><body><h1>Sign in</h1></body></html>".to_owned();
         Self::Respond {
@@ -90,7 +90,7 @@ impl Fault {
         }
     }
 
-    /// An empty answer with this status.
+    /// Returns a fault that serves an empty response with this status.
     pub fn status(status: u16) -> Self {
         Self::Respond {
             status,
@@ -134,31 +134,34 @@ impl Fault {
     }
 }
 
-/// Passes the request on over a connection of its own, and the answer back as it comes.
+/// Forwards the request over a new connection, and streams the response back.
 pub(super) async fn forward(request: Request<Full<Bytes>>, upstream: SocketAddr) -> Reply {
-    match ask(request, upstream).await {
+    match send_upstream(request, upstream).await {
         Ok(response) => Reply::Send(response.map(|body| body.map_err(BoxError::from).boxed_unsync())),
         Err(error) => bad_gateway(&error),
     }
 }
 
-/// What the upstream answers, over a connection of its own.
-pub(crate) async fn ask(request: Request<Full<Bytes>>, upstream: SocketAddr) -> Result<Response<Incoming>, BoxError> {
+/// Sends the request to `upstream` over a new connection, and returns the response.
+pub(crate) async fn send_upstream(
+    request: Request<Full<Bytes>>,
+    upstream: SocketAddr,
+) -> Result<Response<Incoming>, BoxError> {
     let stream = TcpStream::connect(upstream).await?;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     Ok(sender.send_request(request).await?)
 }
 
-/// The whole real answer, uncompressed.
-async fn ask_plainly(mut request: Request<Full<Bytes>>, upstream: SocketAddr) -> Result<Response<Bytes>, BoxError> {
+/// Returns the upstream's complete, uncompressed response.
+async fn send_and_buffer(mut request: Request<Full<Bytes>>, upstream: SocketAddr) -> Result<Response<Bytes>, BoxError> {
     request.headers_mut().remove("accept-encoding");
-    let (head, body) = ask(request, upstream).await?.into_parts();
+    let (head, body) = send_upstream(request, upstream).await?.into_parts();
     Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
 }
 
 async fn annotate(request: Request<Full<Bytes>>, upstream: SocketAddr, list: &str, notes: Vec<String>) -> Reply {
-    let response = match ask_plainly(request, upstream).await {
+    let response = match send_and_buffer(request, upstream).await {
         Ok(response) => response,
         Err(error) => return bad_gateway(&error),
     };
@@ -173,14 +176,14 @@ async fn annotate(request: Request<Full<Bytes>>, upstream: SocketAddr, list: &st
 }
 
 async fn truncate(request: Request<Full<Bytes>>, upstream: SocketAddr, length: usize) -> Reply {
-    match ask_plainly(request, upstream).await {
+    match send_and_buffer(request, upstream).await {
         Ok(response) => {
             let (mut head, body) = response.into_parts();
             head.headers.insert("content-length", body.len().into());
             let kept = body.slice(..length.min(body.len()));
             let first = stream::once(async { Ok(Frame::data(kept)) });
-            // The error ends the connection before the promised length. Without the pause it would come before what has
-            // been written so far is sent.
+            // The error closes the connection short of `Content-Length`. Yield first, so that the kept bytes are
+            // flushed.
             let end = stream::once(async {
                 tokio::task::yield_now().await;
                 Err(BoxError::from("cut off on purpose"))

@@ -1,4 +1,4 @@
-//! Answers: what exactly was asked?
+//! Records the requests that the fault proxy receives.
 
 use std::time::Instant;
 
@@ -8,36 +8,36 @@ use hyper::{Request, StatusCode};
 
 use crate::http_server::{Reply, respond};
 
-/// A form with a query of 4,096 characters is far smaller.
+/// The maximum request body size. A form with a query of 4,096 characters is far smaller.
 const LARGEST_FORM: usize = 1 << 20;
 
 /// One request as it arrived.
 #[derive(Debug, Clone)]
 pub struct Recorded {
-    /// When its head and body were read.
+    /// The time when the headers and body had been read.
     pub at: Instant,
     /// `GET` or `POST`.
     pub method: String,
-    /// Without the parameters.
+    /// The path, without the query string.
     pub path: String,
-    /// Of the URL and of a form, decoded, in order.
+    /// The decoded parameters of the URL and then of the form body.
     pub parameters: Vec<(String, String)>,
-    /// Names in lower case.
+    /// The headers, with lowercase names.
     pub headers: Vec<(String, String)>,
 }
 
 impl Recorded {
-    /// The first parameter of this name.
+    /// Returns the first parameter with this name.
     pub fn parameter(&self, name: &str) -> Option<&str> {
         first(&self.parameters, name)
     }
 
-    /// The first header of this (lower case) name.
+    /// Returns the first header with this lowercase name.
     pub fn header(&self, name: &str) -> Option<&str> {
         first(&self.headers, name)
     }
 
-    /// The PromQL.
+    /// Returns the PromQL query.
     pub fn query(&self) -> Option<&str> {
         self.parameter("query")
     }
@@ -50,7 +50,7 @@ fn first<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
         .map(|(_, value)| value.as_str())
 }
 
-/// Reads the request whole, so that it can be looked at and still be passed on.
+/// Buffers the whole request, so that it can be both recorded and forwarded.
 pub(super) async fn record(request: Request<Incoming>) -> Result<(Recorded, Request<Full<Bytes>>), Reply> {
     let (head, body) = request.into_parts();
     let body = Limited::new(body, LARGEST_FORM).collect().await;

@@ -1,4 +1,4 @@
-//! Against a small real HTTP server; tests/prometheus.rs has the real Prometheus.
+//! Tests the proxy against a small HTTP server. tests/prometheus.rs tests it against a real Prometheus.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ fn upstream() -> Listener {
     })
 }
 
-async fn ask(proxy: &FaultProxy, query: &str) -> Result<String, String> {
+async fn send_query(proxy: &FaultProxy, query: &str) -> Result<String, String> {
     answer(
         client(None)
             .get(format!("{}/api/v1/query", proxy.url()))
@@ -27,18 +27,18 @@ async fn ask(proxy: &FaultProxy, query: &str) -> Result<String, String> {
     .await
 }
 
-async fn asked(proxy: &FaultProxy, query: &str) -> Value {
-    serde_json::from_str(&ask(proxy, query).await.unwrap()).unwrap()
+async fn query_json(proxy: &FaultProxy, query: &str) -> Value {
+    serde_json::from_str(&send_query(proxy, query).await.unwrap()).unwrap()
 }
 
 #[tokio::test]
-async fn without_a_fault_everything_passes_unchanged_and_is_recorded() {
+async fn proxy_forwards_and_records_requests_unchanged_if_no_fault_is_injected() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     let direct = answer(client(None).get(format!("http://{}", upstream.address())))
         .await
         .unwrap();
-    assert_eq!(ask(&proxy, "sum(rate(a[1m])) > 0").await.unwrap(), direct);
+    assert_eq!(send_query(&proxy, "sum(rate(a[1m])) > 0").await.unwrap(), direct);
 
     let form = [("query", "b & c"), ("time", "1")];
     let body: String = form_urlencoded::Serializer::new(String::new())
@@ -75,47 +75,51 @@ async fn a_connection_hangs_breaks_or_is_refused_until_the_fault_is_cleared() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Hang);
-    assert!(timeout(Duration::from_millis(100), ask(&proxy, "up")).await.is_err());
+    assert!(
+        timeout(Duration::from_millis(100), send_query(&proxy, "up"))
+            .await
+            .is_err()
+    );
     proxy.inject(Fault::HangUp);
-    assert!(ask(&proxy, "up").await.is_err());
+    assert!(send_query(&proxy, "up").await.is_err());
     proxy.refuse();
-    assert!(ask(&proxy, "up").await.is_err());
-    assert_eq!(proxy.requests().len(), 2, "a refused connection is no request");
+    assert!(send_query(&proxy, "up").await.is_err());
+    assert_eq!(proxy.requests().len(), 2, "a refused connection is not recorded");
     proxy.clear();
-    assert!(ask(&proxy, "up").await.is_ok());
+    assert!(send_query(&proxy, "up").await.is_ok());
 }
 
 #[tokio::test]
-async fn an_upstream_that_is_gone_is_a_bad_gateway() {
+async fn proxy_returns_502_if_the_upstream_is_unreachable() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     upstream.close();
-    assert!(ask(&proxy, "up").await.unwrap_err().starts_with("502"));
+    assert!(send_query(&proxy, "up").await.unwrap_err().starts_with("502"));
 }
 
 #[tokio::test]
-async fn a_slow_answer_comes_no_earlier_than_told() {
+async fn slow_fault_delays_the_response() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     let (delay, start) = (Duration::from_millis(150), Instant::now());
     proxy.inject(Fault::Slow(delay));
-    assert!(timeout(SOON, ask(&proxy, "up")).await.unwrap().is_ok());
+    assert!(timeout(SOON, send_query(&proxy, "up")).await.unwrap().is_ok());
     assert!(start.elapsed() >= delay);
 }
 
 #[tokio::test]
-async fn a_huge_answer_is_as_long_as_told_and_well_formed() {
+async fn huge_response_has_the_requested_size_and_is_valid_json() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Huge { megabytes: 3 });
-    let body = ask(&proxy, "up").await.unwrap();
+    let body = send_query(&proxy, "up").await.unwrap();
     assert!(body.len() > 3 << 20);
     assert_eq!(u64::try_from(body.len()).unwrap(), proxy.streamed_bytes());
     assert!(serde_json::from_str::<Value>(&body).is_ok());
 }
 
 #[tokio::test]
-async fn a_truncated_answer_ends_after_so_many_bytes() {
+async fn truncated_response_ends_after_the_given_length() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Truncated(20));
@@ -126,7 +130,7 @@ async fn a_truncated_answer_ends_after_so_many_bytes() {
 }
 
 #[tokio::test]
-async fn a_client_that_stops_reading_does_not_get_the_rest() {
+async fn huge_response_stops_when_the_client_disconnects() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Huge { megabytes: 100 });
@@ -141,67 +145,67 @@ async fn a_client_that_stops_reading_does_not_get_the_rest() {
 }
 
 #[tokio::test]
-async fn an_answer_is_replaced_by_a_page_a_status_or_another_answer() {
+async fn response_can_be_replaced_by_html_a_status_or_json() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::html());
-    assert!(ask(&proxy, "up").await.unwrap().starts_with("<!doctype html>"));
+    assert!(send_query(&proxy, "up").await.unwrap().starts_with("<!doctype html>"));
     proxy.inject(Fault::status(503));
-    assert_eq!(ask(&proxy, "up").await.unwrap_err(), "503 Service Unavailable: ");
+    assert_eq!(send_query(&proxy, "up").await.unwrap_err(), "503 Service Unavailable: ");
     proxy.inject(Fault::Answer(json!({"status": "success"})));
-    assert_eq!(asked(&proxy, "up").await, json!({"status": "success"}));
+    assert_eq!(query_json(&proxy, "up").await, json!({"status": "success"}));
 }
 
 #[tokio::test]
-async fn warnings_and_advice_are_added_to_the_true_answer() {
+async fn warnings_and_infos_are_added_to_the_real_response() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Warnings(vec!["PromQL warning: partial".into()]));
-    let answer = asked(&proxy, "up").await;
+    let answer = query_json(&proxy, "up").await;
     assert_eq!(
         (&answer["warnings"], &answer["infos"]),
         (&json!(["PromQL warning: partial"]), &json!(["real"]))
     );
     proxy.inject(Fault::Infos(vec!["PromQL info: not a counter".into()]));
     assert_eq!(
-        asked(&proxy, "up").await["infos"],
+        query_json(&proxy, "up").await["infos"],
         json!(["real", "PromQL info: not a counter"])
     );
 }
 
 #[tokio::test]
-async fn a_fault_can_be_for_some_queries_only_and_the_latest_that_applies_counts() {
+async fn most_recently_injected_fault_that_matches_a_query_is_applied() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::status(500));
     proxy.inject_for("load", Fault::status(503));
-    assert!(ask(&proxy, "sum(load)").await.unwrap_err().starts_with("503"));
-    assert!(ask(&proxy, "up").await.unwrap_err().starts_with("500"));
+    assert!(send_query(&proxy, "sum(load)").await.unwrap_err().starts_with("503"));
+    assert!(send_query(&proxy, "up").await.unwrap_err().starts_with("500"));
     proxy.clear();
-    assert!(ask(&proxy, "sum(load)").await.is_ok());
+    assert!(send_query(&proxy, "sum(load)").await.is_ok());
 }
 
 #[tokio::test]
-async fn a_redirect_leads_a_client_that_follows_it_elsewhere() {
+async fn redirect_fault_sends_the_client_to_the_given_url() {
     let upstream = upstream();
     let elsewhere = FaultProxy::start(upstream.address());
     let proxy = FaultProxy::start(upstream.address());
     proxy.inject(Fault::Redirect(format!("{}/elsewhere", elsewhere.url())));
-    ask(&proxy, "load").await.unwrap();
+    send_query(&proxy, "load").await.unwrap();
     assert_eq!(elsewhere.requests()[0].path, "/elsewhere");
 }
 
 #[tokio::test]
-async fn what_is_held_passes_once_the_gate_is_open() {
+async fn held_request_is_forwarded_once_the_gate_opens() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
     let gate = Gate::closed();
     proxy.inject_for("held", Fault::Held(gate.clone()));
-    let held = ask(&proxy, "held");
+    let held = send_query(&proxy, "held");
     tokio::pin!(held);
     assert!(timeout(Duration::from_millis(100), &mut held).await.is_err());
-    assert!(ask(&proxy, "other").await.is_ok());
+    assert!(send_query(&proxy, "other").await.is_ok());
     gate.open();
     assert!(timeout(SOON, held).await.unwrap().is_ok());
-    assert!(ask(&proxy, "held").await.is_ok());
+    assert!(send_query(&proxy, "held").await.is_ok());
 }

@@ -1,8 +1,8 @@
-//! Answers: what is to be run for this pod? Reads the pod's spec, as far as a process without a container needs it.
+//! Translates a pod spec into the command and environment of a local process.
 //!
-//! There is one container, and no image: its command is a program of this machine. Volumes are directories that the command
-//! finds in variables (`VOLUME_<NAME>`, in capitals), since nothing can be mounted. A recorded port `8888` belongs to the
-//! recorder; the process listens on the port in `PORT_8888` instead.
+//! The pod has one container, whose command is a program on this machine; the image is ignored. Nothing can be mounted,
+//! so volumes are directories passed in `VOLUME_<NAME>` variables (upper case). If a port such as 8888 is recorded, the
+//! recorder listens on it, and the process listens on the port in `PORT_8888` instead.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -12,42 +12,42 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Container, EnvVar, Pod, Probe};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-/// Ports whose calls are to be recorded, with commas between.
+/// The annotation that lists the ports whose calls are recorded, separated by commas.
 pub(super) const RECORD: &str = "testkit.metricautoscaler.dev/record";
 
-/// A pod with this annotation, whatever its value, is probed at once when its container starts for the first time: its
-/// `initialDelaySeconds` is for those that are started again.
+/// The annotation that skips `initialDelaySeconds` on a container's first start, so that the delay applies only to
+/// restarts. The value is ignored.
 const PROBED_AT_ONCE: &str = "testkit.metricautoscaler.dev/first-probed-at-once";
 
-/// So far above a recorded port the process listens.
-const ABOVE: u16 = 10_000;
+/// The offset from a recorded port to the port that the process listens on.
+const INNER_PORT_OFFSET: u16 = 10_000;
 
-/// Why a pod cannot be run here.
+/// The reason why this kubelet cannot run a pod.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum PodCommandError {
-    #[error("a pod must have exactly one container here")]
+    #[error("the test kubelet requires exactly one container per pod")]
     Containers,
-    #[error("a container must have a command here, for there are no images")]
+    #[error("the container needs a command, because the test kubelet has no images")]
     NoCommand,
-    #[error("failed to understand {0}")]
+    #[error("the test kubelet cannot interpret {0}")]
     Unsupported(String),
 }
 
-/// How to look whether a pod is ready.
+/// A pod's HTTP readiness probe.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct HttpProbe {
     pub(super) port: u16,
     pub(super) path: String,
     pub(super) delay: Duration,
-    /// The same when the container starts for the first time.
+    /// The initial delay on the container's first start. `delay` applies to restarts.
     pub(super) first_delay: Duration,
     pub(super) period: Duration,
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     pub(super) failures: u32,
     pub(super) successes: u32,
 }
 
-/// What one pod comes to.
+/// The process that a pod spec translates to.
 #[derive(Debug, Clone)]
 pub(super) struct PodCommand {
     pub(super) container: String,
@@ -58,11 +58,11 @@ pub(super) struct PodCommand {
     pub(super) readiness: Option<HttpProbe>,
     pub(super) pre_stop: Option<Vec<String>>,
     pub(super) restarts: bool,
-    /// The port as others see it, and the one on which the process listens.
+    /// The recorded ports, each as (the port that clients use, the port that the process listens on).
     pub(super) recorded: Vec<(u16, u16)>,
 }
 
-/// Where a pod is.
+/// The local resources assigned to a pod.
 #[derive(Debug)]
 pub(super) struct Place<'a> {
     pub(super) address: Ipv4Addr,
@@ -72,7 +72,7 @@ pub(super) struct Place<'a> {
 }
 
 impl PodCommand {
-    pub(super) fn of(pod: &Pod, place: &Place<'_>) -> Result<Self, PodCommandError> {
+    pub(super) fn new(pod: &Pod, place: &Place<'_>) -> Result<Self, PodCommandError> {
         let spec = pod.spec.as_ref().ok_or(PodCommandError::Containers)?;
         let [container] = spec.containers.as_slice() else {
             return Err(PodCommandError::Containers);
@@ -121,14 +121,14 @@ fn recorded(pod: &Pod) -> Result<Vec<(u16, u16)>, PodCommandError> {
         .filter(|port| !port.is_empty());
     let parse = |port: &str| {
         let port: Option<u16> = port.trim().parse().ok();
-        let inner = port.and_then(|port| port.checked_add(ABOVE));
+        let inner = port.and_then(|port| port.checked_add(INNER_PORT_OFFSET));
         port.zip(inner)
             .ok_or_else(|| PodCommandError::Unsupported(format!("the annotation {RECORD}")))
     };
     ports.map(parse).collect()
 }
 
-/// What the pod says comes last and may use what comes before.
+/// Builds the process's environment. The container's own variables come last, and may refer to earlier ones.
 fn environment(
     pod: &Pod,
     container: &Container,
@@ -143,14 +143,14 @@ fn environment(
         "spec.nodeName" => pod.spec.as_ref()?.node_name.clone(),
         _ => None,
     };
-    let ours = [
+    let built_in = [
         ("POD_NAME", field("metadata.name")),
         ("POD_NAMESPACE", field("metadata.namespace")),
         ("POD_UID", field("metadata.uid")),
         ("POD_IP", field("status.podIP")),
         ("HOSTS", Some(place.hosts.display().to_string())),
     ];
-    let mut all: BTreeMap<String, String> = ours
+    let mut all: BTreeMap<String, String> = built_in
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)))
         .collect();
@@ -197,7 +197,7 @@ fn readiness(
         }
     };
     let port = port.and_then(|port| u16::try_from(port).ok()).ok_or_else(unsupported)?;
-    // Our own looks are no calls.
+    // Probe the inner port, so that probes are not recorded as calls.
     let inner = recorded
         .iter()
         .find(|(outer, _)| *outer == port)
@@ -212,13 +212,13 @@ fn readiness(
         delay,
         first_delay: if is_at_once { Duration::ZERO } else { delay },
         period: seconds(probe.period_seconds, 10),
-        patience: seconds(probe.timeout_seconds, 1),
+        timeout: seconds(probe.timeout_seconds, 1),
         failures: number(probe.failure_threshold, 3),
         successes: number(probe.success_threshold, 1),
     })
 }
 
-/// `$(NAME)` for the variable; what is not known stays as it is.
+/// Expands `$(NAME)` references. References to unknown variables stay unchanged.
 fn expanded(text: &str, variables: &BTreeMap<String, String>) -> String {
     let replace = |text: String, (name, value): (&String, &String)| text.replace(&format!("$({name})"), value);
     variables.iter().fold(text.to_owned(), replace)
@@ -240,11 +240,11 @@ mod tests {
             hosts: Path::new("/hosts"),
             volumes: BTreeMap::from([("data".to_owned(), PathBuf::from("/claims/1"))]),
         };
-        PodCommand::of(&pod.unwrap(), &place)
+        PodCommand::new(&pod.unwrap(), &place)
     }
 
     #[test]
-    fn the_command_is_told_where_it_is_and_where_its_volumes_are() {
+    fn placeholders_in_a_command_expand_to_the_pods_address_ports_and_volumes() {
         let pod_command = pod_command(&json!({
             "name": "db", "command": ["/bin/db", "--data=$(VOLUME_DATA)"], "args": ["--at=$(POD_IP):$(PORT_2379)", "$(ME)"],
             "env": [{"name": "ME", "value": "$(POD_NAME).svc"}],
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_goes_past_the_recorder_and_has_the_defaults_of_kubernetes() {
+    fn readiness_probe_uses_the_unrecorded_port_and_the_kubernetes_defaults() {
         let probe = json!({"httpGet": {"port": "client", "path": "/health"}});
         let ports = json!([{"name": "client", "containerPort": 2379}]);
         let pod_command =
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn who_starts_again_is_probed_later_than_who_starts_first_where_a_pod_says_so() {
+    fn annotation_skips_the_initial_delay_of_the_readiness_probe_only_on_the_first_start() {
         let probe = json!({"httpGet": {"port": 80}, "initialDelaySeconds": 90});
         let mut pod = json!({
             "metadata": {"name": "db-1"}, "spec": {"containers": [{"name": "db", "command": ["db"], "readinessProbe": probe}]},
@@ -284,7 +284,7 @@ mod tests {
                 volumes: BTreeMap::new(),
             };
             let pod = serde_json::from_value(pod.clone()).unwrap();
-            let probe = PodCommand::of(&pod, &place).unwrap().readiness.unwrap();
+            let probe = PodCommand::new(&pod, &place).unwrap().readiness.unwrap();
             (probe.first_delay.as_secs(), probe.delay.as_secs())
         };
         assert_eq!(delays(&pod), (90, 90));
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_run_is_refused_with_a_reason() {
+    fn pod_without_a_command_or_with_an_exec_probe_is_rejected() {
         assert_eq!(
             pod_command(&json!({"name": "db"})).unwrap_err(),
             PodCommandError::NoCommand

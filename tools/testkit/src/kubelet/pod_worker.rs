@@ -1,4 +1,4 @@
-//! Runs one pod, from the moment it is placed here until its process is gone and its object removed.
+//! Runs one pod, from its assignment to this node until its process has exited and its object is deleted.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,26 +15,26 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::pod_command::{Place, PodCommand};
-use super::probe::look;
+use super::probe::run_probe;
 use super::status::{Container, Object, Status};
 use super::{Order, Shared};
 use crate::process::{Process, ProcessSpec, Signal};
 use crate::recorder::{Callee, RecordedPort};
 
-/// Between two looks at what is waited for.
+/// The retry interval while a container cannot be started.
 const TICK: Duration = Duration::from_millis(100);
-/// The kubelet's own back-off of crashing containers is 10 s, doubling up to 5 minutes: here a fiftieth of it. The first restart
-/// comes at once, as there.
+/// The first non-zero crash back-off. A real kubelet backs off from 10 s, doubling up to 5 minutes; this one uses a
+/// fiftieth of that. In both, the first restart is immediate.
 const FIRST_BACK_OFF: Duration = Duration::from_millis(200);
 const LAST_BACK_OFF: Duration = Duration::from_secs(6);
 
-/// Why the process does not run any more.
+/// The reason why a pod's process stopped.
 enum Stopped {
     Exited(i32),
     Ordered(Order),
 }
 
-/// A pod that is being run.
+/// The task that runs one pod.
 pub(super) struct PodWorker {
     shared: Arc<Shared>,
     pod: Pod,
@@ -57,8 +57,8 @@ impl PodWorker {
             uid,
         };
         let address = shared.address_of(&pod);
-        let (statuses, told) = watch::channel(None);
-        tokio::spawn(object.clone().tell(told, shared.reach.subscribe()));
+        let (statuses, updates) = watch::channel(None);
+        tokio::spawn(object.clone().publish_statuses(updates, shared.reachable.subscribe()));
         let status = first_status(&pod, address);
         let host = host(&pod, &name, &namespace);
         Self {
@@ -74,23 +74,23 @@ impl PodWorker {
         }
     }
 
-    /// All of it.
+    /// Runs the pod until it is deleted or killed, and then cleans up.
     pub(super) async fn run(mut self) {
         let order = match self.prepare().await {
             Err(order) => order,
-            Ok((pod_command, ports)) => self.live(&pod_command, &ports).await,
+            Ok((pod_command, ports)) => self.run_with_restarts(&pod_command, &ports).await,
         };
-        // A later pod of the same name may have the name already.
-        let is_ours = |host: &&String| self.shared.hosts.get(host) == Some(self.address.into());
-        if let Some(host) = self.host.as_ref().filter(is_ours) {
+        // A newer pod with the same name may already own the host record.
+        let is_own_record = |host: &&String| self.shared.hosts.get(host) == Some(self.address.into());
+        if let Some(host) = self.host.as_ref().filter(is_own_record) {
             self.shared.hosts.remove(host);
         }
         if order == Order::Delete {
-            self.object.remove(self.shared.reach.subscribe()).await;
+            self.object.remove(self.shared.reachable.subscribe()).await;
         }
     }
 
-    /// Everything that must be there before the process starts.
+    /// Sets up the volumes, host record and recorded ports. Returns `Err` if the pod is deleted or killed first.
     async fn prepare(&mut self) -> Result<(PodCommand, Vec<RecordedPort>), Order> {
         let mut orders = self.orders.clone();
         let prepared = async {
@@ -101,7 +101,7 @@ impl PodWorker {
                 }
             };
             if let Some(host) = &self.host {
-                // Whoever cannot write here finds that out at the next write.
+                // Ignore the error: an unwritable directory also fails the next write, which is reported.
                 let _ = self.shared.hosts.set(host, self.address.into());
             }
             let place = Place {
@@ -109,7 +109,7 @@ impl PodWorker {
                 hosts: self.shared.hosts.directory(),
                 volumes: self.volumes.clone(),
             };
-            let pod_command = match PodCommand::of(&self.pod, &place) {
+            let pod_command = match PodCommand::new(&self.pod, &place) {
                 Ok(pod_command) => pod_command,
                 Err(error) => loop {
                     self.wait_for("RunContainerError", &error.to_string()).await;
@@ -124,7 +124,7 @@ impl PodWorker {
             (pod_command, ports)
         };
         tokio::select! {
-            order = told(&mut orders) => Err(order),
+            order = stop_order(&mut orders) => Err(order),
             prepared = prepared => Ok(prepared),
         }
     }
@@ -136,7 +136,7 @@ impl PodWorker {
         sleep(TICK).await;
     }
 
-    /// A directory for each volume: that of the claim it is bound to, or one that lives as long as the pod.
+    /// Returns a directory for each volume: the bound claim's directory, or a per-pod one for an `emptyDir`.
     async fn claims(&self) -> Result<BTreeMap<String, PathBuf>, String> {
         let namespace = text(self.pod.metadata.namespace.as_ref());
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(self.shared.client.clone(), &namespace);
@@ -177,8 +177,8 @@ impl PodWorker {
         pod_command.recorded.iter().map(port).collect()
     }
 
-    /// Starts the process again and again, until it is told to end.
-    async fn live(&mut self, pod_command: &PodCommand, ports: &[RecordedPort]) -> Order {
+    /// Runs the process and restarts it after each exit, until the pod is deleted or killed.
+    async fn run_with_restarts(&mut self, pod_command: &PodCommand, ports: &[RecordedPort]) -> Order {
         self.status.name.clone_from(&pod_command.container);
         self.status.image.clone_from(&pod_command.image);
         let mut back_off = None;
@@ -208,23 +208,23 @@ impl PodWorker {
             };
             self.exited(code, since, pod_command.restarts);
             if !pod_command.restarts {
-                return told(&mut self.orders).await;
+                return stop_order(&mut self.orders).await;
             }
             let pause = back_off.map_or(Duration::ZERO, |last: Duration| {
                 (last * 2).clamp(FIRST_BACK_OFF, LAST_BACK_OFF)
             });
             back_off = Some(pause);
-            if let Ok(order) = timeout(pause, told(&mut self.orders)).await {
+            if let Ok(order) = timeout(pause, stop_order(&mut self.orders)).await {
                 return order;
             }
             self.status.restarts += 1;
         }
     }
 
-    /// An exit code if there is no such program.
+    /// Starts the pod's process. Returns exit code 127 if it cannot be spawned.
     fn start(&mut self, pod_command: &PodCommand) -> Result<Arc<Process>, i32> {
         let directory = self.shared.root.join("logs");
-        // Without a log there is no process either.
+        // Ignore the error, because the spawn below fails if it cannot open its log.
         let _ = fs::create_dir_all(&directory);
         let log = directory.join(format!("{}.{}.log", self.object.name, self.object.uid));
         let mut spec = ProcessSpec::new(&self.object.name, &pod_command.program, log).args(&pod_command.arguments);
@@ -237,7 +237,7 @@ impl PodWorker {
         Ok(process)
     }
 
-    /// Tells whether it is ready, until it has ended or is to end.
+    /// Publishes the pod's readiness until the process exits or the pod is ordered to stop.
     async fn watch(&mut self, pod_command: &PodCommand, process: &Process, since: Timestamp) -> Stopped {
         self.status.now = Container::Running { since };
         self.status.phase = "Running";
@@ -246,7 +246,7 @@ impl PodWorker {
         let is_first = self.status.restarts == 0;
         let probing = async {
             match pod_command.readiness.clone() {
-                Some(probe) => look(probe, is_first, self.address, ready).await,
+                Some(probe) => run_probe(probe, is_first, self.address, ready).await,
                 None => std::future::pending().await,
             }
         };
@@ -255,11 +255,11 @@ impl PodWorker {
         loop {
             tokio::select! {
                 biased;
-                order = told(&mut orders) => return Stopped::Ordered(order),
+                order = stop_order(&mut orders) => return Stopped::Ordered(order),
                 code = exit(process) => return Stopped::Exited(code),
                 Ok(()) = readiness.changed() => {
                     let is_ready = *readiness.borrow_and_update();
-                    // Not `self.set_ready`: the probe borrows the address.
+                    // `self.set_ready` cannot be called here, because the probe borrows `self.address`.
                     change_ready(&mut self.status, is_ready);
                     self.statuses.send_replace(Some(self.status.clone()));
                 }
@@ -268,18 +268,19 @@ impl PodWorker {
         }
     }
 
-    /// preStop, SIGTERM, and SIGKILL when the grace period is over.
+    /// Runs the preStop hook, sends SIGTERM, and waits for the exit until the grace period ends. The caller sends
+    /// SIGKILL.
     async fn stop(&self, pod_command: &PodCommand, process: &Process) {
         let grace = self.shared.grace_of(&self.object.uid).unwrap_or(30);
         let end = Instant::now() + Duration::from_secs(grace);
         if let Some((program, arguments)) = pod_command.pre_stop.as_ref().and_then(|command| command.split_first()) {
             let mut hook = tokio::process::Command::new(program);
             hook.args(arguments).envs(&pod_command.environment).kill_on_drop(true);
-            // A hook that fails does not keep a pod.
+            // A failed hook does not prevent the deletion.
             let _ = timeout(end - Instant::now(), hook.output()).await;
         }
         let _ = process.signal(Signal::TERM);
-        // kuberuntime: at least two seconds, however long the hook took.
+        // As in the real kubelet (kuberuntime), the process gets at least two seconds, however long the hook took.
         let left = end
             .saturating_duration_since(Instant::now())
             .max(Duration::from_secs(2));
@@ -327,8 +328,8 @@ fn change_ready(status: &mut Status, is_ready: bool) {
     }
 }
 
-/// The next order, if it is not to run.
-async fn told(orders: &mut watch::Receiver<Order>) -> Order {
+/// Waits for an order to delete or kill the pod, and returns it.
+async fn stop_order(orders: &mut watch::Receiver<Order>) -> Order {
     match orders.wait_for(|order| *order != Order::Run).await {
         Ok(order) => *order,
         // The kubelet is gone.
@@ -344,7 +345,7 @@ async fn exit(process: &Process) -> i32 {
     }
 }
 
-/// A container that was there before this kubelet was, such as before its node was lost, counts as one that has ended.
+/// Returns a pod's initial status. A container that ran before, such as before a node loss, counts as one restart.
 fn first_status(pod: &Pod, address: Ipv4Addr) -> Status {
     let known = pod
         .status
@@ -381,7 +382,7 @@ fn first_status(pod: &Pod, address: Ipv4Addr) -> Status {
     }
 }
 
-/// The name that a headless Service gives it.
+/// Returns the DNS name that a headless Service gives the pod.
 fn host(pod: &Pod, name: &str, namespace: &str) -> Option<String> {
     let spec = pod.spec.as_ref()?;
     let host = spec.hostname.as_deref().unwrap_or(name);

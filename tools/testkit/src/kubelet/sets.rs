@@ -1,4 +1,5 @@
-//! `StatefulSets` for [`super::Kubelet`]: simulated VerneMQ, and real VerneMQ, etcd, RabbitMQ, Elasticsearch and OpenSearch.
+//! Generates StatefulSet manifests for [`super::Kubelet`]: simulated VerneMQ, and real VerneMQ, etcd, RabbitMQ,
+//! Elasticsearch and OpenSearch.
 
 mod elasticsearch;
 mod etcd;
@@ -13,36 +14,37 @@ pub use elasticsearch::elasticsearch;
 pub use etcd::etcd;
 pub use rabbitmq::{Secrets, rabbitmq};
 
-/// What the sets differ in.
+/// The options for generating a StatefulSet.
 #[derive(Debug, Clone)]
 pub struct SetOptions<'a> {
-    /// The set's name, and its Service's.
+    /// The name of the StatefulSet and of its Service.
     pub name: &'a str,
-    /// Its namespace.
+    /// The namespace of the StatefulSet.
     pub namespace: &'a str,
-    /// The kubelet's node.
+    /// The name of the test kubelet's node.
     pub node: &'a str,
-    /// How many.
+    /// The initial replica count.
     pub replicas: u32,
     /// `persistentVolumeClaimRetentionPolicy.whenScaled`.
     pub when_scaled: &'a str,
-    /// Whether what a pod holds is on a claim, or goes with the pod, as by the default of VerneMQ's chart.
+    /// Whether the data is on a claim. Otherwise it is on an `emptyDir`, which is the default of VerneMQ's chart.
     pub has_claims: bool,
     /// `podManagementPolicy`.
     pub management: &'a str,
     /// `spec.ordinals.start`.
     pub start: u32,
-    /// Further flags of the program; of one name the last counts only where the program says so.
+    /// Additional flags for the program. They come last, but override an earlier flag only if the program allows
+    /// repeats.
     pub flags: Vec<String>,
-    /// With VerneMQ, `initialDelaySeconds` of the readiness probe: 90 in the chart, and the time in which a node that has left
-    /// and started again is not served to clients. Whoever starts first is not kept waiting.
+    /// VerneMQ only: `initialDelaySeconds` of the readiness probe (90 in the chart). It keeps clients away from a node
+    /// that left the cluster and restarted. It is not applied on a container's first start.
     pub ready_after: u32,
-    /// With VerneMQ, a preStop hook that leaves the cluster, as people add it to the chart.
+    /// VerneMQ only: whether a preStop hook leaves the cluster, a common addition to the chart.
     pub leaves_in_pre_stop: bool,
 }
 
 impl<'a> SetOptions<'a> {
-    /// As most charts have it: `OrderedReady`, claims kept.
+    /// Returns the defaults of most charts: `OrderedReady`, and retained claims.
     pub fn new(name: &'a str, namespace: &'a str, node: &'a str, replicas: u32) -> Self {
         Self {
             name,
@@ -59,14 +61,16 @@ impl<'a> SetOptions<'a> {
         }
     }
 
-    /// The name of a pod's host.
+    /// Returns the DNS name of the pod with this ordinal.
     pub fn host(&self, ordinal: u32) -> String {
         let Self { name, namespace, .. } = self;
         format!("{name}-{ordinal}.{name}.{namespace}.svc.cluster.local")
     }
 }
 
-/// Nodes of the double, with their API recorded on port 8888. `program` is `vernemq-double`. Times are a twentieth of VerneMQ's.
+/// Returns a StatefulSet of simulated VerneMQ nodes, with their API recorded on port 8888.
+///
+/// `program` is the path of `vernemq-double`. The simulator's durations are a twentieth of VerneMQ's.
 pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
     let SetOptions { name, namespace, .. } = options;
     let node = format!("VerneMQ@$(POD_NAME).{name}.{namespace}.svc.cluster.local");
@@ -88,7 +92,7 @@ pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
         "image": "none",
         "command": command,
         "ports": [{"name": "http", "containerPort": 8888}],
-        // The chart's own, at our pace: it says nothing of membership.
+        // The chart's own probe, with a shorter period. It does not reflect cluster membership.
         "readinessProbe": {
             "httpGet": {"path": "/health/ping", "port": "http"}, "periodSeconds": 1, "failureThreshold": 1,
             "initialDelaySeconds": options.ready_after,

@@ -1,4 +1,4 @@
-//! Answers: what does the API server hear of a pod? Written down at once, told as soon as it can be told.
+//! Builds a pod's status, and writes it to the API server whenever that is reachable.
 
 use std::net::Ipv4Addr;
 
@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Duration, sleep};
 
-/// Between two attempts.
-const AGAIN: Duration = Duration::from_millis(100);
+/// The delay between retries of an API request.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// What a container does.
+/// The state of a container.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Container {
     Waiting {
@@ -47,7 +47,7 @@ impl Container {
     }
 }
 
-/// All that is told.
+/// The pod status that the kubelet reports.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Status {
     pub(super) phase: &'static str,
@@ -97,7 +97,7 @@ impl Status {
     }
 }
 
-/// A pod of this name and UID, and of no other.
+/// A handle to one pod object, identified by both name and UID.
 #[derive(Clone)]
 pub(super) struct Object {
     pub(super) pods: Api<Pod>,
@@ -106,28 +106,32 @@ pub(super) struct Object {
 }
 
 impl Object {
-    /// Tells the latest status, each time it changes and the API server can be reached, until nobody changes it any more.
-    pub(super) async fn tell(self, mut statuses: watch::Receiver<Option<Status>>, reach: watch::Receiver<bool>) {
+    /// Writes the latest status after each change, once the API server is reachable. Ends when the sender is dropped.
+    pub(super) async fn publish_statuses(
+        self,
+        mut statuses: watch::Receiver<Option<Status>>,
+        reachable: watch::Receiver<bool>,
+    ) {
         while statuses.changed().await.is_ok() {
             loop {
-                until(reach.clone(), true).await;
+                until(reachable.clone(), true).await;
                 let status = statuses.borrow_and_update().clone();
                 let Some(status) = status else { break };
                 let patch = json!({"metadata": {"uid": self.uid}, "status": status.json()});
-                let told = self
+                let result = self
                     .pods
                     .patch_status(&self.name, &PatchParams::default(), &Patch::Strategic(patch))
                     .await;
-                if told.is_ok() || self.is_gone().await {
+                if result.is_ok() || self.is_gone().await {
                     break;
                 }
-                sleep(AGAIN).await;
+                sleep(RETRY_DELAY).await;
             }
         }
     }
 
-    /// Removes the object: its process is gone.
-    pub(super) async fn remove(&self, reach: watch::Receiver<bool>) {
+    /// Deletes the pod object. Call this only after its process has exited.
+    pub(super) async fn remove(&self, reachable: watch::Receiver<bool>) {
         let parameters = DeleteParams {
             grace_period_seconds: Some(0),
             preconditions: Some(Preconditions {
@@ -137,22 +141,23 @@ impl Object {
             ..DeleteParams::default()
         };
         loop {
-            until(reach.clone(), true).await;
+            until(reachable.clone(), true).await;
             if self.pods.delete(&self.name, &parameters).await.is_ok() || self.is_gone().await {
                 return;
             }
-            sleep(AGAIN).await;
+            sleep(RETRY_DELAY).await;
         }
     }
 
-    /// Whether it is not there any more, or another one has its name. A busy API server refuses for many other reasons.
+    /// Returns whether the pod was deleted or replaced. A failed write does not prove that, since the API server may be
+    /// busy.
     async fn is_gone(&self) -> bool {
         let found = self.pods.get_opt(&self.name).await;
         found.is_ok_and(|pod| pod.is_none_or(|pod| pod.metadata.uid.as_ref() != Some(&self.uid)))
     }
 }
 
-/// Waits until it has this value, or for ever when nobody can give it any more.
+/// Waits until `receiver` has `value`. Never completes if the sender is dropped first.
 pub(super) async fn until(mut receiver: watch::Receiver<bool>, value: bool) {
     if receiver.wait_for(|now| *now == value).await.is_err() {
         std::future::pending::<()>().await;

@@ -1,4 +1,4 @@
-//! Answers: how is a number written in the metrics APIs? Fields as in `k8s.io/metrics/pkg/apis`.
+//! Renders responses of the metrics APIs, with the fields of `k8s.io/metrics/pkg/apis`.
 
 use std::time::{Duration, SystemTime};
 
@@ -6,49 +6,49 @@ use hyper::StatusCode;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::request::{Asked, CUSTOM, EXTERNAL, RESOURCES, Subject};
+use super::request::{CUSTOM, EXTERNAL, MetricRequest, RESOURCES, Subject};
 
-/// What the caller's function says.
+/// The response that a test chooses for a metrics request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// A list of values; an empty one is what an adapter answers that finds nothing.
+    /// A list of values. An adapter that finds nothing returns an empty list.
     Values(Vec<Measured>),
-    /// What pods use.
+    /// The resource usage of pods.
     Usage(Vec<PodUsage>),
-    /// An error of the API.
+    /// An API error with this HTTP status.
     Failure(StatusCode),
-    /// Another answer, sent after a delay.
+    /// Another response, sent after a delay.
     Delayed(Duration, Box<Self>),
 }
 
-/// One value.
+/// One metric value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Measured {
-    /// The object that it is about: the pod, for a Pods metric. An External metric has none.
+    /// The described object: the pod's name for a Pods metric, and empty for an External metric.
     pub name: String,
-    /// A quantity: `1500m`.
+    /// The value as a Kubernetes quantity, such as `1500m`.
     pub quantity: String,
 }
 
-/// What one pod uses.
+/// The resource usage of one pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodUsage {
-    /// The pod.
+    /// The pod's name.
     pub name: String,
-    /// Of each container its name, and the quantities of CPU and memory.
+    /// The name, CPU quantity and memory quantity of each container.
     pub containers: Vec<[String; 3]>,
-    /// How long ago that was measured.
+    /// The age of the sample.
     pub age: Duration,
 }
 
 impl Answer {
-    /// A single value about nothing in particular.
+    /// Returns a single value without a described object.
     pub fn value(quantity: impl Into<String>) -> Self {
         let (name, quantity) = (String::new(), quantity.into());
         Self::Values(vec![Measured { name, quantity }])
     }
 
-    pub(super) fn render(&self, asked: &Asked, at: SystemTime) -> (StatusCode, Value) {
+    pub(super) fn render(&self, asked: &MetricRequest, at: SystemTime) -> (StatusCode, Value) {
         let at = Timestamp::try_from(at).unwrap_or(Timestamp::UNIX_EPOCH);
         let items: Vec<Value> = match self {
             Self::Values(values) => values.iter().map(|value| item(value, asked, at)).collect(),
@@ -66,8 +66,8 @@ impl Answer {
     }
 }
 
-/// Measured in no time, so that no test waits for a pod to be older than its sample.
-fn usage(PodUsage { name, containers, age }: &PodUsage, asked: &Asked, at: Timestamp) -> Value {
+/// Renders a `PodMetrics` item. The window is zero, so that tests need not wait for a pod to be older than its sample.
+fn usage(PodUsage { name, containers, age }: &PodUsage, asked: &MetricRequest, at: Timestamp) -> Value {
     let container = |[name, cpu, memory]: &[String; 3]| json!({"name": name, "usage": {"cpu": cpu, "memory": memory}});
     json!({
         "metadata": {"name": name, "namespace": asked.namespace}, "timestamp": (at - *age).to_string(), "window": "0s",
@@ -75,7 +75,7 @@ fn usage(PodUsage { name, containers, age }: &PodUsage, asked: &Asked, at: Times
     })
 }
 
-fn item(value: &Measured, asked: &Asked, at: Timestamp) -> Value {
+fn item(value: &Measured, asked: &MetricRequest, at: Timestamp) -> Value {
     let (metric, at, quantity) = (&asked.metric, at.to_string(), &value.quantity);
     let described = |kind: &str, name: &str| {
         json!({
@@ -91,7 +91,7 @@ fn item(value: &Measured, asked: &Asked, at: Timestamp) -> Value {
     }
 }
 
-/// How Kubernetes says no.
+/// Returns a Kubernetes `Status` object that reports a failure.
 pub(super) fn status(code: StatusCode, what: &str) -> Value {
     json!({
         "kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code.as_u16(),

@@ -1,4 +1,5 @@
-//! Answers: does a server of the metrics APIs answer as `k8s.io/metrics/pkg/apis` has it? Asked of the double and of the real ones.
+//! Checks that a metrics API server responds as `k8s.io/metrics/pkg/apis` specifies. Runs against both the simulator
+//! and the real servers.
 
 use serde_json::{Value, json};
 
@@ -7,8 +8,10 @@ use crate::http::client;
 use crate::plane::ControlPlane;
 use crate::shape::fits;
 
-/// The rows that do not hold in a namespace whose pods are measured, where they and the Deployment `web` have the metric `hits`, and
-/// where there is the external metric `my-external-metric`.
+/// Returns the requests whose responses violate the contract.
+///
+/// In `namespace`, the pods must have resource metrics, the pods and the Deployment `web` must have the metric `hits`,
+/// and the external metric `my-external-metric` must exist.
 pub async fn broken(plane: &ControlPlane, namespace: &str) -> Vec<String> {
     let list = |kind, item| json!({"kind": kind, "items": {"<each>": item}});
     let containers = json!({"<each>": {"name": "<text>", "usage": {"cpu": "<text>", "memory": "<text>"}}});

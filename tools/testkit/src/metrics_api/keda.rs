@@ -1,6 +1,6 @@
-//! Answers: what does KEDA do with a `ScaledObject`? Its operator and its adapter, with their defaults.
+//! Runs KEDA's operator and adapter with their default settings.
 //!
-//! The adapter serves its own metrics on every address, so it is for a network namespace of one's own.
+//! The adapter serves its own metrics on all interfaces, so run it only in a separate network namespace.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -20,20 +20,20 @@ use crate::ports::free_address;
 use crate::process::ProcessSpec;
 use crate::wait::eventually;
 
-/// See the module.
+/// A running KEDA installation.
 #[derive(Debug)]
 pub struct Keda {
-    /// Makes the HPAs, and asks Prometheus.
+    /// The KEDA operator, which creates the HPAs and queries Prometheus.
     pub operator: Component,
-    /// Hands the numbers to the HPA controller.
+    /// The adapter that serves KEDA's metrics to the HPA controller.
     pub adapter: Component,
 }
 
 impl Keda {
-    /// The one that is built.
+    /// The KEDA version that the testkit builds.
     pub const VERSION: &str = KEDA_VERSION;
 
-    /// Finds or gets its two programs, and the folder of its definitions. That takes minutes the first time.
+    /// Returns the paths of the operator, the adapter and the CRD folder. The first call takes minutes to build them.
     pub async fn locate() -> Result<[PathBuf; 3], PlaneError> {
         let programs = [Program::KedaOperator, Program::KedaAdapter];
         let [operator, adapter] = Versions::Tested.locate_all(programs).await?;
@@ -50,14 +50,14 @@ impl Keda {
         Ok([operator, adapter, Path::new(folder).join("config/crd/bases")])
     }
 
-    /// Installs its definitions and starts it with this identity. Returns when the API server says that its API is available.
+    /// Installs KEDA's CRDs, starts KEDA with `kubeconfig`, and waits until its metrics API is available.
     pub async fn start(plane: &ControlPlane, kubeconfig: &Path) -> Result<Self, PlaneError> {
         let [operator, adapter, definitions] = Self::locate().await?;
         let definitions = definitions.display().to_string();
         plane.run(&["create", "-f", &definitions]).await?;
         let established = ["wait", "--for=condition=Established", "-f", &definitions];
         let attempt = async || plane.run(&established).await.map_err(|error| error.to_string());
-        eventually("KEDA's kinds are served", Duration::from_mins(1), attempt).await;
+        eventually("KEDA's CRDs are established", Duration::from_mins(1), attempt).await;
         let (keys, service, probes) = (keys(plane)?, free_address(), free_address());
         let spec = |name: &str, program| {
             ProcessSpec::new(name, program, plane.directory().join(format!("{name}.log")))
@@ -88,7 +88,7 @@ impl Keda {
     }
 }
 
-/// A folder with what its two programs know each other by.
+/// Creates the certificate folder with which KEDA's operator and adapter authenticate each other.
 fn keys(plane: &ControlPlane) -> io::Result<PathBuf> {
     let (folder, certificates) = (plane.directory().join("keda"), plane.certificates());
     fs::create_dir(&folder)?;

@@ -1,7 +1,8 @@
-//! Answers: what do the real servers of the metrics APIs say? metrics-server, which scrapes the kubelets of a [`Cluster`], and the
-//! test adapter of custom-metrics-apiserver, the library that adapters are made of.
+//! Runs the real metrics API servers: metrics-server, which scrapes the kubelets of a [`Cluster`], and the test adapter
+//! of the custom-metrics-apiserver library.
 //!
-//! The adapter takes its numbers on a fixed port of every address, so it runs only where nodes do: in a network of their own.
+//! The adapter accepts values on a fixed port on all interfaces, so it runs only in the nodes' separate network
+//! namespace.
 
 use super::registration::{register, unregister};
 use super::request::{ALL, CUSTOM, EXTERNAL, RESOURCES};
@@ -13,19 +14,20 @@ use crate::plane::{ControlPlane, PlaneError};
 use crate::ports::free_address;
 use crate::process::ProcessSpec;
 
-/// See the module.
+/// A running metrics-server and test adapter.
 #[derive(Debug)]
 pub struct RealMetrics {
-    /// CPU and memory.
+    /// The server of CPU and memory metrics.
     pub metrics_server: Component,
-    /// Custom metrics as they are set. Its external metric `my-external-metric` is 42 for `foo=bar` and 43 for `foo=baz`.
+    /// The adapter, which serves the custom metrics that a test sets. Its external metric `my-external-metric` is 42
+    /// for `foo=bar` and 43 for `foo=baz`.
     pub adapter: Component,
 }
 
 impl RealMetrics {
-    /// Starts both, and returns when the API server says that their APIs are available.
+    /// Starts both servers, and waits until the API server reports their APIs as available.
     pub async fn start(Cluster { plane, .. }: &Cluster) -> Result<Self, PlaneError> {
-        // As often as it can.
+        // 10 s is the shortest resolution that metrics-server accepts.
         let scrapes = [
             "--metric-resolution=10s",
             "--kubelet-request-timeout=9s",
@@ -48,18 +50,19 @@ impl RealMetrics {
         })
     }
 
-    /// Sets a custom metric: `namespaces/shop/pods/web-0/hits`, with `?labels=verb=GET` if it has any.
+    /// Sets a custom metric such as `namespaces/shop/pods/web-0/hits`. Append `?labels=verb=GET` to give it labels.
     pub async fn set(&self, metric: &str, quantity: &str) -> Result<(), String> {
         let request = client(None).post(format!("http://127.0.0.1:8080/write-metrics/{metric}"));
         answer(request.json(quantity)).await.map(drop)
     }
 
-    /// Ends both, and takes their APIs away.
+    /// Unregisters the metrics APIs and stops both servers.
     pub async fn end(self, plane: &ControlPlane) -> Result<(), PlaneError> {
         Self::unregister(plane).await
     }
 
-    /// Takes their APIs away, if they are there. While an API is registered and does not answer, no namespace can be deleted.
+    /// Unregisters the metrics APIs if they exist. A registered API that does not respond blocks every namespace
+    /// deletion.
     pub async fn unregister(plane: &ControlPlane) -> Result<(), PlaneError> {
         unregister(plane, &ALL).await
     }
@@ -84,7 +87,7 @@ pub(super) async fn serve(
     aggregate(plane, spec.args(arguments.iter().copied()), apis).await
 }
 
-/// Starts a server that is made of Kubernetes' library for them, and registers its APIs.
+/// Starts an extension API server that is built on `k8s.io/apiserver`, and registers its APIs.
 pub(super) async fn aggregate(
     plane: &ControlPlane,
     spec: ProcessSpec,

@@ -1,4 +1,4 @@
-//! Answers: how does the API server learn who serves the metrics APIs?
+//! Registers and unregisters the metrics APIs as `APIService` objects.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::certificates::METRICS_SERVICE;
 use crate::plane::{ControlPlane, PlaneError};
 use crate::wait::within;
 
-/// The API server asks a new service whether it is there at once, and again after a second if it was not.
+/// The timeout for an `APIService` to become available. The API server probes it at once, and retries after a second.
 const AVAILABLE: Duration = Duration::from_mins(1);
 
 pub(super) async fn register(plane: &ControlPlane, port: u16, apis: &[(&str, &str)]) -> Result<(), PlaneError> {
@@ -68,7 +68,7 @@ async fn is_available(api_services: &Api<APIService>, name: &str) -> Result<(), 
     match conditions.iter().find(|condition| condition.type_ == "Available") {
         Some(condition) if condition.status == "True" => Ok(()),
         Some(condition) => Err(condition.message.clone().unwrap_or_default()),
-        None => Err("nobody has looked yet".to_owned()),
+        None => Err("the APIService has no Available condition yet".to_owned()),
     }
 }
 

@@ -1,7 +1,7 @@
-//! Answers: what does a request to the metrics APIs ask for?
+//! Parses requests to the metrics APIs.
 //!
-//! Paths as `k8s.io/metrics/pkg/client` writes them: `.../namespaces/<n>/<metric>` for an external metric,
-//! `.../namespaces/<n>/<resource>/<object>/<metric>` for a custom one, with `*` as the object for all pods of a selector.
+//! The paths are those of `k8s.io/metrics/pkg/client`: `.../namespaces/<n>/<metric>` for an external metric, and
+//! `.../namespaces/<n>/<resource>/<object>/<metric>` for a custom one. The object `*` means all pods of a selector.
 
 use serde_json::{Value, json};
 
@@ -11,44 +11,44 @@ pub(super) const CUSTOM: (&str, &str) = ("custom.metrics.k8s.io", "v1beta2");
 
 pub(super) const ALL: [(&str, &str); 3] = [RESOURCES, EXTERNAL, CUSTOM];
 
-/// One question.
+/// One parsed request to a metrics API.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Asked {
+pub struct MetricRequest {
     /// The namespace of the autoscaler.
     pub namespace: String,
     /// The name of the metric.
     pub metric: String,
-    /// What the metric is about.
+    /// The object or pods that the metric describes.
     pub subject: Subject,
 }
 
-/// What a metric is about.
+/// The object or pods that a metric describes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Subject {
-    /// Nothing in the cluster: an External metric.
+    /// An External metric, which describes nothing in the cluster.
     External,
-    /// One object: an Object metric.
+    /// An Object metric, which describes one object.
     Object {
-        /// Its resource with its group: `deployments.apps`.
+        /// The object's resource and group, such as `deployments.apps`.
         resource: String,
-        /// Its name.
+        /// The object's name.
         name: String,
     },
-    /// The pods under a selector: a Pods metric.
+    /// A Pods metric, which describes the pods that match a selector.
     Pods {
         /// The label selector.
         selector: String,
     },
-    /// What the pods under a selector use: a Resource metric.
+    /// A Resource metric: the usage of the pods that match a selector.
     Usage {
         /// The label selector.
         selector: String,
     },
 }
 
-impl Asked {
+impl MetricRequest {
     pub(super) fn parse(path: &str, query: Option<&str>) -> Option<Self> {
-        // The one character of these paths that clients may or may not escape.
+        // `*` is the only character in these paths that clients may or may not escape.
         let path = path.replace("%2A", "*");
         let segments: Vec<&str> = path.trim_matches('/').split('/').collect();
         let (namespace, metric, subject) = match *segments.as_slice() {
@@ -77,7 +77,7 @@ impl Asked {
     }
 }
 
-/// The list of resources of a version: what the API server asks to see whether anybody is there.
+/// Returns the discovery document if `path` is an API version's root, which the API server probes for availability.
 pub(super) fn discovery(path: &str) -> Option<Value> {
     ALL.into_iter().find_map(|(group, version)| {
         let version = format!("{group}/{version}");
@@ -98,11 +98,11 @@ mod tests {
     use super::*;
 
     fn subject(path: &str, query: Option<&str>) -> Option<Subject> {
-        Asked::parse(path, query).map(|asked| asked.subject)
+        MetricRequest::parse(path, query).map(|asked| asked.subject)
     }
 
     #[test]
-    fn each_kind_of_metric_is_known_by_its_path() {
+    fn metric_type_is_derived_from_the_path() {
         let external = "/apis/external.metrics.k8s.io/v1beta1/namespaces/shop/queue";
         assert_eq!(subject(external, None), Some(Subject::External));
         let object = "/apis/custom.metrics.k8s.io/v1beta2/namespaces/shop/deployments.apps/web/hits";
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn the_version_is_part_of_the_path() {
+    fn unserved_api_versions_are_not_recognized() {
         assert_eq!(
             subject("/apis/custom.metrics.k8s.io/v1beta1/namespaces/shop/pods/*/hits", None),
             None

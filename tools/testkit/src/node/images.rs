@@ -1,7 +1,7 @@
-//! Answers: what do the nodes run, when there is no registry? Images that hold one program of this machine.
+//! Builds container images from programs on this machine, so that the nodes need no outside registry.
 //!
-//! Built by buildah from nothing, without any right of its own: files are copied. A program that wants shared libraries brings
-//! those of this machine.
+//! buildah builds them from scratch by copying files, which needs no extra privileges. A dynamically linked program
+//! brings this machine's shared libraries.
 
 use std::fs;
 use std::io;
@@ -11,43 +11,43 @@ use std::path::{Path, PathBuf};
 use super::NodeError;
 use super::run;
 
-/// What holds a pod's namespaces, and the tool box of workloads.
+/// The busybox image, which serves both as the pause image and as the toolbox of test workloads.
 pub(super) const PAUSE: &str = "localhost/busybox:1";
 
-/// Of Debian's busybox-static.
+/// The binary from Debian's busybox-static package.
 const BUSYBOX: &str = "/bin/busybox";
 
-/// Of Debian's python3.
+/// The binary from Debian's python3 package.
 const PYTHON: &str = "/usr/bin/python3";
 
-/// Why an image could not be built.
+/// The reason why an image could not be built.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ImageError {
-    /// A file that belongs into it is missing.
+    /// A file for the image is missing.
     #[error("failed to put {} into an image", path.display())]
     Missing {
-        /// The file.
+        /// The missing file.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// An image that the nodes shall have.
+/// An image to import into the nodes.
 #[derive(Debug, Clone)]
 pub struct Image {
-    /// With its tag.
+    /// The image name, including its tag.
     name: String,
     content: Content,
 }
 
 #[derive(Debug, Clone)]
 enum Content {
-    /// Built already, as an OCI archive.
+    /// A prebuilt OCI archive.
     Archive(PathBuf),
-    /// Files and directories of this machine, each at its own path; the entry point; and links to make.
+    /// Local files and directories to copy to the same paths, with an entry point and symlinks to create.
     Files {
         paths: Vec<PathBuf>,
         entrypoint: Vec<String>,
@@ -56,23 +56,23 @@ enum Content {
 }
 
 impl Image {
-    /// An OCI archive that holds the image `name`.
-    pub fn of_archive(name: impl Into<String>, archive: impl Into<PathBuf>) -> Self {
+    /// Returns the image `name` from an existing OCI archive.
+    pub fn from_archive(name: impl Into<String>, archive: impl Into<PathBuf>) -> Self {
         Self {
             name: name.into(),
             content: Content::Archive(archive.into()),
         }
     }
 
-    /// `<repository>:1`, which runs this program.
-    pub fn of_program(repository: &str, program: impl Into<PathBuf>) -> Self {
+    /// Returns an image `<repository>:1` that runs this program.
+    pub fn from_program(repository: &str, program: impl Into<PathBuf>) -> Self {
         let program = program.into();
         let entrypoint = vec![program.display().to_string()];
-        Self::of_files(&format!("{repository}:1"), vec![program], entrypoint)
+        Self::from_files(&format!("{repository}:1"), vec![program], entrypoint)
     }
 
-    /// Files and directories of this machine, each at its own path.
-    pub fn of_files(name: &str, paths: Vec<PathBuf>, entrypoint: Vec<String>) -> Self {
+    /// Returns an image that contains these local files and directories at the same paths.
+    pub fn from_files(name: &str, paths: Vec<PathBuf>, entrypoint: Vec<String>) -> Self {
         Self {
             name: name.to_owned(),
             content: Content::Files {
@@ -83,7 +83,13 @@ impl Image {
         }
     }
 
-    /// With one more name for a file in it.
+    /// Returns the same image under another name and tag.
+    pub(super) fn with_name(self, name: &str) -> Self {
+        let name = name.to_owned();
+        Self { name, ..self }
+    }
+
+    /// Adds a symlink to the image.
     #[must_use]
     pub fn with_link(mut self, link: &str, target: &str) -> Self {
         if let Content::Files { links, .. } = &mut self.content {
@@ -92,54 +98,54 @@ impl Image {
         self
     }
 
-    /// This machine's Python, with its library, as `localhost/python:1`.
+    /// Returns `localhost/python:1`, which contains this machine's Python and its standard library.
     pub fn python() -> Result<Self, ImageError> {
         let missing = |source| ImageError::Missing {
             path: PathBuf::from(PYTHON),
             source,
         };
-        // A link to the newest one: `python3.13`.
+        // `python3` is a symlink to a versioned binary such as `python3.13`.
         let program = fs::canonicalize(PYTHON).map_err(missing)?;
         let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let library = Path::new("/usr/lib").join(&name);
         let entrypoint = vec![program.display().to_string()];
-        let image = Self::of_files("localhost/python:1", vec![program, library], entrypoint);
+        let image = Self::from_files("localhost/python:1", vec![program, library], entrypoint);
         Ok(image.with_link("/usr/bin/python", &name))
     }
 
-    /// This machine's curl, and a shell with what scripts want besides, as `localhost/curl:1`.
+    /// Returns `localhost/curl:1`, which contains this machine's curl, a shell and common script utilities.
     pub fn curl() -> Self {
         let paths = ["/usr/bin/curl", "/usr/bin/getent", BUSYBOX]
             .map(PathBuf::from)
             .to_vec();
-        let image = Self::of_files("localhost/curl:1", paths, vec!["/usr/bin/curl".to_owned()]);
+        let image = Self::from_files("localhost/curl:1", paths, vec!["/usr/bin/curl".to_owned()]);
         image.with_applets(&["sh", "base64", "cat", "head", "sed", "seq", "sleep", "tr"])
     }
 
-    /// A shell, `wget`, `httpd`, `sleep` and so on, as `localhost/busybox:1`; it sleeps unless it is told what to do.
+    /// Returns `localhost/busybox:1`, with a shell, `wget`, `httpd` and more. Its default command sleeps forever.
     pub(super) fn busybox() -> Self {
         let entrypoint = [BUSYBOX, "sleep", "infinity"].map(str::to_owned).to_vec();
-        let image = Self::of_files(PAUSE, vec![PathBuf::from(BUSYBOX)], entrypoint);
+        let image = Self::from_files(PAUSE, vec![PathBuf::from(BUSYBOX)], entrypoint);
         image.with_applets(&[
             "sh", "cat", "cp", "date", "echo", "httpd", "ls", "mkdir", "sleep", "wget",
         ])
     }
 
-    /// Names that busybox goes by.
+    /// Adds a symlink to busybox in `/bin` for each applet.
     fn with_applets(self, applets: &[&str]) -> Self {
         let link = |image: Self, applet: &&str| image.with_link(&format!("/bin/{applet}"), BUSYBOX);
         applets.iter().fold(self, link)
     }
 }
 
-/// An image as a file.
+/// An image saved as an OCI archive.
 #[derive(Debug)]
 pub(super) struct Archive {
     path: PathBuf,
     name: String,
 }
 
-/// Builds what is not built yet, below `directory`.
+/// Returns an archive for each image, building the missing ones under `directory`.
 pub(super) async fn archives(
     images: impl Iterator<Item = &Image>,
     directory: &Path,
@@ -156,7 +162,7 @@ pub(super) async fn archives(
     Ok(archives)
 }
 
-/// Gives a containerd an image.
+/// Imports an image into the containerd at `socket`.
 pub(super) async fn import(socket: &str, archive: &Archive) -> Result<(), NodeError> {
     let path = archive.path.display().to_string();
     let arguments = ["--address", socket, "--namespace", "k8s.io", "images", "import", &path];
@@ -179,7 +185,7 @@ pub(super) async fn import(socket: &str, archive: &Archive) -> Result<(), NodeEr
     if listed.trim().is_empty() {
         return Err(NodeError::Command {
             command: format!("ctr {}", arguments.join(" ")),
-            said: format!("it has no image {}", archive.name),
+            stderr: format!("the archive has no image {}", archive.name),
         });
     }
     Ok(())
@@ -198,7 +204,7 @@ async fn build(image: &Image, directory: &Path) -> Result<PathBuf, NodeError> {
     for path in paths {
         copy(path, &root).await?;
     }
-    // Of a directory the programs in it are not looked at.
+    // Only files are scanned for shared libraries, not the contents of directories.
     for library in libraries(paths.iter().filter(|path| path.is_file())).await? {
         copy(&library, &root).await?;
     }
@@ -216,7 +222,7 @@ async fn build(image: &Image, directory: &Path) -> Result<PathBuf, NodeError> {
     pack(&image.name, directory).await
 }
 
-/// With storage of its own: the user's images are none of our business.
+/// Builds and exports the image with private buildah storage, so that the user's own images are not affected.
 async fn pack(name: &str, directory: &Path) -> Result<PathBuf, NodeError> {
     let below = |name: &str| directory.join(name).display().to_string();
     let (storage, state) = (below("storage"), below("storage-state"));
@@ -249,7 +255,7 @@ async fn pack(name: &str, directory: &Path) -> Result<PathBuf, NodeError> {
     Ok(archive)
 }
 
-/// To the same path below `root`; what a link leads to, not the link.
+/// Copies `path` to the same path under `root`, following symlinks.
 async fn copy(path: &Path, root: &Path) -> Result<(), NodeError> {
     let target = root.join(path.strip_prefix("/").unwrap_or(path));
     let parent = target.parent().expect("a file lies in a directory");
@@ -267,11 +273,11 @@ async fn copy(path: &Path, root: &Path) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// What the loader would load for these programs: the paths in the lines of `ldd`.
+/// Returns the shared libraries that `ldd` lists for these programs.
 async fn libraries(programs: impl Iterator<Item = &PathBuf>) -> Result<Vec<PathBuf>, NodeError> {
     let mut libraries = Vec::new();
     for program in programs {
-        // A static program has none, and ldd says so with an error.
+        // `ldd` fails on a static program, which needs no libraries.
         let listed = run("ldd", &[&program.display().to_string()]).await.unwrap_or_default();
         let words = listed.lines().flat_map(|line| line.split_whitespace());
         libraries.extend(words.filter(|word| word.starts_with('/')).map(PathBuf::from));

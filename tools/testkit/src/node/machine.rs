@@ -1,6 +1,6 @@
-//! Answers: is this node up, and what runs on it? One containerd, one kubelet.
+//! One real node: a containerd and a kubelet.
 //!
-//! Everything of a node is below its directory and its cgroup, for there are two on one machine.
+//! Each node keeps everything under its own directory and cgroup, because two nodes share the machine.
 
 use std::fs;
 use std::io;
@@ -22,21 +22,21 @@ use crate::process::{Process, ProcessError, ProcessSpec};
 pub(super) const KUBELET_PORT: u16 = 10_250;
 const HEALTH_PORT: u16 = 10_248;
 
-/// From the start of containerd to its first answer.
+/// The timeout from containerd's start to its first response.
 const READY: Duration = Duration::from_secs(90);
 
-/// The address of the DNS' Service, as in its manifest.
+/// The address of the DNS Service, as set in its manifest.
 const CLUSTER_DNS: &str = "10.96.0.10";
 
-/// Of 64 KiB each: more than any container of the tests may have.
+/// The number of 64 KiB blocks to write, which exceeds the memory limit of every test container.
 const FILL: u32 = 16_384;
 
 /// A node of the cluster.
 #[derive(Debug)]
 pub struct Machine {
-    /// As the API server knows it.
+    /// The name of the Node object.
     pub name: &'static str,
-    /// Its kubelet: restarted, it asks for everything anew, the tokens of its pods too.
+    /// The node's kubelet. After a restart it fetches everything again, including its pods' tokens.
     pub kubelet: Component,
     pub(super) address: String,
     cgroup: String,
@@ -44,7 +44,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Starts containerd, gives it the images, and then starts the kubelet.
+    /// Starts containerd, imports the images, and then starts the kubelet.
     pub(super) async fn start(
         node: NodeConfig,
         kubelet: &Path,
@@ -72,10 +72,10 @@ impl Machine {
         })
     }
 
-    /// Uses up a container's memory from outside, so that the kernel kills what runs in it, and returns when it has.
+    /// Fills a container's memory cgroup from outside, and returns once the kernel has OOM-killed the container.
     ///
-    /// Pages of a file in memory count for whoever writes them and belong to no process that could be killed for them. The
-    /// writer itself is small, and killed second.
+    /// Pages of a tmpfs file are charged to the writer's cgroup, but belong to no process that the kernel could kill.
+    /// The writer itself is small, so it is killed after the container's process.
     pub async fn exhaust_memory(&self, container_id: &str) -> Result<(), NodeError> {
         let processes = self.memory_cgroup(container_id)?.join("cgroup.procs");
         let file = Path::new("/run").join(container_id);
@@ -86,18 +86,18 @@ impl Machine {
         written.map(drop)
     }
 
-    /// SIGKILL to all processes of a container.
+    /// Sends SIGKILL to all processes of a container.
     pub fn kill_container(&self, container_id: &str) -> Result<(), NodeError> {
         let processes = fs::read_to_string(self.memory_cgroup(container_id)?.join("cgroup.procs"))?;
         let pids = processes.lines().filter_map(|line| Pid::from_raw(line.parse().ok()?));
         for pid in pids {
-            // It may have ended meanwhile.
+            // Ignore the error, because the process may have exited already.
             let _ = kill_process(pid, Signal::KILL);
         }
         Ok(())
     }
 
-    /// Whose last part is the container's id.
+    /// Finds the memory cgroup whose last path component is the container's ID.
     fn memory_cgroup(&self, container_id: &str) -> io::Result<PathBuf> {
         let mut left: Vec<PathBuf> = cgroup_directories(&self.cgroup)?
             .into_iter()
@@ -127,7 +127,8 @@ fn socket(node: &NodeConfig) -> PathBuf {
 fn spawn_containerd(node: &NodeConfig) -> Result<Process, NodeError> {
     let below = |name: &str| node.directory.join(name).display().to_string();
     let (socket, plugins) = (socket(node).display().to_string(), node.plugin_configuration());
-    // `restrict_oom_score_adj`: without CAP_SYS_RESOURCE a score cannot be lowered, and runc says no word about why it ends.
+    // `restrict_oom_score_adj` is needed because lowering a score requires CAP_SYS_RESOURCE, and runc then fails
+    // silently.
     let configuration = format!(
         r#"version = 2
 root = "{root}"
@@ -175,7 +176,7 @@ fn spawn_kubelet(
     cgroup: &str,
 ) -> Result<Component, NodeError> {
     let below = |name: &str| node.directory.join(name);
-    // What pods with the DNS of their node get: nobody to ask.
+    // Pods that use the node's DNS get no name server.
     fs::write(below("resolv.conf"), "search .\n")?;
     fs::write(below("kubelet.json"), kubelet_configuration(node, cgroup).to_string())?;
     let spec = ProcessSpec::new("kubelet", program, below("kubelet.log")).args([
@@ -183,7 +184,7 @@ fn spawn_kubelet(
         format!("--kubeconfig={}", plane.kubelet_kubeconfig_path().display()),
         format!("--root-dir={}", below("kubelet").display()),
         format!("--cert-dir={}", below("kubelet-pki").display()),
-        // For cAdvisor, which does not read `containerRuntimeEndpoint`. Without it, it knows no container's name.
+        // cAdvisor ignores `containerRuntimeEndpoint`, and needs this flag to find container names.
         format!("--containerd={}", socket(node).display()),
         format!("--hostname-override={}", node.name),
         format!("--node-ip={}", node.address),
@@ -195,7 +196,7 @@ fn spawn_kubelet(
     Ok(Component::spawn(spec, probe)?)
 }
 
-/// A throwaway node in a network of its own: whoever reaches the kubelet may ask it anything.
+/// Returns the kubelet's configuration. It allows anonymous access, because the node is a throwaway in its own network.
 fn kubelet_configuration(node: &NodeConfig, cgroup: &str) -> serde_json::Value {
     let below = |name: &str| node.directory.join(name);
     json!({
@@ -212,7 +213,7 @@ fn kubelet_configuration(node: &NodeConfig, cgroup: &str) -> serde_json::Value {
         "cgroupRoot": format!("/{cgroup}"),
         "failCgroupV1": false,
         "failSwapOn": false,
-        // The machine is not a node's alone.
+        // The node shares the machine, so it enforces no allocatable limits and practically never evicts.
         "enforceNodeAllocatable": [],
         "evictionHard": {"memory.available": "1Mi", "nodefs.available": "1Mi", "imagefs.available": "1Mi"},
         "imageGCHighThresholdPercent": 100,
@@ -222,7 +223,7 @@ fn kubelet_configuration(node: &NodeConfig, cgroup: &str) -> serde_json::Value {
         "resolvConf": below("resolv.conf"),
         "podLogsDir": below("pods"),
         "volumePluginDir": below("volume-plugins"),
-        // How often a ConfigMap or a token that has changed reaches its pods; a minute by default.
+        // Propagate changed ConfigMaps and tokens to pods faster than the default of one minute.
         "syncFrequency": "5s",
     })
 }

@@ -1,4 +1,4 @@
-//! Answers: what does a usual Prometheus know of a cluster? What kube-state-metrics tells it, and the cAdvisor of each kubelet.
+//! A typical monitoring setup: a Prometheus that scrapes kube-state-metrics and each kubelet's cAdvisor.
 
 use serde_json::json;
 
@@ -11,16 +11,16 @@ use crate::ports::free_address;
 use crate::process::ProcessSpec;
 use crate::prometheus::{Prometheus, PrometheusOptions};
 
-/// See the module. Both run beside the nodes, and end with this.
+/// Prometheus and kube-state-metrics, running outside the nodes. Dropping this stops both.
 #[derive(Debug)]
 pub struct Monitoring {
-    /// It scrapes every two seconds.
+    /// The Prometheus server, which scrapes every two seconds.
     pub prometheus: Prometheus,
     _kube_state_metrics: Component,
 }
 
 impl Monitoring {
-    /// Returns when both answer.
+    /// Starts kube-state-metrics and Prometheus, and waits until both are ready.
     pub async fn start(Cluster { plane, machines, .. }: &Cluster) -> Result<Self, NodeError> {
         let [program] = Versions::Tested.locate_all([Program::KubeStateMetrics]).await?;
         let (address, name) = (free_address(), Program::KubeStateMetrics.name());

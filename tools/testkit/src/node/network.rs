@@ -1,8 +1,8 @@
-//! Answers: how do pods reach each other, Services and the API server? In the network namespace of [`crate::isolation`].
+//! Sets up pod and Service networking in the network namespace of [`crate::isolation`].
 //!
-//! The nodes have addresses on a bridge of their own (a kubelet refuses loopback, and not every kernel has dummy devices). A
-//! pod is joined to the machine point to point: every packet is then routed, so that the answer of a Service's pod to another
-//! pod of its node goes back through kube-proxy's rules, which on a bridge would want `br_netfilter`.
+//! The node addresses are on a bridge, because a kubelet rejects loopback and not every kernel has dummy devices. Pods
+//! are attached point-to-point, so every packet is routed. Replies between pods on one node therefore pass through
+//! kube-proxy's rules, which on a bridge would require `br_netfilter`.
 
 use std::fs;
 use std::io;
@@ -22,7 +22,7 @@ const SECOND_ADDRESS: &str = "10.250.0.2";
 const PODS: &str = "10.244.0.0/16";
 const PROXY_HEALTH: &str = "127.0.0.1:10256";
 
-/// Where Debian's containernetworking-plugins are.
+/// The directory of Debian's containernetworking-plugins.
 pub(super) const PLUGINS: &str = "/usr/lib/cni";
 
 /// One node's addresses and directories.
@@ -30,22 +30,22 @@ pub(super) const PLUGINS: &str = "/usr/lib/cni";
 pub(super) struct NodeConfig {
     pub(super) name: &'static str,
     pub(super) address: &'static str,
-    /// Everything of the node lies here.
+    /// The directory for all of the node's files.
     pub(super) directory: PathBuf,
-    /// Where its containerd looks for registries.
+    /// The directory of containerd's registry configuration.
     pub(super) registries: PathBuf,
-    /// Of its pods.
+    /// The node's pod subnet.
     subnet: &'static str,
 }
 
-/// Makes the bridge, and a configuration for each node below `directory`.
+/// Creates the bridge, and a configuration for each node under `directory`.
 pub(super) async fn set_up(directory: &Path) -> Result<[NodeConfig; 2], NodeError> {
     run("ip", &["link", "add", BRIDGE, "type", "bridge"]).await?;
     for address in [NODE_ADDRESS, SECOND_ADDRESS] {
         run("ip", &["address", "add", &format!("{address}/24"), "dev", BRIDGE]).await?;
     }
     run("ip", &["link", "set", BRIDGE, "up"]).await?;
-    // Addresses of Services are rewritten only after the machine has found a way to them.
+    // Service addresses need a route, because the kernel rewrites them only after the route lookup.
     run("ip", &["route", "add", "default", "dev", BRIDGE]).await?;
     let node = |name, address, subnet| NodeConfig {
         name,
@@ -92,7 +92,7 @@ impl NodeConfig {
     }
 }
 
-/// kube-proxy, one for both nodes: they share their packet filter.
+/// Starts a single kube-proxy for both nodes, because they share one packet filter.
 pub(super) fn proxy(program: PathBuf, kubeconfig: &Path, directory: &Path) -> Result<Component, NodeError> {
     let configuration = json!({
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
@@ -103,7 +103,7 @@ pub(super) fn proxy(program: PathBuf, kubeconfig: &Path, directory: &Path) -> Re
         "clusterCIDR": PODS,
         "healthzBindAddress": PROXY_HEALTH,
         "metricsBindAddress": "127.0.0.1:10249",
-        // The table of connections is the whole machine's, and its size not ours to set.
+        // Do not resize the conntrack table, because the whole machine shares it.
         "conntrack": {"maxPerCore": 0},
     });
     let file = directory.join("kube-proxy.json");

@@ -1,7 +1,6 @@
-//! Answers: where do nodes pull images from that somebody has pushed, when there is nothing outside? From a registry on this
-//! machine that goes by the name which `docs/guide/install.md` has for the reader's own.
+//! A local image registry for the nodes, under the placeholder name that `docs/guide/install.md` uses.
 //!
-//! Keeps everything in memory, and asks nobody who they are.
+//! It stores images in memory and requires no authentication.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,15 +10,15 @@ use crate::component::{Component, Probe};
 use crate::http::client;
 use crate::process::ProcessSpec;
 
-/// What it is called.
+/// The registry's host name.
 const NAME: &str = "registry.example.com";
 
-/// Where it is: whoever pushes without TLS expects it there, and nobody else is in this network.
+/// The registry's address. Clients without TLS expect port 80, which is free in this network namespace.
 const ADDRESS: &str = "127.0.0.1:80";
 
-/// Of this machine, as whoever runs alone sees it ([`crate::isolation`]).
+/// The hosts file, which is overridden only inside the mount namespace of [`crate::isolation`].
 const HOSTS: &str = "/etc/hosts";
-/// Likewise; buildah and skopeo read it.
+/// The registry configuration of buildah and skopeo, also overridden only inside the mount namespace.
 const REGISTRIES: &str = "/etc/containers/registries.conf";
 
 /// A running registry.
@@ -32,8 +31,8 @@ impl Registry {
     pub(super) async fn start(program: PathBuf, directory: &Path) -> Result<Self, NodeError> {
         let directory = directory.join("registry");
         fs::create_dir_all(&directory)?;
-        tell_containerd(&directory)?;
-        tell_buildah(&directory).await?;
+        configure_containerd(&directory)?;
+        configure_buildah(&directory).await?;
         let spec = ProcessSpec::new("registry", program, directory.join("registry.log")).arg("-port=80");
         let probe = Probe {
             request: client(None).get(format!("http://{ADDRESS}/v2/")),
@@ -44,14 +43,14 @@ impl Registry {
         Ok(Self { _component: component })
     }
 
-    /// For containerd, whose `config_path` it is.
+    /// Returns the directory to use as containerd's `config_path`.
     pub(super) fn hosts_directory(directory: &Path) -> PathBuf {
         directory.join("registry/hosts")
     }
 }
 
-/// As in containerd's docs/hosts.md.
-fn tell_containerd(directory: &Path) -> Result<(), NodeError> {
+/// Writes containerd's configuration for the registry (see containerd's docs/hosts.md).
+fn configure_containerd(directory: &Path) -> Result<(), NodeError> {
     let hosts = directory.join("hosts").join(NAME);
     fs::create_dir_all(&hosts)?;
     let server =
@@ -59,9 +58,9 @@ fn tell_containerd(directory: &Path) -> Result<(), NodeError> {
     Ok(fs::write(hosts.join("hosts.toml"), server)?)
 }
 
-/// That it speaks plain HTTP (containers-registries.conf(5); another location than the name would be for pulling only), and its
-/// address, which nobody could resolve.
-async fn tell_buildah(directory: &Path) -> Result<(), NodeError> {
+/// Marks the registry as plain HTTP for buildah, and adds its name to the hosts file. A different `location` in
+/// containers-registries.conf(5) would not work, because it applies only to pulls.
+async fn configure_buildah(directory: &Path) -> Result<(), NodeError> {
     let registries = format!("[[registry]]\nlocation = \"{NAME}\"\ninsecure = true\n");
     fs::write(directory.join("registries.conf"), registries)?;
     run(

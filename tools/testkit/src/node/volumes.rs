@@ -1,5 +1,6 @@
-//! Answers: where do claims get their volumes from, when nobody provisions any? From directories of this machine, half of them on
-//! each node. A volume is used once: who claimed it first may have left something on it.
+//! Creates local `PersistentVolumes`, half on each node, because the cluster has no provisioner.
+//!
+//! Volumes are not reused, because an earlier claim may have left data on them.
 
 use std::fs;
 use std::path::Path;
@@ -8,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::{NODES, NodeError};
 
-/// More than one run of the suite claims.
+/// The number of volumes, which exceeds what one run of the suite claims.
 const VOLUMES: usize = 16;
 
-/// Makes the directories, and returns the objects that tell of them.
+/// Creates the volume directories, and returns the list of their `PersistentVolume` objects.
 pub(super) fn make(directory: &Path) -> Result<Value, NodeError> {
     let mut volumes = Vec::new();
     for (number, node) in (0..VOLUMES).zip(NODES.iter().cycle()) {
@@ -23,11 +24,11 @@ pub(super) fn make(directory: &Path) -> Result<Value, NodeError> {
             "kind": "PersistentVolume",
             "metadata": {"name": format!("volume-{number}")},
             "spec": {
-                // As much as anybody asks for: nobody measures it.
+                // Large enough for any claim. The capacity is not enforced.
                 "capacity": {"storage": "1Ti"},
                 "accessModes": ["ReadWriteOnce"],
                 "persistentVolumeReclaimPolicy": "Retain",
-                // The only kind of directory of a node whose group is set for the pod (`fsGroup`).
+                // `local` is the only node directory volume type that honours `fsGroup`.
                 "local": {"path": path},
                 "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}},
             },

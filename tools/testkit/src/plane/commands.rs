@@ -1,6 +1,7 @@
-//! Answers: with which arguments does each program of the plane run, and how does it show that it serves?
+//! The command line and readiness probe of each control plane component.
 //!
-//! Everything on loopback, everything in the plane's directory. Arguments of the caller come last: the last one wins.
+//! All components listen on loopback and write to the control plane's directory. The caller's arguments are appended
+//! last, so they take precedence.
 
 use std::fs;
 use std::io;
@@ -12,9 +13,10 @@ use crate::http::client;
 use crate::plane::access::{Access, User};
 use crate::process::ProcessSpec;
 
-/// Level Metadata says who asked what and what the answer was, without bodies; of the scale of a workload the body is told: the
-/// count. There is no wildcard for groups.
-/// Stage `RequestReceived` would double every line.
+/// The audit policy. It logs metadata for every request, and also the body of scale writes, to get the replica count.
+///
+/// Only the group `apps` is listed, because there is no wildcard for groups. The stage `RequestReceived` is omitted,
+/// because it would double every line.
 const AUDIT_POLICY: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"],
 "rules": [
     {"level": "Request", "verbs": ["patch", "update"], "resources": [{"group": "apps", "resources": ["*/scale"]}]},
@@ -23,7 +25,7 @@ const AUDIT_POLICY: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy"
 
 const STAGES: &str = include_str!("manifests/stages.yaml");
 
-/// Where the files of a plane are, and who may read the API server.
+/// A builder of component command lines, from the control plane's directory and credentials.
 #[derive(Debug)]
 pub(super) struct Commands<'a> {
     pub(super) directory: &'a Path,
@@ -32,7 +34,7 @@ pub(super) struct Commands<'a> {
 
 impl Commands<'_> {
     pub(super) fn etcd(&self, program: PathBuf, clients: SocketAddr, peers: SocketAddr) -> (ProcessSpec, Probe) {
-        // The name is random, because it tells our etcd from a stranger's.
+        // The random name lets the probe distinguish this etcd from another one on the same port.
         let name = format!("testkit-{}", self.access.token(User::Admin).split_at(8).0);
         let (client_url, peer_url) = (format!("http://{clients}"), format!("http://{peers}"));
         let spec = self.spec("etcd", program).args([
@@ -68,7 +70,7 @@ impl Commands<'_> {
             format!("--tls-cert-file={}", certificates.serving_file().display()),
             format!("--tls-private-key-file={}", certificates.serving_key_file().display()),
             format!("--token-auth-file={}", self.access.token_file().display()),
-            // By these an aggregated server, such as metrics-server, knows who asks.
+            // An aggregated API server, such as metrics-server, uses these settings to authenticate proxied requests.
             format!(
                 "--requestheader-client-ca-file={}",
                 certificates.authority_file().display()
@@ -91,11 +93,11 @@ impl Commands<'_> {
             ),
             format!("--audit-policy-file={}", self.file("audit-policy.json")),
             format!("--audit-log-path={}", audit_log(self.directory).display()),
-            // Megabytes before rotation: a rotated log would lose requests to whoever counts them.
+            // Prevent rotation (the unit is megabytes), because tests that count requests would miss the rotated ones.
             "--audit-log-maxsize=100000".to_owned(),
         ]);
         let readyz = client(Some(certificates.authority_der())).get(format!("https://{server}/readyz"));
-        // A stranger does not know the admin.
+        // Another server on the same port would reject the admin's token.
         let probe = Probe {
             request: readyz.bearer_auth(self.access.token(User::Admin)),
             contains: "ok".to_owned(),
@@ -117,7 +119,7 @@ impl Commands<'_> {
                 // The fake node sends no heartbeats.
                 "--node-monitor-grace-period=10000h".to_owned(),
                 "--node-startup-grace-period=10000h".to_owned(),
-                // Tests share a plane: the client's limits must not be what they wait for.
+                // Raise the rate limits, so that tests that share a control plane are not throttled.
                 "--kube-api-qps=500".to_owned(),
                 "--kube-api-burst=1000".to_owned(),
             ]);
@@ -135,7 +137,7 @@ impl Commands<'_> {
         let spec = self.spec("kwok", program).args([
             format!("--kubeconfig={}", self.access.kubeconfig_path(User::Kubelet).display()),
             format!("--config={}", self.file("stages.yaml")),
-            // Other nodes belong to kubelets of ours.
+            // Manage only the fake node, because other nodes belong to the testkit's kubelets.
             "--manage-all-nodes=false".to_owned(),
             "--manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake".to_owned(),
             "--node-lease-duration-seconds=0".to_owned(),
@@ -153,12 +155,12 @@ impl Commands<'_> {
         ))
     }
 
-    /// What the controller manager and the scheduler have in common.
+    /// Returns the arguments that the controller manager and the scheduler share.
     fn kubernetes_client(&self, name: &str, program: PathBuf, user: User, address: SocketAddr) -> ProcessSpec {
         let certificates = self.access.certificates();
         self.spec(name, program).args([
             format!("--kubeconfig={}", self.access.kubeconfig_path(user).display()),
-            // One instance each: an election only costs seconds and requests.
+            // There is only one instance, so leader election would just cost time and requests.
             "--leader-elect=false".to_owned(),
             "--bind-address=127.0.0.1".to_owned(),
             format!("--secure-port={}", address.port()),
@@ -167,7 +169,8 @@ impl Commands<'_> {
         ])
     }
 
-    /// Its certificate is of our own authority, so a stranger on that port cannot answer.
+    /// Returns a `/healthz` probe. It trusts only this control plane's CA, so another server on the port cannot pass
+    /// it.
     fn healthz(&self, address: SocketAddr) -> Probe {
         let client = client(Some(self.access.certificates().authority_der()));
         Probe {

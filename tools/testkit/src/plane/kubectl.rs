@@ -1,4 +1,4 @@
-//! Answers: what would a person see who types this? The real kubectl, as the admin.
+//! Runs the real kubectl as the admin, so that tests see what a user would see.
 
 use std::io;
 use std::path::Path;
@@ -9,14 +9,14 @@ use tokio::process::Command;
 
 use super::{ControlPlane, PlaneError};
 
-/// What a command line program said.
+/// The result of running a command-line program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Output {
-    /// Whether it exited with 0.
+    /// Whether the program exited with 0.
     pub success: bool,
-    /// Its standard output.
+    /// The standard output.
     pub stdout: String,
-    /// Its standard error.
+    /// The standard error.
     pub stderr: String,
 }
 
@@ -28,8 +28,8 @@ impl ControlPlane {
 
     /// Runs kubectl as the admin, with `input` as its standard input.
     ///
-    /// `kubectl apply` looks whether an object is there before it creates it. Where another test has created it in between,
-    /// it is done once more.
+    /// `kubectl apply` checks that an object is absent before creating it. If another test creates the object in
+    /// between, the command is retried once.
     pub async fn kubectl_with_input(&self, arguments: &[&str], input: &str) -> io::Result<Output> {
         let output = self.run_kubectl(arguments, input).await?;
         let collided = arguments.first() == Some(&"apply") && output.stderr.contains("(AlreadyExists)");
@@ -42,7 +42,7 @@ impl ControlPlane {
     async fn run_kubectl(&self, arguments: &[&str], input: &str) -> io::Result<Output> {
         let mut command = Command::new(&self.kubectl);
         command.args(arguments).kill_on_drop(true);
-        // Its discovery cache would otherwise be in the home directory, and shared with real clusters.
+        // Keep kubectl's discovery cache out of the home directory, where real clusters share it.
         command
             .env("KUBECONFIG", self.kubeconfig_path())
             .env("KUBECACHEDIR", self.scratch.path().join("kubectl-cache"));
@@ -53,7 +53,7 @@ impl ControlPlane {
         let mut child = command.spawn()?;
         let mut stdin = child.stdin.take().expect("standard input is piped");
         let written = async {
-            // A kubectl that does not read its input closes it: not an error.
+            // Ignore the error, because kubectl may close its input without reading it.
             let _ = stdin.write_all(input.as_bytes()).await;
             drop(stdin);
         };
@@ -67,17 +67,17 @@ impl ControlPlane {
         })
     }
 
-    /// `kubectl apply` of some YAML; what it says when it is refused.
+    /// Runs `kubectl apply` on this YAML. Returns kubectl's output, or an error with its message.
     pub async fn apply(&self, yaml: &str) -> Result<String, PlaneError> {
         self.succeeded(&["apply", "-f", "-"], yaml).await
     }
 
-    /// `kubectl apply` of a file, or of a directory's files.
+    /// Runs `kubectl apply` on a file or directory.
     pub async fn apply_file(&self, path: &Path) -> Result<String, PlaneError> {
         self.run(&["apply", "-f", &path.display().to_string()]).await
     }
 
-    /// What kubectl prints, or what it says when it fails.
+    /// Runs kubectl and returns its standard output, or an error with its standard error.
     pub async fn run(&self, arguments: &[&str]) -> Result<String, PlaneError> {
         self.succeeded(arguments, "").await
     }

@@ -11,7 +11,7 @@ fn shell(directory: &TempDir, script: &str) -> ProcessSpec {
     ProcessSpec::new("script", "/bin/sh", directory.path().join("script.log")).args(["-c", script])
 }
 
-/// Zombies count as gone: nobody reaps for a process whose parent was killed in a container without init.
+/// Returns whether the process is alive. Zombies count as dead, because a container without init never reaps orphans.
 fn is_alive(pid: &str) -> bool {
     let status = fs::read_to_string(Path::new("/proc").join(pid).join("status")).unwrap_or_default();
     status
@@ -19,7 +19,7 @@ fn is_alive(pid: &str) -> bool {
         .any(|line| line.starts_with("State:") && !line.contains('Z'))
 }
 
-/// The pid of a grandchild, which writes it to the log.
+/// Waits for the PID that the script writes to its log, and returns it.
 async fn logged_pid(process: &Process) -> String {
     let pid = eventually("a pid in the log", SOON, || async {
         process.log_tail(1).parse::<u32>().map_err(|_| process.log_tail(1))
@@ -28,7 +28,7 @@ async fn logged_pid(process: &Process) -> String {
 }
 
 #[tokio::test]
-async fn output_goes_to_the_log_and_the_exit_status_is_the_childs_own() {
+async fn process_logs_the_output_of_its_child_and_returns_its_exit_status() {
     let directory = TempDir::new().unwrap();
     let spec = shell(&directory, "echo to stdout; echo to stderr >&2; exit 7");
     let process = Process::spawn(&spec).unwrap();
@@ -50,7 +50,7 @@ async fn the_environment_of_the_child_can_be_set_and_cleared() {
 }
 
 #[tokio::test]
-async fn a_child_that_ends_early_is_reported_with_its_last_lines() {
+async fn error_for_a_child_that_exits_early_includes_its_last_log_lines() {
     let directory = TempDir::new().unwrap();
     let spec = shell(&directory, "echo listen tcp: bind: address already in use; exit 1");
     let process = Process::spawn(&spec).unwrap();
@@ -68,7 +68,7 @@ async fn a_child_that_ends_early_is_reported_with_its_last_lines() {
 }
 
 #[tokio::test]
-async fn a_probe_answered_by_a_stranger_does_not_make_a_dead_child_ready() {
+async fn successful_probe_does_not_make_a_dead_child_ready() {
     let directory = TempDir::new().unwrap();
     let process = Process::spawn(&shell(&directory, "exit 1")).unwrap();
     process.wait_exit(SOON).await.unwrap();
@@ -77,7 +77,7 @@ async fn a_probe_answered_by_a_stranger_does_not_make_a_dead_child_ready() {
 }
 
 #[tokio::test]
-async fn a_program_that_does_not_exist_ends_early() {
+async fn missing_program_is_reported_as_a_process_that_exited_early() {
     let directory = TempDir::new().unwrap();
     let spec = ProcessSpec::new("nothing", "/nonexistent/program", directory.path().join("log"));
     let process = Process::spawn(&spec).unwrap();
@@ -89,7 +89,7 @@ async fn a_program_that_does_not_exist_ends_early() {
 }
 
 #[tokio::test]
-async fn dropping_kills_the_child_what_it_started_and_also_when_it_is_stopped() {
+async fn drop_kills_a_paused_child_and_its_descendants() {
     let directory = TempDir::new().unwrap();
     let process = Process::spawn(&shell(&directory, "sleep 1000 & echo $!; wait")).unwrap();
     let grandchild = logged_pid(&process).await;
@@ -105,7 +105,7 @@ async fn dropping_kills_the_child_what_it_started_and_also_when_it_is_stopped() 
 }
 
 #[tokio::test]
-async fn a_child_that_ignores_the_polite_signal_is_killed_after_the_grace() {
+async fn child_that_ignores_sigterm_is_killed_after_the_grace_period() {
     let directory = TempDir::new().unwrap();
     let process = Process::spawn(&shell(&directory, "trap '' TERM; echo $$; while :; do sleep 1; done")).unwrap();
     logged_pid(&process).await;
@@ -114,7 +114,7 @@ async fn a_child_that_ignores_the_polite_signal_is_killed_after_the_grace() {
 }
 
 #[tokio::test]
-async fn a_child_that_obeys_the_polite_signal_ends_by_itself() {
+async fn terminate_returns_the_exit_code_of_a_child_that_handles_sigterm() {
     let directory = TempDir::new().unwrap();
     let process = Process::spawn(&shell(
         &directory,

@@ -1,4 +1,4 @@
-//! Answers: how does a new server already know the past? By blocks that promtool makes of `OpenMetrics` text.
+//! Backfills past samples into a new Prometheus, using blocks that promtool creates from `OpenMetrics` text.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -15,12 +15,12 @@ use crate::binaries::{Program, Versions};
 #[derive(Debug, Clone)]
 pub(super) struct History {
     series: String,
-    /// Milliseconds, as Prometheus stores them.
+    /// The samples, with timestamps in milliseconds as Prometheus stores them.
     samples: Vec<(u128, f64)>,
 }
 
 impl History {
-    /// From `ago` to `until`, both times before now.
+    /// Samples `value` every `step`, from `ago` before now to `until` before now.
     pub(super) fn sampled(
         series: String,
         (ago, until): (Duration, Duration),
@@ -52,7 +52,7 @@ pub(super) async fn write(
     fs::write(&file, open_metrics(history))?;
     let mut command = Command::new(promtool);
     command
-        // It reads the whole text once for each block.
+        // Use few large blocks, because promtool reads the whole text once per block.
         .args([
             "tsdb",
             "create-blocks-from",
@@ -70,7 +70,7 @@ pub(super) async fn write(
     ))
 }
 
-/// The series of one name must stand together.
+/// Renders the samples as `OpenMetrics` text, which requires the series of one metric to be adjacent.
 fn open_metrics(history: &[History]) -> String {
     let by_series: BTreeMap<(&str, &str), &History> = history
         .iter()
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_run_from_the_first_to_now_and_series_of_one_name_stand_together() {
+    fn backfilled_samples_are_rendered_as_openmetrics_grouped_by_metric_name() {
         let past = |series: &str| {
             let minute = Duration::from_mins(1);
             let mut history = History::sampled(series.to_owned(), (2 * minute, Duration::ZERO), minute, |age| {

@@ -1,5 +1,5 @@
-//! The API server, for whoever is given the address of this proxy in a kubeconfig: TLS with a certificate of the plane's own
-//! authority, answers passed on as they come, watches too.
+//! A recording proxy for the API server. It serves TLS with a certificate from the control plane's CA, and streams
+//! responses, including watches.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use hyper::body::{Bytes, Frame, Incoming};
 use hyper::{Request, Response};
 use reqwest::Client;
 
-use super::{CallLog, Callee, attend, call};
+use super::{CallLog, Callee, call, handle_call};
 use crate::http_server::{Body, BoxError, Reply, serve_tls};
 use crate::listener::Listener;
 use crate::plane::ControlPlane;
@@ -18,7 +18,7 @@ use crate::plane::ControlPlane;
 /// The name of the API server in the log.
 const CALLEE: &str = "kube-apiserver";
 
-/// Longer than any test.
+/// The request timeout, which is longer than any test so that watches stay open.
 const WATCH: Duration = Duration::from_hours(24);
 
 /// A proxy in front of a plane's API server.
@@ -28,7 +28,7 @@ pub struct RecordedApi {
 }
 
 impl RecordedApi {
-    /// Starts passing calls on, and writing them into this log; that of a kubelet, so that there is one order of all.
+    /// Starts forwarding calls and recording them in `log`. Pass a kubelet's log to get API and pod calls in one order.
     pub fn start(plane: &ControlPlane, log: CallLog) -> Self {
         let upstream = plane.api_server_address();
         let client = crate::http::client(Some(plane.certificates().authority_der()));
@@ -39,7 +39,7 @@ impl RecordedApi {
         Self { listener }
     }
 
-    /// For [`ControlPlane::write_kubeconfig_via`].
+    /// Returns the proxy's address, for [`ControlPlane::write_kubeconfig_via`].
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
@@ -68,17 +68,17 @@ async fn pass(request: Request<Incoming>, upstream: SocketAddr, client: &Client,
             .body(body);
         Ok((streamed(sent.send().await?)?, Bytes::new()))
     };
-    attend(log, call, carry_out).await
+    handle_call(log, call, carry_out).await
 }
 
-fn streamed(answer: reqwest::Response) -> Result<Response<Body>, BoxError> {
-    let mut response = Response::builder().status(answer.status());
-    for (name, value) in answer.headers() {
-        // How it is framed is ours.
+fn streamed(upstream: reqwest::Response) -> Result<Response<Body>, BoxError> {
+    let mut response = Response::builder().status(upstream.status());
+    for (name, value) in upstream.headers() {
+        // The proxy chooses its own framing.
         if name != "transfer-encoding" && name != "connection" {
             response = response.header(name, value);
         }
     }
-    let frames = answer.bytes_stream().map_ok(Frame::data).map_err(BoxError::from);
+    let frames = upstream.bytes_stream().map_ok(Frame::data).map_err(BoxError::from);
     Ok(response.body(StreamBody::new(frames).boxed_unsync())?)
 }

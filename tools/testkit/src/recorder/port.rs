@@ -1,4 +1,4 @@
-//! A pod's port: plain HTTP, passed on to where its process listens.
+//! A recording proxy for a pod's port, which forwards plain HTTP to the port that the pod's process listens on.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,8 +7,8 @@ use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper::body::Incoming;
 
-use super::{CallLog, Callee, attend, call};
-use crate::fault_proxy::ask;
+use super::{CallLog, Callee, call, handle_call};
+use crate::fault_proxy::send_upstream;
 use crate::http_server::{Reply, full, serve_on};
 use crate::listener::Listener;
 
@@ -19,7 +19,7 @@ pub(crate) struct RecordedPort {
 }
 
 impl RecordedPort {
-    /// Passes calls on to `upstream`, which is not there yet: the port is closed.
+    /// Creates a proxy for `upstream`. The port starts closed, because the pod's process does not run yet.
     pub(crate) fn closed(address: SocketAddr, upstream: SocketAddr, callee: Callee, log: CallLog) -> io::Result<Self> {
         let listener = serve_on(address, move |request| {
             let (log, callee) = (log.clone(), callee.clone());
@@ -29,12 +29,12 @@ impl RecordedPort {
         Ok(Self { listener })
     }
 
-    /// The process is there.
+    /// Opens the port once the pod's process runs.
     pub(crate) fn open(&self) {
         self.listener.open();
     }
 
-    /// The process is gone: whoever connects is refused.
+    /// Closes the port after the pod's process has exited, so that connections are refused.
     pub(crate) fn close(&self) {
         self.listener.close();
     }
@@ -48,12 +48,12 @@ async fn pass(request: Request<Incoming>, upstream: SocketAddr, callee: Callee, 
     let body = body.to_bytes();
     let call = call(callee, &head, &body);
     let carry_out = || async {
-        let response = ask(Request::from_parts(head, Full::new(body)), upstream).await?;
+        let response = send_upstream(Request::from_parts(head, Full::new(body)), upstream).await?;
         let (mut head, body) = response.into_parts();
-        // It is sent whole, with its length.
+        // The body is buffered, and sent with a `Content-Length`.
         head.headers.remove("transfer-encoding");
-        let said = body.collect().await?.to_bytes();
-        Ok((hyper::Response::from_parts(head, full(said.clone())), said))
+        let bytes = body.collect().await?.to_bytes();
+        Ok((hyper::Response::from_parts(head, full(bytes.clone())), bytes))
     };
-    attend(log, call, carry_out).await
+    handle_call(log, call, carry_out).await
 }

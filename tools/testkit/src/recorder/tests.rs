@@ -18,7 +18,7 @@ async fn get(address: SocketAddr, path: &str) -> Result<String, String> {
 }
 
 #[tokio::test]
-async fn calls_are_passed_on_and_written_down_with_what_was_heard() {
+async fn calls_are_forwarded_and_logged_with_their_status() {
     let directory = tempfile::TempDir::new().unwrap();
     let file = directory.path().join("calls");
     let (log, exporter) = (CallLog::create(&file).unwrap(), Exporter::start());
@@ -40,7 +40,7 @@ async fn calls_are_passed_on_and_written_down_with_what_was_heard() {
 }
 
 #[tokio::test]
-async fn a_lost_request_does_not_arrive_and_a_lost_reply_has_done_its_work() {
+async fn server_handles_a_call_whose_reply_is_lost_but_not_one_whose_request_is_lost() {
     let (log, exporter) = (CallLog::default(), Exporter::start());
     let (address, port) = port(&log, exporter.address());
     port.open();
@@ -56,33 +56,33 @@ async fn a_lost_request_does_not_arrive_and_a_lost_reply_has_done_its_work() {
 }
 
 #[tokio::test]
-async fn a_call_is_held_before_or_after_it_is_carried_out_and_goes_on_when_released() {
+async fn held_call_continues_when_it_is_released() {
     let (log, exporter) = (CallLog::default(), Exporter::start());
     let (address, port) = port(&log, exporter.address());
     port.open();
     for (side, scrapes) in [(Side::Before, 0), (Side::After, 2)] {
         let mut held = log.hold(side, |call| call.path == "/held");
-        let asked = tokio::spawn(async move { get(address, "/held").await });
+        let request = tokio::spawn(async move { get(address, "/held").await });
         let call = held.reached(Duration::from_secs(30)).await.unwrap();
         assert_eq!((call.path.as_str(), exporter.scrapes()), ("/held", scrapes));
-        assert!(!asked.is_finished());
+        assert!(!request.is_finished());
         held.release();
-        assert!(asked.await.unwrap().is_ok());
+        assert!(request.await.unwrap().is_ok());
         assert_eq!(exporter.scrapes(), scrapes.max(1));
     }
 }
 
 #[tokio::test]
-async fn whoever_goes_away_while_a_call_is_held_has_not_asked() {
+async fn held_call_is_never_forwarded_if_its_caller_disconnects() {
     let (log, exporter) = (CallLog::default(), Exporter::start());
     let (address, port) = port(&log, exporter.address());
     port.open();
     let mut held = log.hold(Side::Before, |_| true);
-    let asked = tokio::spawn(async move { get(address, "/held").await });
+    let request = tokio::spawn(async move { get(address, "/held").await });
     held.reached(Duration::from_secs(30)).await.unwrap();
-    asked.abort();
-    assert!(asked.await.is_err());
-    // The next one is served, and the first one never is.
+    request.abort();
+    assert!(request.await.is_err());
+    // Later calls are served, but the first one never is.
     assert!(get(address, "/").await.is_ok());
     held.release();
     assert!(get(address, "/").await.is_ok());

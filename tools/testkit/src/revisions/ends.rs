@@ -1,4 +1,4 @@
-//! Answers: when did which pod end? Told by a watch of the pods of a namespace.
+//! Records when each pod of a namespace is deleted, using a watch.
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
@@ -8,26 +8,26 @@ use kube::api::{Api, ListParams, WatchParams};
 use super::following::{self, Change, Following};
 use crate::plane::ControlPlane;
 
-/// A pod's object is gone.
+/// The deletion of a pod object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodEnd {
-    /// Its name.
+    /// The pod's name.
     pub pod: String,
-    /// When the watch told of it.
+    /// The time when the watch delivered the deletion.
     pub at: Timestamp,
 }
 
-/// All ends from now on. Dropping it ends the watch.
+/// A recorder of all future pod deletions. Dropping it ends the watch.
 #[derive(Debug)]
 pub struct PodEnds(Following<PodEnd>);
 
 impl PodEnds {
-    /// Starts watching.
+    /// Starts watching the pods of `namespace`.
     pub async fn watch(plane: &ControlPlane, namespace: &str) -> Result<Self, kube::Error> {
         let pods: Api<Pod> = Api::namespaced(following::client(plane), namespace);
         let listed = pods.list(&ListParams::default()).await?;
         let version = listed.metadata.resource_version.unwrap_or_default();
-        let told = |event: &Change<Pod>| match event {
+        let extract = |event: &Change<Pod>| match event {
             Change::Is(_) => None,
             Change::Ended(pod) => Some(PodEnd {
                 pod: pod.name_any(),
@@ -35,10 +35,10 @@ impl PodEnds {
             }),
         };
         let (all, before) = (WatchParams::default(), Vec::new());
-        Ok(Self(Following::start(pods, all, version, before, told)))
+        Ok(Self(Following::start(pods, all, version, before, extract)))
     }
 
-    /// In order. An error says that some may be missing.
+    /// Returns the deletions in order. Fails if the watch has ended, because some may then be missing.
     pub fn seen(&self) -> Result<Vec<PodEnd>, String> {
         self.0.seen()
     }

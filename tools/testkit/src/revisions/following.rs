@@ -1,5 +1,4 @@
-//! A watch that is followed from one version on, until it could miss something. It ends by itself after minutes, and goes on
-//! where it was.
+//! A gapless watch. It resumes when the API server times it out, and stops for good if it could miss an event.
 
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,48 +14,49 @@ use tokio::time::sleep;
 use crate::background::kubelets;
 use crate::plane::ControlPlane;
 
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// What a watch tells of one object.
+/// A watch event for one object.
 pub(super) enum Change<K> {
-    /// It is there, new or changed.
+    /// The object was added or modified.
     Is(K),
-    /// It is gone.
+    /// The object was deleted.
     Ended(K),
 }
 
-/// What was told so far. Dropping it ends the watch.
+/// The values collected from a watch so far. Dropping it ends the watch.
 #[derive(Debug)]
 pub(super) struct Following<T> {
     seen: Arc<Mutex<Vec<T>>>,
     watching: JoinHandle<()>,
 }
 
-/// A client whose connections outlive the runtime of one test.
+/// Returns a client whose connections outlive the runtime of one test.
 pub(super) fn client(plane: &ControlPlane) -> Client {
     let _background = kubelets().enter();
     plane.client_as_admin()
 }
 
 impl<T: Clone + Send + 'static> Following<T> {
-    /// From this version on, after what is known of it; `told` says what is kept of a change, if anything.
+    /// Starts watching at `version`, with `known` as the initial values. `extract` returns the value to keep for an
+    /// event.
     pub(super) fn start<K>(
         api: Api<K>,
         params: WatchParams,
         version: String,
         known: Vec<T>,
-        told: impl Fn(&Change<K>) -> Option<T> + Send + Sync + 'static,
+        extract: impl Fn(&Change<K>) -> Option<T> + Send + Sync + 'static,
     ) -> Self
     where
         K: kube::Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     {
         let seen = Arc::new(Mutex::new(known));
-        let telling = Arc::clone(&seen);
-        let watching = kubelets().spawn(async move { follow(&api, &params, version, told, &telling).await });
+        let collected = Arc::clone(&seen);
+        let watching = kubelets().spawn(async move { follow(&api, &params, version, extract, &collected).await });
         Self { seen, watching }
     }
 
-    /// In order. An error says that some may be missing.
+    /// Returns the values in order. Fails if the watch has ended, because some may then be missing.
     pub(super) fn seen(&self) -> Result<Vec<T>, String> {
         if self.watching.is_finished() {
             return Err("the watch has ended".to_owned());
@@ -75,7 +75,7 @@ async fn follow<K, T>(
     api: &Api<K>,
     params: &WatchParams,
     mut version: String,
-    told: impl Fn(&Change<K>) -> Option<T>,
+    extract: impl Fn(&Change<K>) -> Option<T>,
     seen: &Mutex<Vec<T>>,
 ) where
     K: kube::Resource + Clone + Debug + DeserializeOwned,
@@ -84,7 +84,7 @@ async fn follow<K, T>(
         let events = match api.watch(params, &version).await {
             Ok(events) => events,
             Err(error) if is_busy(&error) => {
-                sleep(AGAIN).await;
+                sleep(RETRY_DELAY).await;
                 continue;
             }
             Err(_) => return,
@@ -99,12 +99,12 @@ async fn follow<K, T>(
             };
             let (Change::Is(object) | Change::Ended(object)) = &change;
             version = object.resource_version().unwrap_or_default();
-            lock(seen).extend(told(&change));
+            lock(seen).extend(extract(&change));
         }
     }
 }
 
-/// Whether the API server may answer next time: not if it has forgotten what came since (410), or refuses.
+/// Returns whether a retry may succeed. It cannot if the revision has expired (410) or the request is rejected.
 fn is_busy(error: &kube::Error) -> bool {
     !matches!(error, kube::Error::Api(status) if (400..429).contains(&status.code))
 }

@@ -1,4 +1,4 @@
-//! Each rule is broken once, and nothing else is.
+//! Each test violates one rule, and checks that only that violation is reported.
 
 use super::*;
 use crate::recorder::Callee;
@@ -56,57 +56,54 @@ fn proven() -> Vec<Call> {
 }
 
 #[test]
-fn a_shrink_that_every_survivor_has_just_affirmed_breaks_nothing() {
+fn checker_accepts_a_scale_down_that_all_remaining_members_recently_confirmed() {
     assert_eq!(broken(&[(0, 3), (6, 2)], &proven()), Vec::<String>::new());
 }
 
 #[test]
-fn a_shrink_without_a_leave_or_a_word_is_found() {
+fn checker_flags_a_scale_down_without_a_leave_call_or_a_proof() {
     assert_eq!(
         broken(&[(0, 2), (6, 1)], &[]),
         [
-            "db-1 went at 6: the pod that was removed had not been made to leave",
-            "db-1 went at 6: not every survivor affirmed that it had left: db-0 was never asked"
+            format!("db-1 went at 6: {}", Wrong::OtherPod),
+            format!("db-1 went at 6: {}: db-0 was never asked", Wrong::NotAffirmed)
         ]
     );
-    let told = [call(1, "db-1", "/leave/db-1", "")];
+    let leave = [call(1, "db-1", "/leave/db-1", "")];
     assert_eq!(
-        broken(&[(0, 2), (6, 1)], &told),
-        ["db-1 went at 6: not every survivor affirmed that it had left: db-0 was never asked"]
+        broken(&[(0, 2), (6, 1)], &leave),
+        [format!("db-1 went at 6: {}: db-0 was never asked", Wrong::NotAffirmed)]
     );
 }
 
 #[test]
-fn a_leave_of_the_pod_that_was_there_before_is_none_of_this_one() {
+fn checker_ignores_a_leave_call_to_an_earlier_pod_of_the_same_name() {
     let again = [(0, 3), (6, 2), (7, 3), (8, 2)];
     let mut calls = proven();
     calls.extend(["db-0", "db-1"].map(|pod| call(8, pod, "/members", "db-0 db-1")));
-    assert_eq!(
-        broken(&again, &calls),
-        ["db-2 went at 8: the pod that was removed had not been made to leave"]
-    );
+    assert_eq!(broken(&again, &calls), [format!("db-2 went at 8: {}", Wrong::OtherPod)]);
 }
 
 #[test]
-fn a_leaver_that_serves_clients_again_is_found() {
+fn checker_flags_a_departed_member_that_serves_clients_again() {
     let mut calls = proven();
-    // Before it is gone it may have some.
+    // The leaver may have clients until a survivor reports it gone.
     calls.push(call(4, "db-2", "/clients", "7"));
     assert_eq!(broken(&[(0, 3), (6, 2)], &calls), Vec::<String>::new());
     calls.push(call(5, "db-2", "/clients", "7"));
     assert_eq!(
         broken(&[(0, 3), (6, 2)], &calls),
-        ["db-2 went at 6: it still served clients"]
+        [format!("db-2 went at 6: {}", Wrong::Serving)]
     );
 }
 
 #[test]
-fn a_survivor_that_still_lists_the_leaver_or_said_so_long_ago_is_found() {
+fn checker_flags_a_proof_that_is_too_old_or_still_lists_the_leaving_member() {
     let mut calls = proven();
     calls.push(call(6, "db-1", "/members", "db-0 db-1 db-2"));
     assert_eq!(
         broken(&[(0, 3), (6, 2)], &calls),
-        ["db-2 went at 6: not every survivor affirmed that it had left: db-1 still listed it"]
+        [format!("db-2 went at 6: {}: db-1 still listed it", Wrong::NotAffirmed)]
     );
     let late = broken(&[(0, 3), (9, 2)], &proven());
     assert_eq!(late.len(), 1, "{late:?}");
@@ -114,16 +111,16 @@ fn a_survivor_that_still_lists_the_leaver_or_said_so_long_ago_is_found() {
 }
 
 #[test]
-fn two_at_once_are_found_whether_they_are_told_or_taken() {
+fn checker_flags_two_members_that_leave_or_are_removed_at_once() {
     assert_eq!(
         broken(&[(0, 3), (6, 1)], &[]),
-        ["db-1 went at 6: more than one member at a time"]
+        [format!("db-1 went at 6: {}", Wrong::SeveralAtOnce)]
     );
     let mut calls = proven();
     calls.insert(1, call(2, "db-1", "/leave/db-1", ""));
     assert_eq!(
         broken(&[(0, 3), (6, 2)], &calls),
-        ["db-1 while db-2 was leaving: two members leave at once"]
+        [format!("db-1 while db-2 was leaving: {}", Wrong::TwoLeave)]
     );
     calls.remove(1);
     calls.push(call(8, "db-1", "/leave/db-1", ""));
@@ -131,22 +128,22 @@ fn two_at_once_are_found_whether_they_are_told_or_taken() {
 }
 
 #[test]
-fn a_leave_that_is_repeated_too_often_is_found() {
+fn checker_flags_a_repeated_leave_call() {
     let mut calls = proven();
     calls.insert(1, call(2, "db-2", "/leave/db-2", ""));
     assert_eq!(
         broken(&[(0, 3), (6, 2)], &calls),
-        ["db-2: it was made to leave a second time (2 times)"]
+        [format!("db-2: {} (2 times)", Wrong::ToldTwice)]
     );
-    // One that never arrived is none.
+    // A call that never reached the pod does not count.
     calls[0].is_passed_on = false;
     assert_eq!(broken(&[(0, 3), (6, 2)], &calls), Vec::<String>::new());
 }
 
 #[test]
-fn a_removal_is_measured_from_the_last_word_that_was_needed_to_the_last_that_agrees() {
+fn removal_times_are_measured_from_the_member_lists_of_the_remaining_members() {
     let mut calls = proven();
-    // db-1 has said so for two seconds already, and lists the leaver again for a moment before that.
+    // db-1 omits the leaver at second 2, lists it again at 3, and omits it from 4 on.
     calls.push(call(2, "db-1", "/members", "db-0 db-1"));
     calls.push(call(3, "db-1", "/members", "db-0 db-1 db-2"));
     calls.push(call(4, "db-1", "/members", "db-0 db-1"));
@@ -161,16 +158,16 @@ fn a_removal_is_measured_from_the_last_word_that_was_needed_to_the_last_that_agr
     let expected = RemovalTimes {
         member: "db-2".to_owned(),
         proof_to_patch: seconds(1),
-        oldest_word: seconds(1),
+        oldest_member_list: seconds(1),
         agreed_after: seconds(2),
     };
     assert_eq!(measured, std::slice::from_ref(&expected));
-    // Nobody was asked after the pod's end, and db-0 lists it still.
+    // Now no member is queried after the pod's deletion, and db-0 still lists the leaver.
     calls.retain(|call| call.at < second(5));
     calls.push(call(5, "db-0", "/members", "db-0 db-1 db-2"));
     let unproven = RemovalTimes {
         proof_to_patch: None,
-        oldest_word: seconds(2),
+        oldest_member_list: seconds(2),
         agreed_after: None,
         ..expected
     };
@@ -181,16 +178,16 @@ fn a_removal_is_measured_from_the_last_word_that_was_needed_to_the_last_that_agr
 }
 
 #[test]
-fn members_on_their_way_out_and_in_are_counted_together() {
+fn count_of_members_in_transit_includes_both_leaving_and_joining_members() {
     let mut calls = proven();
     let most = |calls: &[Call]| most_in_transit("db", 0, &sizes(&[(0, 3), (6, 2), (7, 3)]), calls, &READING);
     let all = "db-0 db-1 db-2";
     calls.extend((0..3).map(|ordinal| call(8, &format!("db-{ordinal}"), "/members", all)));
     assert_eq!(most(&calls), 1);
-    // One that nobody told to leave is on its way for no time; another one begins before the third has joined.
+    // db-1 starts to leave before db-2 has rejoined, so two members are in transit.
     calls.push(call(7, "db-1", "/leave/db-1", ""));
     assert_eq!(most(&calls), 2);
-    // It has joined before.
+    // db-1 starts to leave only after db-2 has rejoined.
     let last = calls.len() - 1;
     calls[last] = call(9, "db-1", "/leave/db-1", "");
     assert_eq!(most(&calls), 1);

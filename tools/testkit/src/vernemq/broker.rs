@@ -1,4 +1,4 @@
-//! Talks to a node: as an operator does, as its clients do, and as the tests that turn its knobs do.
+//! A client for one VerneMQ node: its management API, and the simulator's control port for MQTT clients and faults.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -8,49 +8,49 @@ use reqwest::{Client, Method};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// A node's answer.
+/// A response from a node's management API.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Answer {
     /// The HTTP status.
     pub status: u16,
-    /// The body, if it is JSON.
+    /// The body parsed as JSON, or null if it is not JSON.
     pub json: Value,
-    /// The body.
+    /// The body as text.
     pub text: String,
 }
 
-/// All that a node of the double knows of itself.
+/// The internal state of a simulated node.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Inside {
-    /// Its name.
+    /// The node's name.
     pub name: String,
-    /// Whom it takes for members, and whether those run.
+    /// The members in this node's view, and whether each is running.
     pub members: BTreeMap<String, bool>,
-    /// Whether it could join another cluster.
+    /// Whether the node has belonged to a cluster, which prevents it from joining another.
     pub has_history: bool,
-    /// What it keeps for whom.
+    /// The clients' queues on this node.
     pub queues: Vec<InsideQueue>,
-    /// Rows as in `listener show`.
+    /// The listeners, as rows of `listener show`.
     pub listeners: Vec<Value>,
-    /// Whether it is on its way out.
+    /// Whether the node is shutting down.
     pub is_stopping: bool,
 }
 
-/// A queue of [`Inside`].
+/// One client's queue on a simulated node.
 #[derive(Debug, Clone, Deserialize)]
 pub struct InsideQueue {
-    /// Whose it is.
+    /// The client ID.
     pub client: String,
-    /// Whether that client is connected.
+    /// Whether the client is connected.
     pub is_online: bool,
-    /// What waits for it.
+    /// The messages waiting for the client.
     pub messages: Vec<String>,
 }
 
-/// What a test calls itself: its calls are told from an operator's by it.
+/// The `User-Agent` of test calls, which distinguishes them from the operator's calls.
 pub const TEST: &str = "testkit";
 
-/// A node, or anything that answers at the same address.
+/// A client for the node at one address.
 #[derive(Debug, Clone)]
 pub struct Broker {
     api: SocketAddr,
@@ -60,12 +60,12 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// A node of the double at its usual ports.
+    /// Returns a client for a node on the default ports.
     pub fn at(address: IpAddr) -> Self {
         Self::new((address, 8888).into(), (address, 44053).into())
     }
 
-    /// A node at other ports.
+    /// Returns a client with explicit addresses for the management API and the simulator's control port.
     pub fn new(api: SocketAddr, inside: SocketAddr) -> Self {
         Self {
             api,
@@ -75,26 +75,26 @@ impl Broker {
         }
     }
 
-    /// With a key for the API.
+    /// Sets the API key to send with requests.
     #[must_use]
     pub fn with_key(mut self, key: &str) -> Self {
         self.key = Some(key.to_owned());
         self
     }
 
-    /// A GET of its API, such as `/api/v1/cluster/show`. An error says that there was no answer.
+    /// Sends a GET to a management API path such as `/api/v1/cluster/show`. Fails only if there is no response.
     pub async fn get(&self, path: &str) -> Result<Answer, String> {
         self.request(Method::GET, path).await
     }
 
-    /// Any request of its API.
+    /// Sends a request with any method to the management API.
     pub async fn request(&self, method: Method, path: &str) -> Result<Answer, String> {
         let mut request = self.client.request(method, format!("http://{}{path}", self.api));
         request = request.header("user-agent", TEST);
         if let Some(key) = &self.key {
             request = request.header("x-api-key", key);
         }
-        // As long as a leave may take.
+        // The timeout must cover a whole `cluster leave`.
         let answer = request
             .timeout(Duration::from_mins(2))
             .send()
@@ -106,7 +106,7 @@ impl Broker {
         Ok(Answer { status, json, text })
     }
 
-    /// The members that it lists, and which of them run; an error for anything but a table.
+    /// Returns the members from `cluster show`, and whether each is running. Fails if the response is not a table.
     pub async fn members(&self) -> Result<BTreeMap<String, bool>, String> {
         let answer = self.get("/api/v1/cluster/show").await?;
         let rows = answer.json["table"]
@@ -129,53 +129,53 @@ impl Broker {
         }
     }
 
-    /// `cluster leave`, with teardown of everything.
+    /// Runs `cluster leave` with `--kill_sessions`, which removes the node permanently.
     pub async fn leave(&self, name: &str) -> Result<Answer, String> {
         let flags = "--kill_sessions&--summary-interval=1&--timeout=120";
         self.get(&format!("/api/v1/cluster/leave?node={name}&{flags}")).await
     }
 
-    /// Turns knobs: see `Knobs` in `tools/vernemq-double`.
+    /// Sets the simulator's fault and timing settings (`Knobs` in `tools/vernemq-double`).
     pub async fn turn(&self, knobs: Value) -> Result<Value, String> {
-        self.ask("knobs", &knobs).await
+        self.control("knobs", &knobs).await
     }
 
-    /// All that it knows.
+    /// Returns the simulated node's internal state.
     pub async fn inside(&self) -> Result<Inside, String> {
-        let said = self.ask("state", &Value::Null).await?;
-        serde_json::from_value(said).map_err(|error| error.to_string())
+        let response = self.control("state", &Value::Null).await?;
+        serde_json::from_value(response).map_err(|error| error.to_string())
     }
 
-    /// Connects a client; whether it had a session.
+    /// Connects a simulated client, and returns whether it already had a session.
     pub async fn connect(&self, client: &str) -> Result<bool, String> {
-        let said = self.ask("connect", &json!({"client": client})).await?;
-        Ok(said == true)
+        let response = self.control("connect", &json!({"client": client})).await?;
+        Ok(response == true)
     }
 
-    /// Ends a client's connection.
+    /// Disconnects a simulated client.
     pub async fn disconnect(&self, client: &str) -> Result<(), String> {
-        self.ask("disconnect", &json!({"client": client})).await.map(|_| ())
+        self.control("disconnect", &json!({"client": client})).await.map(|_| ())
     }
 
-    /// Somebody publishes here for a subscriber. `Ok` is the acknowledgement.
+    /// Publishes messages for the subscriber `client` through this node. `Ok` means that they were acknowledged.
     pub async fn publish(&self, client: &str, messages: &[String]) -> Result<(), String> {
-        self.ask("publish", &json!({"client": client, "messages": messages}))
+        self.control("publish", &json!({"client": client, "messages": messages}))
             .await
             .map(|_| ())
     }
 
-    /// A connected client reads and acknowledges what waits for it.
+    /// Receives and acknowledges the messages waiting for a connected client.
     pub async fn receive(&self, client: &str) -> Result<Vec<String>, String> {
-        let said = self.ask("receive", &json!({"client": client})).await?;
-        serde_json::from_value(said).map_err(|error| error.to_string())
+        let response = self.control("receive", &json!({"client": client})).await?;
+        serde_json::from_value(response).map_err(|error| error.to_string())
     }
 
-    /// `vmq-admin` of this node.
+    /// Runs a `vmq-admin` command on the simulated node.
     pub async fn vmq_admin(&self, words: &[String]) -> Result<Value, String> {
-        self.ask("admin", &json!(words)).await
+        self.control("admin", &json!(words)).await
     }
 
-    async fn ask(&self, what: &str, body: &Value) -> Result<Value, String> {
+    async fn control(&self, what: &str, body: &Value) -> Result<Value, String> {
         let request = self.client.post(format!("http://{}/{what}", self.inside)).json(body);
         let body = crate::http::answer(request.timeout(Duration::from_mins(2))).await?;
         serde_json::from_str(&body).map_err(|error| error.to_string())

@@ -1,4 +1,4 @@
-//! Nodes as processes of their own, without Kubernetes: for the contract, and for whoever wants to see the double alone.
+//! Runs VerneMQ nodes as plain processes without Kubernetes, for the contract tests and for tests of the simulator.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,17 +19,17 @@ use crate::wait::within;
 const READY: Duration = Duration::from_mins(1);
 const GRACE: Duration = Duration::from_secs(10);
 
-/// Why there are no nodes.
+/// An error while starting nodes or forming their cluster.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodesError {
-    /// A directory could not be made.
-    #[error("failed to make a directory for nodes")]
+    /// A directory could not be created.
+    #[error("failed to create a directory for nodes")]
     File(#[from] io::Error),
-    /// A node did not come up.
+    /// A node did not start.
     #[error(transparent)]
     Process(#[from] ProcessError),
-    /// They do not agree on who belongs to them.
+    /// The nodes disagree about the cluster's members.
     #[error("failed to form a cluster: {0}")]
     NotFormed(String),
 }
@@ -40,7 +40,7 @@ struct Running {
     process: Process,
 }
 
-/// Some nodes. Dropping this ends them and removes what they stored.
+/// A set of VerneMQ nodes. Dropping it stops them and removes their data.
 #[derive(Debug)]
 pub struct Nodes {
     program: PathBuf,
@@ -48,19 +48,19 @@ pub struct Nodes {
     running: BTreeMap<String, Running>,
     flags: Vec<String>,
     is_real: bool,
-    // Last: children end before their directory goes.
+    // This field is last, so that the processes stop before their directory is removed.
     scratch: Scratch,
 }
 
 impl Nodes {
-    /// None yet. The program is `vernemq-double`.
+    /// Creates an empty set of simulated nodes. `program` is the path of `vernemq-double`.
     pub fn new(program: &Path) -> Result<Self, NodesError> {
         let scratch = Scratch::new("testkit-vernemq-")?;
         Ok(Self {
             program: program.to_owned(),
             hosts: Hosts::open(scratch.path().join("hosts"))?,
             running: BTreeMap::new(),
-            // A twentieth of VerneMQ's times; and a reply is cut only where that is what is tested.
+            // Run at a twentieth of VerneMQ's durations, and do not cut replies off unless a test enables that.
             flags: [
                 "--time-scale=0.05",
                 "--auth-mode=noauth",
@@ -87,17 +87,17 @@ impl Nodes {
         self.hosts.directory()
     }
 
-    /// With further flags for every node; the last of one name counts.
+    /// Adds flags for every node. Each replaces an earlier flag with the same name.
     #[must_use]
     pub fn with_flags(mut self, flags: &[&str]) -> Self {
         let named = |flag: &str| flag.split('=').next().map(str::to_owned);
         self.flags
-            .retain(|ours| flags.iter().all(|flag| named(flag) != named(ours)));
+            .retain(|existing| flags.iter().all(|flag| named(flag) != named(existing)));
         self.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
         self
     }
 
-    /// So many nodes, called a, b, c and so on, that all agree that they are one cluster.
+    /// Starts `count` nodes named a, b, c and so on, and waits until they form one cluster.
     pub async fn form(&mut self, count: u8) -> Result<(), NodesError> {
         for letter in (b'a'..).take(usize::from(count)) {
             let name = char::from(letter).to_string();
@@ -129,7 +129,7 @@ impl Nodes {
         Ok(())
     }
 
-    /// Starts a node, on its old data if it has any, and at its old address.
+    /// Starts a node. A node that ran before keeps its address and data.
     pub async fn start(&mut self, name: &str) -> Result<(), NodesError> {
         let known = self.hosts.get(&Self::host(name));
         let address = match known {
@@ -156,18 +156,18 @@ impl Nodes {
         Ok(())
     }
 
-    /// SIGKILL.
+    /// Kills a node with SIGKILL.
     pub fn kill(&mut self, name: &str) {
         self.running.remove(name);
     }
 
-    /// SIGTERM. Its exit code.
+    /// Stops a node with SIGTERM, and returns its exit code.
     pub async fn terminate(&mut self, name: &str) -> Option<i32> {
         let node = self.running.remove(name)?;
         node.process.terminate(GRACE).await?.code()
     }
 
-    /// Waits until it has ended by itself. Its exit code.
+    /// Waits for a node to exit by itself, and returns its exit code.
     pub async fn exited(&mut self, name: &str) -> Option<i32> {
         let node = self.running.get(name)?;
         let status = node.process.wait_exit(READY).await?;
@@ -175,33 +175,33 @@ impl Nodes {
         status.code()
     }
 
-    /// Removes what a node that does not run has stored.
+    /// Removes the data of a stopped node.
     pub fn wipe(&self, name: &str) -> io::Result<()> {
         fs::remove_dir_all(self.data(name))
     }
 
-    /// Who is called so among the members.
+    /// Returns the Erlang node name under which `name` appears in member lists.
     pub fn node(name: &str) -> String {
         format!("VerneMQ@{}", Self::host(name))
     }
 
-    /// A way to talk to it, whether it runs or not.
+    /// Returns a client for the node, whether or not it is running.
     pub fn broker(&self, name: &str) -> Broker {
         let address = self.hosts.get(&Self::host(name));
         Broker::at(address.unwrap_or(Ipv4Addr::LOCALHOST.into()))
     }
 
-    /// Those that run.
+    /// Returns the names of the running nodes.
     pub fn names(&self) -> Vec<String> {
         self.running.keys().cloned().collect()
     }
 
-    /// The address of one that runs.
+    /// Returns the address of a running node.
     pub fn address(&self, name: &str) -> Option<Ipv4Addr> {
         self.running.get(name).map(|node| node.address)
     }
 
-    /// Every message that some running node would still give to its client, in order.
+    /// Returns all undelivered messages on the running nodes, sorted.
     pub async fn messages(&self) -> Result<Vec<String>, String> {
         let mut all = Vec::new();
         for name in self.running.keys() {
@@ -212,13 +212,13 @@ impl Nodes {
         Ok(all)
     }
 
-    /// Turns knobs of one node.
+    /// Sets the fault and timing settings of one simulated node.
     pub async fn turn(&self, name: &str, knobs: Value) -> Result<(), String> {
         self.broker(name).turn(knobs).await.map(|_| ())
     }
 
     fn host(name: &str) -> String {
-        // A real broker needs an ordinal.
+        // A real broker needs an ordinal in its host name.
         let name = match name.as_bytes() {
             [letter @ b'a'..=b'z'] => (letter - b'a').to_string(),
             _ => name.to_owned(),

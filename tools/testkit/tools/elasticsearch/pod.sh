@@ -12,7 +12,7 @@ printf '%s\n' '' -Xms256m -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 >>"$
 export ES_PATH_CONF="$config" OPENSEARCH_PATH_CONF="$config"
 export ES_JAVA_HOME="$JAVA_HOME" OPENSEARCH_JAVA_HOME="$JAVA_HOME" TMPDIR="$VOLUME_RUN"
 
-# The names of the other pods are read only once, so the first one must have its address by then.
+# The seed hosts are read only once, so wait until the first pod has its address.
 until cat "$HOSTS/${POD_NAME%-*}-0."* >/dev/null 2>&1; do sleep 0.2; done
 # This file stands for the example's optional ConfigMap.
 if [ -e "$BOOTSTRAP" ]; then set -- "$@" "-Ecluster.initial_master_nodes=$(cat "$BOOTSTRAP")"; fi

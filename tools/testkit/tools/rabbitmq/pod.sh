@@ -1,9 +1,10 @@
 #!/bin/sh
-# What are two containers elsewhere: the sidecar, and the node. Both end with this.
+# Runs the example's two containers, the sidecar and the node, as one process. Both stop when this script does.
 ordinal=${POD_NAME##*-}
 export RABBITMQ_DIST_PORT=$((25672 + ordinal))
 address=$(echo "$POD_IP" | tr . ,)
-# RabbitMQ looks its own port up past the module that finds nodes. One scheduler: there are more nodes than processors.
+# RabbitMQ looks up its own port without the epmd module, so pass the port explicitly. Use one scheduler, because there
+# are more nodes than processors.
 export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+S 1:1 -erl_epmd_port $RABBITMQ_DIST_PORT -kernel inet_dist_use_interface {$address}"
 export RABBITMQ_CTL_ERL_ARGS="+S 1:1"
 cat "$FILES/rabbitmq.conf" - >"$SETTINGS" <<END
@@ -18,7 +19,7 @@ sidecar=$!
 sh "$FILES/start.sh" rabbitmq-server &
 node=$!
 trap 'kill -TERM "$node"' TERM
-# It returns at the signal, and once more when the node has ended.
+# The first wait returns on the signal, and the second when the node has exited.
 wait "$node"
 wait "$node"
 status=$?

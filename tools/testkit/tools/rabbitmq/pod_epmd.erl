@@ -1,5 +1,5 @@
-%% Finds nodes without a daemon: the address of a host is in a file of the directory HOSTS, as all names of pods are, and each
-%% pod has a port of its own, for RabbitMQ wants one that is free on every address.
+%% Finds Erlang nodes without the epmd daemon. A host's address is read from its file in the directory HOSTS. Each pod
+%% has its own port, because RabbitMQ needs a port that is free on every address.
 -module(pod_epmd).
 -export([start_link/0, register_node/2, register_node/3, listen_port_please/2]).
 -export([port_please/2, port_please/3, address_please/3, names/0, names/1]).

@@ -18,7 +18,7 @@ while [ $# -gt 0 ]; do
     --auth-mode=*) auth=${1#*=} ;;
     --api-key=*) key=${1#*=} ;;
     --discover) discover=yes ;;
-    # The simulator's speed and faults.
+    # Ignore the simulator's speed and fault flags.
     --time-scale=* | --knobs=*) ;;
     --*) echo "a real broker has no $1" >&2 && exit 2 ;;
     *) break ;;
@@ -33,7 +33,7 @@ ln -sf "$release/lib" "$release/releases" "$release/share" "$release"/erts-* "$h
 cp -f "$release/etc/vmq.acl" "$home/etc/"
 host=${name#*@}
 pod=${host%%.*}
-# The port at which pod_epmd looks for this node.
+# The port at which pod_epmd expects this node.
 distribution=$((25672 + ${pod##*-}))
 cat >"$home/etc/vernemq.conf" <<END
 nodename = $name
@@ -56,7 +56,7 @@ ERL_FLAGS="$ERL_FLAGS -kernel inet_dist_use_interface {$(echo "$address" | tr . 
 export ERL_FLAGS
 if [ "$action" = admin ]; then exec "$home/bin/vmq-admin" "$@"; fi
 
-# As the image does: join the first other broker, and add the key after that.
+# Join the first other broker and then add the API key, as the VerneMQ image does.
 {
   until curl --silent --include --noproxy '*' "http://$address:$port/api/v1/cluster/show" | grep -qE '^HTTP/1.1 (200|401)'; do
     sleep 0.5

@@ -1,4 +1,4 @@
-//! Carries out the steps of the contract that need clients or `vmq-admin` on real brokers.
+//! Performs the contract steps that need MQTT clients or `vmq-admin` on real brokers.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -31,7 +31,7 @@ impl<'a> Clients<'a> {
         Self { release, state }
     }
 
-    /// Attempts a step. Returns `None` if real brokers take it as the simulator does.
+    /// Attempts a step. Returns `None` if the step needs no special handling for real brokers.
     pub(super) async fn attempt(&self, step: &Step, nodes: &Nodes) -> Option<Result<(), String>> {
         let address = |node: &str| nodes.address(node).expect("a row uses only brokers that run");
         let outcome = match step {

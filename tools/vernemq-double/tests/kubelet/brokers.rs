@@ -1,4 +1,4 @@
-//! What happens to pods whose process is a node of VerneMQ's double.
+//! Tests the test kubelet with pods that run simulated VerneMQ nodes.
 
 use std::fs;
 
@@ -13,7 +13,7 @@ use kube::api::{Api, DeleteParams};
 use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
-async fn a_set_comes_up_in_order_and_its_processes_find_each_other() {
+async fn stateful_set_starts_in_order_and_forms_a_cluster() {
     let node = TestNode::new("order").await;
     node.brokers(&node.options(3)).await;
     node.wait_members("broker-2", 3).await;
@@ -32,11 +32,11 @@ async fn a_set_comes_up_in_order_and_its_processes_find_each_other() {
         let created = pod.metadata.creation_timestamp.clone().unwrap();
         assert!(
             last.is_none_or(|last| created.0.as_second() >= last),
-            "broker-{ordinal} was made too early"
+            "broker-{ordinal} was created before its predecessor was Ready"
         );
         last = Some(ready.last_transition_time.unwrap().0.as_second());
     }
-    // What was asked just now was written down, and the probes were not.
+    // The test's own requests were recorded, but the readiness probes were not.
     let calls = node.kubelet.log().calls();
     assert!(
         calls
@@ -50,7 +50,7 @@ async fn a_set_comes_up_in_order_and_its_processes_find_each_other() {
 }
 
 #[tokio::test]
-async fn a_process_that_ends_is_started_again_under_the_same_uid_on_the_same_data() {
+async fn exited_process_restarts_in_the_same_pod_with_the_same_data() {
     let node = TestNode::new("restart").await;
     node.brokers(&node.options(2)).await;
     node.wait_members("broker-0", 2).await;
@@ -72,7 +72,7 @@ async fn a_process_that_ends_is_started_again_under_the_same_uid_on_the_same_dat
     assert_eq!(node.pods().get("broker-1").await.unwrap().uid(), uid);
     assert_ne!(after.container_id, before.container_id);
     assert_eq!(after.last_state.unwrap().terminated.unwrap().exit_code, 0);
-    // Ready, and alone: its old data keep it out.
+    // The restarted node is Ready but alone, because its old data prevents it from rejoining.
     node.wait_members("broker-0", 1).await;
     node.wait_members("broker-1", 1).await;
 
@@ -85,7 +85,7 @@ async fn a_process_that_ends_is_started_again_under_the_same_uid_on_the_same_dat
 }
 
 #[tokio::test]
-async fn a_shrink_waits_for_the_lower_ordinals_and_ends_the_process_in_order() {
+async fn statefulset_removes_a_pod_only_once_the_pods_with_lower_ordinals_are_ready() {
     let node = TestNode::new("shrink").await;
     let options = SetOptions {
         leaves_in_pre_stop: true,
@@ -99,7 +99,7 @@ async fn a_shrink_waits_for_the_lower_ordinals_and_ends_the_process_in_order() {
     })
     .await;
     node.scale(2).await;
-    // The controller has seen the new count, and leaves the pod alone.
+    // The controller has seen the new replica count, but does not delete the pod yet.
     let sets: Api<StatefulSet> = Api::namespaced(node.client.clone(), &node.namespace);
     eventually("the count seen", SOON, || async {
         let set = sets.get("broker").await.unwrap();
@@ -117,13 +117,13 @@ async fn a_shrink_waits_for_the_lower_ordinals_and_ends_the_process_in_order() {
     );
     node.kubelet.signal(&node.namespace, "broker-0", Signal::CONT).unwrap();
     node.gone("broker-2").await;
-    // The hook has left the cluster before the process ended: no dead member.
+    // The preStop hook left the cluster before the process exited, so no dead member remains.
     node.wait_members("broker-0", 2).await;
     node.wait_members("broker-1", 2).await;
 }
 
 #[tokio::test]
-async fn a_claim_that_is_kept_poisons_regrowth_and_one_that_is_deleted_does_not() {
+async fn departed_broker_can_rejoin_only_if_its_pvc_was_deleted() {
     for (policy, grown) in [("Retain", 1), ("Delete", 2)] {
         let node = TestNode::new("claims").await;
         let options = SetOptions {
@@ -156,7 +156,7 @@ async fn a_claim_that_is_kept_poisons_regrowth_and_one_that_is_deleted_does_not(
 }
 
 #[tokio::test]
-async fn a_pod_that_is_deleted_by_force_runs_on_where_nobody_hears_it() {
+async fn force_deleted_pod_keeps_running_on_a_partitioned_node() {
     let node = TestNode::new("force").await;
     node.brokers(&node.options(1)).await;
     let uid = node.pods().get("broker-0").await.unwrap().uid();
@@ -184,7 +184,7 @@ async fn a_pod_that_is_deleted_by_force_runs_on_where_nobody_hears_it() {
 }
 
 #[tokio::test]
-async fn with_its_node_a_process_is_lost_and_its_pod_is_not() {
+async fn node_loss_kills_the_process_but_keeps_the_pod() {
     let node = TestNode::new("lost").await;
     node.brokers(&node.options(1)).await;
     let broker = node.broker("broker-0");

@@ -1,4 +1,4 @@
-//! Real etcd, as pods.
+//! Tests the test kubelet with pods that run real etcd.
 
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
-async fn three_real_etcds_form_a_cluster_and_keep_what_is_written() {
+async fn three_etcd_pods_form_a_cluster_and_keep_written_keys() {
     let node = TestNode::new("etcd").await;
     let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
     let options = SetOptions {
@@ -49,14 +49,14 @@ async fn three_real_etcds_form_a_cluster_and_keep_what_is_written() {
         .await
         .unwrap();
 
-    // A member that was removed ends, and ends again on its old data.
+    // A removed member exits, and exits again each time it restarts on its old data.
     let last = members["members"]
         .as_array()
         .unwrap()
         .iter()
         .find(|row| row["name"] == "broker-2")
         .unwrap();
-    // etcd answers 503 ("unhealthy cluster") for the first seconds after the last change.
+    // etcd returns 503 ("unhealthy cluster") for the first seconds after a membership change.
     let remove = || ask("broker-0", "cluster/member/remove", json!({"ID": last["ID"]}));
     eventually("the removal", SOON, remove).await;
     eventually("a crash loop", SOON, || async {
@@ -70,7 +70,7 @@ async fn three_real_etcds_form_a_cluster_and_keep_what_is_written() {
         claims.get_opt("data-broker-2").await.unwrap().is_none()
     })
     .await;
-    // On new data it joins again, and has what was written.
+    // With a new claim the member rejoins, and has the key that was written.
     node.scale(3).await;
     node.wait_ready(3).await;
     let read = eventually("the value", SOON, || ask("broker-2", "kv/range", json!({"key": key}))).await;

@@ -1,5 +1,5 @@
-//! Pods as processes, under the real controllers. The kubelet is the testkit's; its tests are here because most
-//! of their pods run this crate's program.
+//! Tests of the testkit's kubelet under the real controllers. They are in this crate because most of their pods run its
+//! binary.
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 mod brokers;

@@ -1,4 +1,4 @@
-//! A namespace, a node with a kubelet, and a set of brokers or other members on it.
+//! The test fixture: a namespace, a node with a test kubelet, and a StatefulSet of brokers or other members.
 
 use std::path::Path;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub(crate) async fn plane() -> &'static ControlPlane {
     PLANE.get_or_init(start).await
 }
 
-/// A namespace and a node of its own.
+/// A namespace and a node for one test.
 pub(crate) struct TestNode {
     pub(crate) namespace: String,
     pub(crate) kubelet: Kubelet,
@@ -112,7 +112,7 @@ impl TestNode {
         self.broker_now(pod).unwrap()
     }
 
-    /// None while its process does not run.
+    /// Returns a client for the pod, or `None` while its process is not running.
     fn broker_now(&self, pod: &str) -> Option<Broker> {
         let address = self.kubelet.address(&self.namespace, pod)?;
         Some(Broker::at(address.into()))

@@ -1,8 +1,8 @@
-//! What a crash walk stands on: calls to members and to the API server in one log, held at either side, and joined with every
-//! revision of the set.
+//! Tests the tools that crash tests rely on: one log of calls to members and to the API server, breakpoints before and
+//! after a call, and the check of that log against the StatefulSet's revisions.
 
 use autoscaler_testkit::recorder::{Call, Held, RecordedApi, Side};
-use autoscaler_testkit::revisions::{Revisions, broken_rules};
+use autoscaler_testkit::revisions::{Revisions, Wrong, broken_rules};
 use autoscaler_testkit::vernemq::reading;
 use autoscaler_testkit::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -12,15 +12,15 @@ use serde_json::json;
 
 use crate::test_node::{SOON, TestNode, plane};
 
-/// Somebody who shrinks a cluster by hand, as an operator does.
-struct Hand<'a> {
+/// A stand-in for the operator, which scales a cluster down step by step.
+struct ManualScaler<'a> {
     node: &'a TestNode,
     client: Client,
     _api: RecordedApi,
 }
 
-impl<'a> Hand<'a> {
-    async fn of(node: &'a TestNode) -> Self {
+impl<'a> ManualScaler<'a> {
+    async fn new(node: &'a TestNode) -> Self {
         let plane = plane().await;
         let api = RecordedApi::start(plane, node.kubelet.log().clone());
         let mut config = plane.config_for_token(plane.admin_token());
@@ -43,16 +43,16 @@ impl<'a> Hand<'a> {
 
     async fn leave(&self, ordinal: u32) {
         let member = format!("VerneMQ@{}", self.node.options(0).host(ordinal));
-        let said = self
+        let response = self
             .node
             .broker(&format!("broker-{ordinal}"))
             .leave(&member)
             .await
             .unwrap();
-        assert_eq!(said.json["text"], "Done");
+        assert_eq!(response.json["text"], "Done");
     }
 
-    /// Asks the survivors, and lowers the size when they agree.
+    /// Waits until all survivors list `to` members, and then lowers the replica count.
     async fn lower(&self, to: u32) -> Result<(), kube::Error> {
         for survivor in 0..to {
             self.node
@@ -73,7 +73,7 @@ impl<'a> Hand<'a> {
             .hold(side, |call| call.method == "PATCH" && call.path.contains("/scale"))
     }
 
-    /// Once every revision of the shrink to this size has come.
+    /// Waits for the revision with `size` replicas, and returns all rule violations.
     async fn broken(&self, revisions: &Revisions, size: u32) -> Vec<String> {
         let last = || async { revisions.seen().unwrap().last().map(|last| last.replicas) == Some(size) };
         eventually("the last revision", SOON, last).await;
@@ -83,28 +83,28 @@ impl<'a> Hand<'a> {
 }
 
 #[tokio::test]
-async fn a_shrink_in_the_right_order_breaks_no_rule_at_any_revision_and_one_without_proof_does() {
+async fn checker_accepts_a_scale_down_with_a_proof_and_flags_one_without() {
     let node = TestNode::new("walk").await;
     node.brokers(&node.options(3)).await;
     node.wait_members("broker-0", 3).await;
-    let hand = Hand::of(&node).await;
+    let scaler = ManualScaler::new(&node).await;
     let revisions = Revisions::watch(plane().await, &node.namespace, "broker")
         .await
         .unwrap();
-    hand.leave(2).await;
-    hand.lower(2).await.unwrap();
+    scaler.leave(2).await;
+    scaler.lower(2).await.unwrap();
     node.wait_ready(2).await;
-    assert_eq!(hand.broken(&revisions, 2).await, Vec::<String>::new());
+    assert_eq!(scaler.broken(&revisions, 2).await, Vec::<String>::new());
     // The calls to the API server are in the same log.
     let is_patch = |call: &Call| call.callee.pod == "kube-apiserver" && call.sent.contains(r#""replicas":2"#);
     assert!(node.kubelet.log().calls().iter().any(is_patch));
 
     node.scale(1).await;
-    let broken = hand.broken(&revisions, 1).await;
+    let broken = scaler.broken(&revisions, 1).await;
     assert!(
         broken
             .iter()
-            .any(|rule| rule.contains("broker-1") && rule.contains("had not been made to leave")),
+            .any(|rule| rule.contains("broker-1") && rule.contains(&Wrong::OtherPod.to_string())),
         "{broken:?}"
     );
     assert!(
@@ -114,23 +114,23 @@ async fn a_shrink_in_the_right_order_breaks_no_rule_at_any_revision_and_one_with
 }
 
 #[tokio::test]
-async fn whoever_is_killed_before_a_write_has_not_written_and_after_it_has() {
+async fn write_of_a_killed_client_takes_effect_only_if_the_proxy_had_forwarded_it() {
     let node = TestNode::new("sides").await;
     node.brokers(&node.options(3)).await;
     node.wait_members("broker-0", 3).await;
-    let hand = Hand::of(&node).await;
-    hand.leave(2).await;
+    let scaler = ManualScaler::new(&node).await;
+    scaler.leave(2).await;
     for (side, replicas) in [(Side::Before, 3), (Side::After, 2)] {
-        let mut held = hand.hold_patch(side);
+        let mut held = scaler.hold_patch(side);
         {
-            let lowering = hand.lower(2);
+            let lowering = scaler.lower(2);
             tokio::pin!(lowering);
             tokio::select! {
                 outcome = &mut lowering => panic!("not held: {outcome:?}"),
                 call = held.reached(SOON) => assert_eq!(call.unwrap().method, "PATCH"),
             }
-            // Dropped here, as a killed process drops its connection.
+            // The request is dropped here, as a killed process would drop its connection.
         }
-        assert_eq!(hand.replicas().await, Some(replicas));
+        assert_eq!(scaler.replicas().await, Some(replicas));
     }
 }

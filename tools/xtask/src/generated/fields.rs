@@ -1,7 +1,7 @@
-//! `docs/reference/metricautoscaler.md` and `membershipprofile.md`: every field, read off the schema that is installed.
+//! Generates `docs/reference/metricautoscaler.md` and `membershipprofile.md` from the CRD schemas.
 //!
-//! Each object has a section, and a field that has such an object links to it. Objects with one schema have one section: what
-//! is said of the single field stands at the field.
+//! Each object type has a section, and fields of that type link to it. Objects with identical schemas share a section,
+//! while each field keeps its own description.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -10,90 +10,90 @@ use anyhow::{Context, Result, ensure};
 use autoscaler_api::schema::ONLY_OF_AN_HPA;
 use serde_json::{Map, Value};
 
-/// One page.
+/// The configuration of one reference page.
 pub(super) struct Page {
-    /// What stands above the fields.
+    /// The text above the field tables.
     introduction: &'static str,
     types: &'static [Type],
 }
 
-/// The name of an object that several fields have. Without one its section is called after the first of them.
+/// A name for an object type that several fields share. An unnamed type's section takes the path of its first field.
 struct Type {
-    /// Any of these fields.
+    /// The path of any one field of this type.
     field: &'static str,
     name: &'static str,
     description: &'static str,
 }
 
-/// The fields of an autoscaler.
+/// The `MetricAutoscaler` reference page.
 pub(super) const AUTOSCALER: Page = Page {
     introduction: "\
 <!-- Generated from crates/api by `make generate`. Do not edit. -->
 # MetricAutoscaler
 
-`metricautoscaler.dev/v1beta1`, namespaced, short name `mas`, in category `all`. The same text is in
+`metricautoscaler.dev/v1beta1`, namespaced, short name `mas`, in category `all`. The same descriptions are in
 `kubectl explain mas.spec` and `kubectl explain mas.spec.metrics`.
 
-`v1alpha1` is served too, and each of its objects is valid in `v1beta1`. `v1alpha1` has only `prometheus` metrics, each with a
-`name`, and no `minReplicas: 0`.
+`v1alpha1` is served too, and every `v1alpha1` object is valid in `v1beta1`. `v1alpha1` supports only `prometheus` metrics, each with a
+`name`, and does not allow `minReplicas: 0`.
 
-Durations are whole seconds. Quantities are those of Kubernetes: integers, or strings such as `60m`, `1e3`, `2Gi`.
-Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). If you leave an optional field out, its
-description says what happens.
+Durations are whole seconds. Quantities use the Kubernetes format: integers, or strings such as `60m`, `1e3`, `2Gi`.
+Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). The description of an optional field says
+what happens if you omit it.
 ",
     types: &[
         Type {
             field: "spec.behavior.scaleDown",
             name: "Scaling rules",
-            description: "How fast the replicas may change in one direction.",
+            description: "How fast the replica count may change in one direction.",
         },
         Type {
             field: "spec.metrics[].resource.target",
             name: "HPA target",
-            description: "What a metric of a HorizontalPodAutoscaler is compared with. Set exactly one amount.",
+            description: "The target value of a metric in the HorizontalPodAutoscaler's format. Set exactly one amount.",
         },
         Type {
             field: "spec.metrics[].pods.metric",
             name: "Adapter metric",
-            description: "Names a metric of an adapter.",
+            description: "Identifies a metric that a metrics adapter serves.",
         },
     ],
 };
 
-/// The fields of a profile.
+/// The `MembershipProfile` reference page.
 pub(super) const PROFILE: Page = Page {
     introduction: "\
 <!-- Generated from crates/api by `make generate`. Do not edit. -->
 # MembershipProfile
 
-`metricautoscaler.dev/v1alpha1`, cluster-scoped, short name `mpf`. The same text is in
+`metricautoscaler.dev/v1alpha1`, cluster-scoped, short name `mpf`. The same descriptions are in
 `kubectl explain mpf.spec`. [profiles.md](profiles.md) explains templates and expressions.
 
-Durations are whole seconds. The order of each list counts.
+Durations are whole seconds. The order of items in each list is significant.
 ",
     types: &[
         Type {
             field: "spec.forget",
             name: "Act",
-            description: "A request that changes something. Its reply can prove a refusal. Only the reply to spec.forget can also prove success.",
+            description: "A request that changes the cluster. Its response can prove that it was rejected. Only the response to spec.forget can also prove success.",
         },
         Type {
             field: "spec.drained",
             name: "Question",
-            description: "What is asked, and the expression that reads the answer. A missing answer never counts as yes.",
+            description: "A read-only request, and the expression that evaluates its response. A missing response never counts as true.",
         },
         Type {
             field: "spec.drained.http",
             name: "HTTP request",
-            description: "A request to a member, at the IP of its pod.",
+            description: "A request to a member, sent to its pod's IP address.",
         },
     ],
 };
 
-/// An object of the schema.
+/// The page section for one object type of the schema.
 struct Section<'a> {
     heading: String,
-    /// What a field that has it says of its type.
+    /// The type name shown for fields of this type.
     kind: &'a str,
     description: &'a str,
     object: &'a Value,
@@ -102,7 +102,7 @@ struct Section<'a> {
 
 pub(super) fn markdown(page: &Page, definition: &Value) -> Result<String> {
     let newest = definition["spec"]["versions"].as_array().and_then(|all| all.last());
-    let schema = &for_readers(&newest.context("there is no version")?["schema"]["openAPIV3Schema"]);
+    let schema = &for_readers(&newest.context("the CRD has no version")?["schema"]["openAPIV3Schema"]);
     let with_shape = |named: &'static Type| Ok((named, shape(find(schema, named.field)?)));
     let types: Vec<(&Type, Value)> = page.types.iter().map(with_shape).collect::<Result<_>>()?;
     let mut sections = Vec::new();
@@ -122,7 +122,7 @@ pub(super) fn markdown(page: &Page, definition: &Value) -> Result<String> {
     Ok(text)
 }
 
-/// Without fields that nobody is to write, and without what the page does not show: that makes no other type.
+/// Removes HPA-only fields and the constraints that the page omits, so that they do not split one type into several.
 fn for_readers(schema: &Value) -> Value {
     let Value::Object(keys) = schema else {
         return schema.clone();
@@ -139,7 +139,7 @@ fn for_readers(schema: &Value) -> Value {
         .collect()
 }
 
-/// The schema of a field such as `spec.drain[].act`.
+/// Returns the schema of a field such as `spec.drain[].act`.
 fn find<'a>(schema: &'a Value, field: &str) -> Result<&'a Value> {
     let pointer = field.replace("[]", "/items").replace('.', "/properties/");
     schema
@@ -147,7 +147,7 @@ fn find<'a>(schema: &'a Value, field: &str) -> Result<&'a Value> {
         .with_context(|| format!("there is no field {field}"))
 }
 
-/// What makes two objects one type: everything but what stands at the field.
+/// Returns the schema without its description and default. Objects with equal shapes are the same type.
 fn shape(object: &Value) -> Value {
     let mut shape = object.clone();
     if let Some(keys) = shape.as_object_mut() {
@@ -156,14 +156,14 @@ fn shape(object: &Value) -> Value {
     shape
 }
 
-/// The object that a field has, or a list of which.
+/// Returns the object schema of a field, or of its items if it is a list.
 fn object_of(field: &Value) -> Option<&Value> {
     [field, &field["items"]]
         .into_iter()
         .find(|schema| schema["properties"].is_object())
 }
 
-/// The section of the object that a field has, and those of the objects inside it, unless they are there already.
+/// Adds sections for a field's object type and all nested types, skipping those that already have one.
 fn collect<'a>(sections: &mut Vec<Section<'a>>, types: &[(&'a Type, Value)], path: &str, field: &'a Value) {
     let Some(object) = object_of(field) else { return };
     let shape = shape(object);
@@ -193,14 +193,14 @@ fn collect<'a>(sections: &mut Vec<Section<'a>>, types: &[(&'a Type, Value)], pat
     }
 }
 
-/// How GitHub links to a heading.
+/// Returns the anchor that GitHub generates for a heading.
 fn anchor(heading: &str) -> String {
     let is_kept = |character: &char| character.is_alphanumeric() || " -_".contains(*character);
     let kept: String = heading.to_lowercase().chars().filter(is_kept).collect();
     kept.replace(' ', "-")
 }
 
-/// One object: what it is, a table of its fields, and what else must hold.
+/// Writes one section: its description, a table of its fields, and its validation rules.
 fn write(text: &mut String, section: &Section<'_>, sections: &[Section<'_>]) -> Result<()> {
     let Section {
         heading,
@@ -232,11 +232,11 @@ fn write(text: &mut String, section: &Section<'_>, sections: &[Section<'_>]) -> 
     rules(text, object, properties)
 }
 
-/// The sentences with which the API server refuses what the bounds alone would let pass.
+/// Writes the messages of an object's CEL validation rules.
 fn rules(text: &mut String, object: &Value, properties: &Map<String, Value>) -> Result<()> {
     let mut sentences = messages(object);
     for (name, field) in properties {
-        // An object inside has a section of its own, but a rule on the list around it has not.
+        // A nested object's rules appear in its own section. Rules on lists and scalars are listed here.
         let own = if field["properties"].is_object() {
             Vec::new()
         } else {
@@ -247,7 +247,10 @@ fn rules(text: &mut String, object: &Value, properties: &Map<String, Value>) -> 
     if sentences.is_empty() {
         return Ok(());
     }
-    writeln!(text, "\nThe API server refuses an object with one of these messages:\n")?;
+    writeln!(
+        text,
+        "\nThe API server rejects an invalid object with one of these messages:\n"
+    )?;
     for sentence in sentences {
         writeln!(text, "- {sentence}")?;
     }
@@ -273,7 +276,7 @@ fn messages(schema: &Value) -> Vec<String> {
         .collect()
 }
 
-/// The type of a field; that of an object links to its section.
+/// Renders a field's type. An object type links to its section.
 fn kind(field: &Value, sections: &[Section<'_>]) -> String {
     if field["x-kubernetes-int-or-string"] == true || field["x-kubernetes-preserve-unknown-fields"] == true {
         return "quantity".to_owned();
@@ -328,7 +331,7 @@ fn bounds(field: &Value) -> Vec<String> {
         .collect()
 }
 
-/// A text within one cell of a table.
+/// Escapes a text for use in a Markdown table cell.
 fn cell(text: &str) -> String {
     text.replace('|', "\\|").replace("\n\n", "<br><br>")
 }

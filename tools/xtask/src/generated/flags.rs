@@ -1,4 +1,4 @@
-//! `docs/reference/flags.md`: the operator's flags, from clap's own description of them.
+//! Generates `docs/reference/flags.md` from the operator's clap definitions.
 
 use clap::{Arg, CommandFactory};
 use metric_autoscaler::args::Args;
@@ -9,8 +9,8 @@ const HEAD: &str = "<!-- Generated from crates/operator/src/args.rs by `make gen
 Each flag has an environment variable. If both are set, the flag wins. In `config/`, the variables for Prometheus are in
 `config/manager/source.env`, and the others in the Deployment.
 
-A variable that is empty is not set. Quotes and blanks around a value are ignored. Times may have units (`1m30s`), and so
-may bytes (`4Mi`). A header or parameter is written as `NAME=VALUE` or `NAME: VALUE`.
+An empty variable counts as unset. Quotes and spaces around a value are ignored. Durations (`1m30s`) and byte sizes
+(`4Mi`) may have units. A header or parameter is written as `NAME=VALUE` or `NAME: VALUE`.
 
 | flag | variable | default | meaning |
 |---|---|---|---|
@@ -62,17 +62,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flag_has_its_variable_its_default_and_its_choices() {
+    fn flag_row_shows_the_variable_default_help_and_choices() {
+        let command = Args::command();
+        let flag = command
+            .get_arguments()
+            .find(|flag| flag.get_long() == Some("min-interval"));
+        let help = flag.unwrap().get_help().unwrap().to_string();
         let page = markdown();
-        assert!(
-            page.contains("| `--min-interval` | `MIN_INTERVAL` | `5` | Shortest interval"),
-            "{page}"
-        );
-        assert!(page.contains("`dryrun`: Decide and report"), "{page}");
+        let row = format!("| `--min-interval` | `MIN_INTERVAL` | `5` | {help}");
+        assert!(page.contains(&row), "{page}");
+        assert!(page.contains("`dryrun`: "), "{page}");
     }
 
     #[test]
-    fn every_flag_is_a_variable_too() {
+    fn every_flag_has_an_environment_variable() {
         let command = Args::command();
         let without: Vec<_> = command
             .get_arguments()

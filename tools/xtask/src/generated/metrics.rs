@@ -1,4 +1,4 @@
-//! `docs/reference/metrics.md`: the operator's own metrics, from its registry.
+//! Generates `docs/reference/metrics.md` from the operator's metrics registry.
 
 use anyhow::Result;
 use metric_autoscaler::{
@@ -9,14 +9,14 @@ use metric_autoscaler::{
 pub(super) fn markdown() -> Result<String> {
     let metrics: String = metric_families()?.iter().map(metric).collect();
     let labels: String = METRIC_LABELS.iter().map(label).collect();
-    let outcomes: String = outcomes().iter().map(ends).collect();
+    let outcomes: String = outcomes().iter().map(outcome_row).collect();
     Ok(format!(
         "<!-- Generated from crates/operator/src/own_metrics.rs by `make generate`. Do not edit. -->
 # Metrics of the operator
 
-Every replica of the operator serves these metrics on port 8080, path `/metrics`. Only the leader has series about
+Every replica of the operator serves these metrics on port 8080, path `/metrics`. Only the leader has series for individual
 autoscalers. Each autoscaler has at most {SERIES_OF_AN_AUTOSCALER} series, or {SERIES_WITH_MEMBERSHIP} with
-`spec.membership`, and {SERIES_OF_A_METRIC} more for each of its metrics. They disappear with the autoscaler. No other
+`spec.membership`, and {SERIES_OF_A_METRIC} more for each of its metrics. They are removed with the autoscaler. No other
 series contains the name of one of your objects, and none contains a query or an address.
 
 Durations are in seconds, sizes in bytes. A histogram has the series `_bucket`, `_sum` and `_count`.
@@ -31,9 +31,9 @@ Durations are in seconds, sizes in bytes. A histogram has the series `_bucket`, 
 {labels}
 ## Outcomes
 
-`metric_autoscaler_status_writes_total` has the outcome `written`, or a word for the error, such as `conflict`.
-An evaluation is `inert` if the autoscaler is paused, invalid or in a conflict. An operation is `overtaken` if something
-else changed the cluster meanwhile.
+`metric_autoscaler_status_writes_total` has the outcome `written`, or an error category, such as `conflict`.
+An evaluation is `inert` if the autoscaler is paused, invalid or in conflict with another autoscaler. An operation is
+`overtaken` if something other than the operator changed the cluster while it was in progress.
 
 | metric | outcomes |
 |---|---|
@@ -52,7 +52,7 @@ fn metric(family: &MetricFamily) -> String {
     format!("| `{name}` | {kind} | {} | {help} |\n", labels.join(", "))
 }
 
-fn ends((metric, outcomes): &(&str, Vec<&str>)) -> String {
+fn outcome_row((metric, outcomes): &(&str, Vec<&str>)) -> String {
     format!("| `{metric}` | `{}` |\n", outcomes.join("`, `"))
 }
 
@@ -65,9 +65,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_metric_has_its_type_its_labels_and_its_meaning() {
-        let row = "| `metric_autoscaler_desired_replicas` | gauge | `namespace`, `name` | Replicas that the operator decided on, after all limits |";
+    fn metric_row_shows_the_type_labels_and_help() {
+        let name = "metric_autoscaler_desired_replicas";
+        let families = metric_families().unwrap();
+        let help = &families.iter().find(|family| family.name == name).unwrap().help;
+        let row = format!("| `{name}` | gauge | `namespace`, `name` | {help} |");
         let page = markdown().unwrap();
-        assert!(page.contains(row), "{page}");
+        assert!(page.contains(&row), "{page}");
     }
 }

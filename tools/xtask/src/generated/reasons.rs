@@ -1,4 +1,4 @@
-//! `docs/reference/reasons.md`: every reason a condition can have, from the one table of them.
+//! Generates `docs/reference/reasons.md` from the API crate's table of condition reasons.
 
 use autoscaler_api::conditions::ConditionType;
 use autoscaler_api::conditions::reason::{EVENTS, Entry, TABLE};
@@ -12,8 +12,8 @@ const INTRODUCTION: &str = "\
 ";
 
 const EVENTS_INTRODUCTION: &str = "\
-The reasons of `ScalingLimited` change with the load, so they send no events, except `ScaleDownBlockedByMetric`. An
-autoscaler can send 25 events at once, and then one every five minutes.
+The reasons of `ScalingLimited` change with the load, so they emit no events, except `ScaleDownBlockedByMetric`. An
+autoscaler can emit a burst of 25 events, and then one every five minutes.
 ";
 
 pub(super) fn markdown() -> String {
@@ -21,7 +21,7 @@ pub(super) fn markdown() -> String {
     let reasons: String = TABLE.iter().map(reason).collect();
     let events: String = EVENTS.iter().map(event).collect();
     format!(
-        "{INTRODUCTION}\n## Conditions\n\n| type | what it is about | all is well when |\n|---|---|---|\n{conditions}\n\
+        "{INTRODUCTION}\n## Conditions\n\n| type | meaning | healthy status |\n|---|---|---|\n{conditions}\n\
          ## Reasons\n\n| reason | conditions | meaning | what to do |\n|---|---|---|---|\n{reasons}\n\
          ## Events\n\n{EVENTS_INTRODUCTION}\n| reason | when |\n|---|---|\n{events}"
     )

@@ -1,15 +1,15 @@
-//! Whether the series fill the range of the query.
+//! Tests of the check that samples fill the query's range.
 
 use super::*;
 
 #[test]
-fn r2_a_range_without_any_series_one_look_back_ago_is_young() {
+fn r2_reading_is_partial_if_no_series_existed_one_lookback_ago() {
     let young = partial(PartialCause::YoungSeries { look_back: MINUTE });
     assert_eq!(judged(Coverage { old: 0, ..whole() }, &expected()), young);
 }
 
 #[test]
-fn r2_an_instant_value_is_whole_at_once() {
+fn r2_new_series_of_an_instant_selector_is_fresh_at_once() {
     let coverage = Coverage {
         before: 0,
         old: 0,
@@ -21,7 +21,7 @@ fn r2_an_instant_value_is_whole_at_once() {
 }
 
 #[test]
-fn r2_the_users_word_on_a_look_back_asks_for_it_to_be_filled() {
+fn r2_reading_is_partial_if_its_series_are_newer_than_the_configured_lookback() {
     let coverage = Coverage {
         before: 0,
         old: 0,
@@ -34,7 +34,7 @@ fn r2_the_users_word_on_a_look_back_asks_for_it_to_be_filled() {
 }
 
 #[test]
-fn r2_a_range_that_lacks_more_than_a_sample_and_a_tenth_is_young() {
+fn r2_reading_is_partial_if_its_range_lacks_several_samples_and_over_10_percent() {
     let table = [
         (4, 4, true),
         (3, 4, true),
@@ -60,9 +60,9 @@ fn r2_a_range_that_lacks_more_than_a_sample_and_a_tenth_is_young() {
     }
 }
 
-/// The safe thing: what reads low may grow a target, and not shrink it.
+/// Without the sample count, the value might be too low. So the reading can scale the target up, but not down.
 #[test]
-fn r2_a_range_whose_fill_is_unknown_is_a_part() {
+fn r2_reading_is_partial_if_the_sample_count_is_unknown() {
     let class = FailureClass::Timeout;
     let coverage = Coverage {
         fill: Fill::Unknown(class),
@@ -74,9 +74,9 @@ fn r2_a_range_whose_fill_is_unknown_is_a_part() {
     );
 }
 
-/// A metric that is five minutes old is old enough for a range of one, whatever else the query reads.
+/// A five-minute-old series fills a one-minute range, even if the query has a longer range elsewhere.
 #[test]
-fn r2_a_selector_is_young_by_its_own_look_back() {
+fn r2_each_selector_is_checked_against_its_own_lookback() {
     let newer = |old, over| Coverage {
         before: 0,
         old,
@@ -90,9 +90,9 @@ fn r2_a_selector_is_young_by_its_own_look_back() {
     assert_eq!(judged(newer(0, hour), &expected()), young(hour));
 }
 
-/// A loss of half the series is seen; when they are back, a sum of their rates reads low until the range is full again.
+/// After a scrape outage, a sum of rates is too low until the range is full again.
 #[test]
-fn r2_series_that_are_back_are_young() {
+fn r2_reading_is_partial_if_over_10_percent_of_its_series_just_resumed() {
     for (back, is_whole) in [(0, true), (1, true), (2, false), (10, false)] {
         let reading = judged(Coverage { back, ..whole() }, &expected());
         let expected = if is_whole {
@@ -100,13 +100,14 @@ fn r2_series_that_are_back_are_young() {
         } else {
             partial(PartialCause::YoungSeries { look_back: MINUTE })
         };
-        assert_eq!(reading, expected, "{back} of 10 are back");
+        assert_eq!(reading, expected, "{back} of 10 series have just resumed");
     }
 }
 
-/// At the beginning of the range and a tenth later, and its series at times before that.
+/// The probe checks `up` at the start of the range, and again a tenth of the range later. It also looks for series that
+/// existed before the range.
 #[test]
-fn r2_a_range_of_twenty_minutes_is_short_if_its_target_was_down_for_its_first_two() {
+fn r2_probe_looks_for_a_scrape_outage_in_the_first_tenth_of_the_range() {
     let minutes = SignedDuration::from_mins;
     assert_eq!(down_as_it_began(minutes(20)), [minutes(20), minutes(18)]);
     let had: Vec<_> = had_series_before_the_range(minutes(20)).into_iter().collect();

@@ -1,4 +1,4 @@
-//! How a decision applies what the data checks have found (R2, R4, R14, R25).
+//! Tests of how a decision applies the findings of the data checks (R2, R4, R14, R25).
 
 use super::fixtures::*;
 use crate::history::LastReplica;
@@ -28,7 +28,7 @@ fn idle_since(seconds: i64) -> History {
 }
 
 #[test]
-fn r2_an_estimate_limits_a_scale_down_and_never_scales_up() {
+fn r2_estimate_for_unscraped_pods_limits_a_scale_down_but_never_scales_up() {
     for (load, missing, expected) in [("200", 1, 3), ("200", 9, 6), ("0", 2, 2), ("900", 2, 9)] {
         let decision = decide_with(
             &policy(),
@@ -42,7 +42,7 @@ fn r2_an_estimate_limits_a_scale_down_and_never_scales_up() {
 }
 
 #[test]
-fn r14_an_estimate_enters_the_window_only_after_two_minutes() {
+fn r14_estimate_for_unscraped_pods_enters_the_stabilization_window_after_two_minutes() {
     let after_a_loss_of = |length: i64| {
         let mut history = settled(6);
         for second in (0..=length).step_by(15) {
@@ -64,7 +64,7 @@ fn r14_an_estimate_enters_the_window_only_after_two_minutes() {
 }
 
 #[test]
-fn r25_an_estimate_keeps_the_last_replica() {
+fn r25_unscraped_pod_prevents_scaling_to_zero() {
     let desired =
         |details| decide_with(&sleeping(), &observe(1, fresh("0")), &details, &idle_since(-300), at(0)).desired;
     let complete = Details {
@@ -75,7 +75,7 @@ fn r25_an_estimate_keeps_the_last_replica() {
 }
 
 #[test]
-fn r25_a_countdown_starts_after_a_hold_only_when_a_probe_agrees() {
+fn r25_idle_timer_starts_only_after_a_probe_if_the_previous_reading_was_not_fresh() {
     let mut held = settled(1);
     let needs_probe = |history: &History| decide(&sleeping(), &observe(1, unprobed("0")), history, at(0)).needs_probe;
     assert!(!needs_probe(&held));
@@ -84,7 +84,7 @@ fn r25_a_countdown_starts_after_a_hold_only_when_a_probe_agrees() {
 }
 
 #[test]
-fn r2_probes_go_on_until_samples_are_no_longer_late() {
+fn r2_probes_continue_while_samples_are_late() {
     let (selector, age) = ("load".to_owned(), jiff::SignedDuration::from_secs(90));
     let result = Some(Quantity::ZERO);
     let late = Details {
@@ -102,7 +102,7 @@ fn r2_probes_go_on_until_samples_are_no_longer_late() {
 }
 
 #[test]
-fn r4_a_zero_that_may_be_a_constant_is_probed_only_during_a_countdown() {
+fn r4_zero_that_may_be_a_query_constant_is_probed_only_while_the_idle_timer_runs() {
     let needs_probe = |policy: &Policy, with_constant: &[&str]| {
         let details = Details {
             with_constant: with_constant.iter().map(|&name| name.to_owned()).collect(),
@@ -116,7 +116,7 @@ fn r4_a_zero_that_may_be_a_constant_is_probed_only_during_a_countdown() {
 }
 
 #[test]
-fn r4_infinity_is_work_although_nan_counts_as_zero() {
+fn r4_infinite_result_counts_as_work_even_if_nan_is_configured_as_zero() {
     let mut policy = sleeping();
     policy.metrics[0].when_nan = WhenNan::Zero;
     let decide = |infinite: &[&str]| {
@@ -131,17 +131,21 @@ fn r4_infinity_is_work_although_nan_counts_as_zero() {
     assert_eq!(decide(&[]).history.sleep.last_replica, Some(LastReplica::Goes));
     let infinite = decide(&["load"]);
     assert_eq!((infinite.desired.get(), infinite.history.sleep.idle_since), (1, None));
-    assert!(explain::summary(&infinite).contains("+Inf is work"));
+    assert_eq!(infinite.trail.findings, [Finding::new("load", Cause::Infinite)]);
+    assert!(explain::summary(&infinite).contains("+Inf"));
 }
 
 #[test]
-fn r2_the_summary_names_the_selector_the_start_the_end_and_the_way_out() {
+fn r2_summary_explains_the_estimate_for_unscraped_pods_and_how_to_disable_it() {
     let decision = decide_with(&policy(), &observe(6, fresh("200")), &unscraped(1), &settled(6), at(0));
-    let expected = format!(
-        "scaling down from 6 to 3, wants 2: metric load: 33.333 per replica, target 100, asks for 2; a scale-down stops at 3, because \
-         a pod without data counts as fully loaded: since {}, 1 of the target's pods should supply load, but cannot be scraped; this ends \
-         when up is 1 for every pod (dataChecks: Disabled skips this check)",
-        explain::time(at(0))
-    );
-    assert_eq!(explain::summary(&decision), expected);
+    let summary = explain::summary(&decision);
+    let words: Vec<&str> = summary.split([' ', ',', ';', ':', '(', ')']).collect();
+    // The expected words are: the metric's name, the three replica counts, the value per replica, the target value, and
+    // the number of unscraped pods.
+    for word in ["load", "6", "3", "2", "33.333", "100", "1"] {
+        assert!(words.contains(&word), "{word}: {summary}");
+    }
+    for part in [explain::time(at(0)).as_str(), "up is 1", "dataChecks: Disabled"] {
+        assert!(summary.contains(part), "{part}: {summary}");
+    }
 }

@@ -1,4 +1,4 @@
-//! Short ways to say what is observed and what is asked for.
+//! Builders for the policies, observations and histories of the decision tests.
 
 use crate::per_pod::WarmUp;
 use jiff::{SignedDuration, Timestamp};
@@ -38,7 +38,7 @@ pub(super) fn metric(name: &str, kind: TargetKind, target: &str) -> MetricPolicy
     }
 }
 
-/// One metric `load` with a target of 100 per replica, 1 to 10 replicas, no windows, no rate limits.
+/// Returns a policy with one metric `load` (100 per replica), 1 to 10 replicas, no windows and no rate limits.
 pub(super) fn policy() -> Policy {
     let free = |rules: ScalingRules| ScalingRules {
         window: Seconds::ZERO,
@@ -57,7 +57,7 @@ pub(super) fn policy() -> Policy {
     }
 }
 
-/// The same behind a window of 300 s against shrinking.
+/// Returns `policy()` with a scale-down window of 300 s.
 pub(super) fn windowed() -> Policy {
     let mut policy = policy();
     policy.scale_down.window = Seconds::new(300);
@@ -81,7 +81,7 @@ pub(super) fn observe(replicas: u32, reading: Reading) -> Observation {
     }
 }
 
-/// A memory that is acting on `replicas` already and remembers nothing else.
+/// Returns an otherwise empty history of an autoscaler that is active at `replicas`.
 pub(super) fn settled(replicas: u32) -> History {
     History {
         last_replicas: Some(Replicas::new(replicas)),
@@ -90,7 +90,7 @@ pub(super) fn settled(replicas: u32) -> History {
     }
 }
 
-/// The count decided for one reading with a settled memory.
+/// Returns the desired replicas for one reading and an empty history.
 pub(super) fn desired(policy: &Policy, replicas: u32, reading: Reading) -> u32 {
     decide(policy, &observe(replicas, reading), &settled(replicas), at(0))
         .desired
@@ -102,7 +102,7 @@ pub(super) fn change(from: u32, to: u32, at: Timestamp, cause: ChangeCause) -> C
     Change { from, to, at, cause }
 }
 
-/// Evaluates and carries out every `step` seconds, as the operator does, and returns the counts.
+/// A sequence of evaluations that applies each decision, as the operator does.
 pub(super) struct Run {
     pub(super) policy: Policy,
     pub(super) history: History,
@@ -140,7 +140,7 @@ impl Run {
     }
 }
 
-/// These policies in both directions, and room for a thousand replicas.
+/// Returns a policy with these rate policies in both directions and a maximum of 1000 replicas.
 pub(super) fn with_rules(policies: Vec<RatePolicy>, select: SelectPolicy) -> Policy {
     let mut policy = policy();
     policy.bounds = Bounds::new(Replicas::new(1), Replicas::new(1000)).unwrap();

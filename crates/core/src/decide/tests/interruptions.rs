@@ -1,4 +1,4 @@
-//! What a term goes on with (R15 to R17).
+//! Tests of decisions after a restart or a change of leader (R15 to R17).
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -13,7 +13,7 @@ fn resumed(text: &str, last_replicas: Option<Replicas>, continuity: Continuity, 
 }
 
 #[test]
-fn r15_a_change_that_was_never_written_down_is_a_change_made_now() {
+fn r15_change_missing_from_the_history_is_dated_to_when_it_is_noticed() {
     let mut policy = policy();
     policy.cooldown.down = Seconds::new(60);
     let stored = settled(3).encode();
@@ -24,7 +24,7 @@ fn r15_a_change_that_was_never_written_down_is_a_change_made_now() {
 }
 
 #[test]
-fn r16_after_an_unbroken_handover_the_window_ends_when_it_would_have() {
+fn r16_clean_leader_handover_does_not_restart_the_stabilization_window() {
     let policy = windowed();
     let mut run = Run::new(policy.clone(), 6);
     run.step(0, fresh("600"));
@@ -46,7 +46,7 @@ fn r16_after_an_unbroken_handover_the_window_ends_when_it_would_have() {
 }
 
 #[test]
-fn r16_after_a_broken_one_it_starts_anew_and_says_so() {
+fn r16_leader_crash_restarts_the_stabilization_window_and_marks_it_uncertain() {
     let policy = windowed();
     let mut run = Run::new(policy.clone(), 6);
     run.step(0, fresh("600"));
@@ -74,14 +74,15 @@ fn r16_after_a_broken_one_it_starts_anew_and_says_so() {
 }
 
 #[test]
-fn r16_what_was_missed_may_have_been_lower_than_the_present_count() {
+fn r16_leader_crash_blocks_scale_up_for_one_scale_up_window() {
     let mut policy = policy();
     policy.bounds = Bounds::new(Replicas::new(1), Replicas::new(20)).unwrap();
     policy.scale_up.window = Seconds::new(300);
     let stored = settled(14).encode();
     let history = resumed(&stored, Some(Replicas::new(14)), Continuity::Broken, at(0));
     let first = decide(&policy, &observe(14, fresh("1400")), &history, at(0));
-    // Somebody sets one replica. Had two been recommended while we were away, two would be too early now.
+    // A user scales to 1. A recommendation that the operator missed may have been as low as 1, so the scale-up waits
+    // until the window has passed.
     let mut second = decide(&policy, &observe(1, fresh("300")), &first.history, at(15));
     assert_eq!(second.desired.get(), 1);
     second = decide(&policy, &observe(1, fresh("300")), &second.history, at(315));
@@ -89,7 +90,7 @@ fn r16_what_was_missed_may_have_been_lower_than_the_present_count() {
 }
 
 #[test]
-fn r16_after_an_interruption_a_query_that_cannot_be_probed_may_have_had_a_gap() {
+fn r16_leader_crash_counts_as_a_data_gap_if_the_query_cannot_be_probed() {
     let unprobeable = Reading::Fresh {
         value: quantity("100"),
         evidence: Evidence::Unprobeable,
@@ -100,7 +101,7 @@ fn r16_after_an_interruption_a_query_that_cannot_be_probed_may_have_had_a_gap() 
         let decision = decide(&policy(), &observe(5, reading), history, at(second));
         (decision.desired.get(), decision.history)
     };
-    // The look-back is 60 s.
+    // The lookback is 60 s.
     let (held, history) = count(&after(Continuity::Broken), unprobeable.clone(), 0);
     assert_eq!(held, 5);
     let uncertain = |reading: Reading| {
@@ -110,8 +111,11 @@ fn r16_after_an_interruption_a_query_that_cannot_be_probed_may_have_had_a_gap() 
             Some(LimitCause::DataGap { uncertain: true, .. })
         )
     };
-    assert!(uncertain(unprobeable.clone()), "nobody saw a gap");
-    // A gap that was seen before the interruption is one.
+    assert!(
+        uncertain(unprobeable.clone()),
+        "a gap that the operator did not observe should be reported as uncertain"
+    );
+    // A gap that was observed before the interruption is certain.
     let seen = "1 acting g@1795347000000=load";
     let (_, history) = count(
         &resumed(seen, Some(Replicas::new(5)), Continuity::Broken, at(0)),
@@ -124,13 +128,13 @@ fn r16_after_an_interruption_a_query_that_cannot_be_probed_may_have_had_a_gap() 
     assert_eq!(held.limit().unwrap().cause, LimitCause::DataGap { metric, uncertain });
     assert_eq!(count(&history, unprobeable.clone(), 59).0, 5);
     assert_eq!(count(&history, unprobeable.clone(), 60).0, 1);
-    // What is probed tells by itself, and after a handover nothing was missed.
+    // Scaling down is not blocked if the reading was probed, or if a clean handover missed no evaluation.
     assert_eq!(count(&after(Continuity::Broken), fresh("100"), 0).0, 1);
     assert_eq!(count(&after(Continuity::Unbroken), unprobeable, 0).0, 1);
 }
 
 #[test]
-fn r16_a_gap_that_is_only_suspected_stays_so_when_the_series_is_gone_for_a_moment() {
+fn r16_unobserved_data_gap_stays_uncertain_if_the_series_vanishes_briefly() {
     let unprobeable = || Reading::Fresh {
         value: quantity("100"),
         evidence: Evidence::Unprobeable,
@@ -146,7 +150,7 @@ fn r16_a_gap_that_is_only_suspected_stays_so_when_the_series_is_gone_for_a_momen
 }
 
 #[test]
-fn r16_a_gap_that_had_only_begun_may_have_gone_on() {
+fn r16_data_gap_that_began_just_before_a_leader_crash_is_reported_as_uncertain() {
     let unprobeable = Reading::Fresh {
         value: quantity("100"),
         evidence: Evidence::Unprobeable,
@@ -159,17 +163,17 @@ fn r16_a_gap_that_had_only_begun_may_have_gone_on() {
 }
 
 #[test]
-fn r16_a_text_that_cannot_be_read_is_lost_memory_not_an_empty_one() {
+fn r16_unreadable_history_counts_as_lost_and_not_as_empty() {
     let policy = windowed();
     let history = resumed("9 who knows", Some(Replicas::new(6)), Continuity::Unbroken, at(0));
     let held = decide(&policy, &observe(6, fresh("200")), &history, at(0));
     assert_eq!(held.desired.get(), 6);
-    // We have acted before, and do not begin to.
+    // The autoscaler was already active, so no activation is recorded.
     assert_eq!(held.history.changes.as_slice(), []);
 }
 
 #[test]
-fn r16_where_memory_is_lost_the_size_may_just_have_changed() {
+fn r16_lost_history_restarts_rate_limits_and_cooldowns() {
     let mut policy = with_rules(vec![RatePolicy::pods(4, 60)], SelectPolicy::Max);
     let lost = || History::resume(Stored::Lost, Continuity::Unbroken, at(0), SignedDuration::ZERO);
     let count = |policy: &Policy, second| {
@@ -185,7 +189,7 @@ fn r16_where_memory_is_lost_the_size_may_just_have_changed() {
 }
 
 #[test]
-fn r16_a_window_is_uncertain_for_exactly_its_time() {
+fn r16_window_is_reported_as_uncertain_for_exactly_one_window_after_a_leader_crash() {
     let mut policy = windowed();
     policy.scale_up.window = Seconds::new(600);
     let mut run = Run::new(policy, 6);
@@ -203,7 +207,7 @@ fn r16_a_window_is_uncertain_for_exactly_its_time() {
 }
 
 #[test]
-fn r17_a_stored_time_a_little_ahead_is_the_time_to_decide_at() {
+fn r17_decision_uses_the_newest_stored_time_if_it_is_slightly_in_the_future() {
     let mut run = Run::new(windowed(), 6);
     run.step(15, fresh("600"));
     let stored = run.history.encode();
@@ -216,12 +220,12 @@ fn r17_a_stored_time_a_little_ahead_is_the_time_to_decide_at() {
 }
 
 #[test]
-fn r17_stored_times_further_ahead_are_not_trusted() {
+fn r17_stored_times_far_in_the_future_are_not_trusted() {
     let text = "1 acting d2@1795351600000+600 d3-5@1795351700000+ u4@1795348000000+ c5>6@1795348000000o \
                 c6>5@1795351700000o n@1795351600000 b@1795351600000=load g@1795351600000=load";
     let history = resumed(text, Some(Replicas::new(5)), Continuity::Unbroken, at(10));
     assert_eq!(history.not_before(at(10)), at(10));
-    // Of what was known when, only that it was before now is left.
+    // All future times are clamped to now, and the recorded replica changes are dropped.
     let now = at(10).as_millisecond();
     assert_eq!(
         history.encode(),
@@ -230,7 +234,7 @@ fn r17_stored_times_further_ahead_are_not_trusted() {
 }
 
 #[test]
-fn r17_after_times_that_cannot_be_trusted_everything_starts_anew() {
+fn r17_stored_times_far_in_the_future_restart_windows_and_cooldowns() {
     let mut policy = windowed();
     policy.cooldown = Cooldown {
         up: Seconds::new(60),

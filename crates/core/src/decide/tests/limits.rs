@@ -8,15 +8,15 @@ use crate::*;
 #[rstest]
 #[case(vec![RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], SelectPolicy::Max, 10, 50, 20)]
 #[case(vec![RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)], SelectPolicy::Min, 10, 50, 14)]
-#[case(vec![RatePolicy::percent(10, 60)], SelectPolicy::Max, 100, 500, 110)] // binary64 gives 111
+#[case(vec![RatePolicy::percent(10, 60)], SelectPolicy::Max, 100, 500, 110)] // floating-point arithmetic would give 111
 #[case(vec![RatePolicy::percent(1, 60)], SelectPolicy::Max, 3, 50, 4)]
 #[case(vec![RatePolicy::pods(20, 60)], SelectPolicy::Max, 1000, 3, 980)]
-#[case(vec![RatePolicy::percent(90, 60)], SelectPolicy::Max, 10, 1, 1)] // binary64 gives 0
+#[case(vec![RatePolicy::percent(90, 60)], SelectPolicy::Max, 10, 1, 1)] // floating-point arithmetic would give 0
 #[case(vec![RatePolicy::percent(50, 60)], SelectPolicy::Max, 5, 1, 2)]
 #[case(vec![RatePolicy::pods(5, 60), RatePolicy::percent(10, 60)], SelectPolicy::Min, 100, 1, 95)]
 #[case(vec![RatePolicy::pods(5, 60)], SelectPolicy::Disabled, 5, 2, 5)]
 #[case(vec![RatePolicy::pods(5, 60)], SelectPolicy::Disabled, 5, 9, 5)]
-fn a_rate_policy_limits_one_step(
+fn rate_policies_limit_the_size_of_a_single_change(
     #[case] policies: Vec<RatePolicy>,
     #[case] select: SelectPolicy,
     #[case] replicas: u32,
@@ -28,7 +28,7 @@ fn a_rate_policy_limits_one_step(
 }
 
 #[test]
-fn r24_a_change_that_is_made_now_tells_no_next_time() {
+fn r24_next_change_time_is_unset_if_a_rate_policy_allows_part_of_the_change() {
     let policy = with_rules(vec![RatePolicy::pods(4, 15)], SelectPolicy::Max);
     let mut history = settled(10);
     history.record_change(change(8, 10, at(-5), ChangeCause::Ours), &policy);
@@ -37,7 +37,7 @@ fn r24_a_change_that_is_made_now_tells_no_next_time() {
 }
 
 #[test]
-fn r24_a_correction_that_is_made_now_tells_no_next_time() {
+fn r24_next_change_time_is_unset_while_the_count_is_lowered_to_the_maximum() {
     let policy = with_rules(vec![RatePolicy::pods(4, 60)], SelectPolicy::Max);
     let policy = Policy {
         bounds: Bounds::new(Replicas::new(1), Replicas::new(10)).unwrap(),
@@ -45,14 +45,15 @@ fn r24_a_correction_that_is_made_now_tells_no_next_time() {
     };
     let mut history = settled(15);
     history.record_change(change(25, 15, at(-5), ChangeCause::Ours), &policy);
-    // Corrected to 10, and held there by the budget until it refills.
+    // The count is lowered to the maximum of 10. The rate policy holds it there until the last change leaves the
+    // policy's period.
     let decision = decide(&policy, &observe(15, fresh("300")), &history, at(0));
     assert_eq!(decision.limit().unwrap().until, Some(at(55)));
     assert_eq!((decision.desired.get(), decision.next_change), (10, None));
 }
 
 #[test]
-fn a_rate_period_is_strict_and_counts_what_was_done_in_it() {
+fn change_counts_against_a_rate_policy_for_exactly_its_period() {
     let policy = with_rules(
         vec![RatePolicy::pods(4, 15), RatePolicy::percent(100, 15)],
         SelectPolicy::Max,
@@ -70,7 +71,8 @@ fn a_rate_period_is_strict_and_counts_what_was_done_in_it() {
     assert_eq!(held.next_change, Some(at(15)));
 }
 
-/// Two replicas and three by turns, every second: more changes than are kept, of which the last dropped is that of second 5.
+/// Records more changes than the history keeps, alternating between 2 and 3 replicas every second. The last change that
+/// is dropped is the one at second 5.
 fn change_often(history: &mut History, policy: &Policy) {
     for second in 0..70 {
         let (from, to) = if second % 2 == 0 { (2, 3) } else { (3, 2) };
@@ -79,7 +81,7 @@ fn change_often(history: &mut History, policy: &Policy) {
 }
 
 #[test]
-fn more_changes_than_fit_allow_no_further_step() {
+fn changes_dropped_from_a_full_history_block_scaling_for_the_rate_policy_period() {
     let mut policy = with_rules(vec![RatePolicy::pods(1000, 1800)], SelectPolicy::Max);
     policy.scale_up.policies = vec![RatePolicy::pods(1000, 1800)];
     let mut history = settled(2);
@@ -100,7 +102,7 @@ fn more_changes_than_fit_allow_no_further_step() {
 }
 
 #[test]
-fn r24_a_used_up_budget_is_told_to_refill_when_it_allows_a_step_again() {
+fn r24_next_change_time_is_when_the_rate_policies_allow_a_change_again() {
     let mut policy = with_rules(
         vec![RatePolicy::pods(1, 1800), RatePolicy::pods(1, 15)],
         SelectPolicy::Min,
@@ -110,12 +112,12 @@ fn r24_a_used_up_budget_is_told_to_refill_when_it_allows_a_step_again() {
     change_often(&mut history, &policy);
     let held = decide(&policy, &observe(2, fresh("900")), &history, at(900));
     assert_eq!(held.desired.get(), 2);
-    // Not at 1805, when the last change that did not fit stops counting: 31 others are counted still.
+    // The newest dropped change leaves the policy's period at second 1805, but 31 other changes are still in it then.
     assert_eq!(held.next_change, Some(at(1868)));
 }
 
 #[test]
-fn r14_what_others_did_uses_a_budget_up_and_is_no_allowance() {
+fn r14_external_change_counts_against_rate_policies_and_never_allows_a_larger_change() {
     let foreign = |from: u32, to: u32, policy: &Policy| {
         let mut history = settled(to);
         history.record_change(change(from, to, at(0), ChangeCause::Foreign), policy);
@@ -127,16 +129,16 @@ fn r14_what_others_did_uses_a_budget_up_and_is_no_allowance() {
             .desired
             .get()
     };
-    // kubectl scale from 5 to 20 does not allow to go back to 1 in one step.
+    // A `kubectl scale` from 5 to 20 does not allow a step straight down to 1.
     assert_eq!(count(20, "100", &foreign(5, 20, &policy)), 16);
     assert_eq!(count(20, "9900", &foreign(5, 20, &policy)), 20);
-    // Nor does one from 20 to 5 allow to go back to 24.
+    // A `kubectl scale` from 20 to 5 does not allow a step straight up to 24.
     assert_eq!(count(5, "9900", &foreign(20, 5, &policy)), 9);
     assert_eq!(count(5, "100", &foreign(20, 5, &policy)), 5);
 }
 
 #[test]
-fn a_disabled_direction_is_not_told_as_a_budget_that_refills() {
+fn next_change_time_is_unset_if_scaling_in_that_direction_is_disabled() {
     for (load, direction) in [("100", Direction::Down), ("900", Direction::Up)] {
         let policy = with_rules(vec![RatePolicy::pods(5, 60)], SelectPolicy::Disabled);
         let held = decide(&policy, &observe(5, fresh(load)), &settled(5), at(0));
@@ -161,7 +163,7 @@ fn r12_a_count_outside_the_bounds_is_corrected_without_any_data() {
 }
 
 #[test]
-fn r12_a_count_below_the_minimum_grows_to_it_despite_cooldown() {
+fn r12_count_below_the_minimum_is_raised_despite_the_cooldown() {
     let mut policy = policy();
     policy.bounds = Bounds::new(Replicas::new(4), Replicas::new(10)).unwrap();
     policy.cooldown.up = Seconds::new(999);
@@ -178,7 +180,7 @@ fn r12_a_count_below_the_minimum_grows_to_it_despite_cooldown() {
 }
 
 #[test]
-fn r12_spec_replicas_zero_pauses_whatever_the_minimum_says() {
+fn r12_zero_spec_replicas_pauses_scaling_regardless_of_the_minimum() {
     for reading in [fresh("9900"), Reading::Failed(Failure::of(FailureClass::Unreachable))] {
         let decision = decide(&policy(), &observe(0, reading), &settled(0), at(0));
         assert_eq!(decision.desired, Replicas::ZERO);
@@ -190,7 +192,7 @@ fn r12_spec_replicas_zero_pauses_whatever_the_minimum_says() {
 #[case(Some(Rollout::GenerationLags), None)]
 #[case(Some(Rollout::Updating { updated: Replicas::new(1), replicas: Replicas::new(4), until: None }), None)]
 #[case(None, Some(SignedDuration::from_secs(20)))]
-fn r17_r18_locks_forbid_shrinking_and_allow_growth(
+fn r17_r18_rollout_or_clock_skew_blocks_scale_down_but_not_scale_up(
     #[case] rollout: Option<Rollout>,
     #[case] clock_skew: Option<SignedDuration>,
 ) {
@@ -204,7 +206,7 @@ fn r17_r18_locks_forbid_shrinking_and_allow_growth(
 }
 
 #[test]
-fn r18_a_stuck_rollout_does_not_hold_the_size_for_ever() {
+fn r18_stuck_rollout_stops_blocking_scale_down_at_its_deadline() {
     let rollout = Rollout::Updating {
         updated: Replicas::new(1),
         replicas: Replicas::new(4),
@@ -219,7 +221,7 @@ fn r18_a_stuck_rollout_does_not_hold_the_size_for_ever() {
 }
 
 #[test]
-fn r2_a_gap_in_data_that_cannot_be_probed_locks_shrinking_for_one_look_back() {
+fn r2_data_gap_blocks_scale_down_for_one_lookback_if_the_query_cannot_be_probed() {
     let unprobeable = |value: &str| Reading::Fresh {
         value: quantity(value),
         evidence: Evidence::Unprobeable,
@@ -228,7 +230,7 @@ fn r2_a_gap_in_data_that_cannot_be_probed_locks_shrinking_for_one_look_back() {
     let mut run = Run::new(policy(), 4);
     run.step(0, unprobeable("400"));
     run.step(15, missing.clone());
-    run.step(31, unprobeable("100")); // gone for more than two intervals
+    run.step(31, unprobeable("100")); // the series was missing for more than two intervals
     assert_eq!(run.replicas, 4);
     assert_eq!(run.step(59, unprobeable("100")).desired.get(), 4);
     assert_eq!(run.step(1, unprobeable("100")).desired.get(), 1);
@@ -237,7 +239,7 @@ fn r2_a_gap_in_data_that_cannot_be_probed_locks_shrinking_for_one_look_back() {
     brief.step(0, missing.clone());
     assert_eq!(brief.step(30, unprobeable("100")).desired.get(), 1);
 
-    // Gone again, however briefly, before what came back was trusted: it is young again.
+    // If the series vanishes again while scaling down is blocked, however briefly, the block restarts.
     let mut twice = Run::new(policy(), 4);
     twice.step(0, missing.clone());
     twice.step(31, unprobeable("100"));
@@ -246,12 +248,12 @@ fn r2_a_gap_in_data_that_cannot_be_probed_locks_shrinking_for_one_look_back() {
     assert_eq!(twice.step(59, unprobeable("100")).desired.get(), 4);
     assert_eq!(twice.step(1, unprobeable("100")).desired.get(), 1);
 
-    // A poll of ours that failed is not a gap in the data.
+    // A query that timed out is not a gap in the data.
     let mut failed = Run::new(policy(), 4);
     failed.step(0, Reading::Failed(Failure::of(FailureClass::Timeout)));
     assert_eq!(failed.step(300, unprobeable("100")).desired.get(), 1);
 
-    // A source that was not there may have collected nothing.
+    // A source that was down might not have scraped anything, so its downtime counts as a gap.
     for away in [FailureClass::Unreachable, FailureClass::Unavailable] {
         let mut silent = Run::new(policy(), 4);
         silent.step(0, Reading::Failed(Failure::of(away)));

@@ -11,19 +11,23 @@ fn failed() -> Reading {
 
 #[rstest]
 #[case(3, "300", 3)]
-#[case(3, "330", 3)] // both ends of the tolerance are within
+#[case(3, "330", 3)] // the tolerance includes both ends
 #[case(3, "270", 3)]
 #[case(3, "331", 4)]
 #[case(3, "269", 3)] // outside the tolerance, yet ceil(2.69) is 3
 #[case(3, "200", 2)]
 #[case(3, "0", 1)]
 #[case(3, "99999", 10)]
-fn r7_an_average_target_divides_the_total(#[case] replicas: u32, #[case] total: &str, #[case] expected: u32) {
+fn r7_proposal_is_the_total_divided_by_the_average_target_value(
+    #[case] replicas: u32,
+    #[case] total: &str,
+    #[case] expected: u32,
+) {
     assert_eq!(desired(&policy(), replicas, fresh(total)), expected);
 }
 
 #[test]
-fn r7_an_average_target_does_not_depend_on_ready_pods() {
+fn r7_proposal_for_an_average_target_value_ignores_how_many_pods_are_ready() {
     let mut seen = observe(5, fresh("500"));
     seen.ready = Some(Replicas::ZERO);
     assert_eq!(decide(&policy(), &seen, &settled(5), at(0)).desired.get(), 5);
@@ -31,11 +35,11 @@ fn r7_an_average_target_does_not_depend_on_ready_pods() {
 
 #[rstest]
 #[case(3, "195", 6, Basis::AboveTarget)]
-#[case(2, "150", 3, Basis::AwaitsReplicas)] // exactly as many as there are
-#[case(1, "195", 3, Basis::AwaitsReplicas)] // 2 ready at most would be asked for: never fewer than spec (R9)
+#[case(2, "150", 3, Basis::AwaitsReplicas)] // the result equals the current count
+#[case(1, "195", 3, Basis::AwaitsReplicas)] // the formula gives 2, but R9 keeps `spec.replicas`
 #[case(0, "195", 3, Basis::AwaitsReplicas)]
 #[case(5, "195", 6, Basis::AboveTarget)] // pods beyond spec.replicas are surge, not capacity
-fn r8_a_value_target_grows_by_the_replicas_that_are_ready(
+fn r8_metric_of_type_value_multiplies_the_ready_replicas_to_scale_up(
     #[case] ready: u32,
     #[case] load: &str,
     #[case] expected: u32,
@@ -49,20 +53,20 @@ fn r8_a_value_target_grows_by_the_replicas_that_are_ready(
 }
 
 #[test]
-fn r8_shrinking_uses_spec_replicas() {
+fn r8_metric_of_type_value_multiplies_spec_replicas_to_scale_down() {
     let mut seen = observe(4, fresh("50"));
     seen.ready = Some(Replicas::new(1));
     assert_eq!(decide(&by_value(policy()), &seen, &settled(4), at(0)).desired.get(), 2);
 }
 
 #[test]
-fn r8_with_ready_unknown_there_is_no_second_growth_until_it_settles() {
+fn r8_second_scale_up_waits_if_the_ready_count_is_unknown() {
     let policy = by_value(policy());
     let mut history = settled(3);
     history.record_change(change(2, 3, at(0), ChangeCause::Ours), &policy);
     let mut seen = observe(3, fresh("200"));
     seen.ready = None;
-    // Look-back 60 s plus 60 s to settle.
+    // The wait is the lookback of 60 s plus 60 s for new replicas to settle.
     assert_eq!(decide(&policy, &seen, &history, at(119)).desired.get(), 3);
     assert_eq!(decide(&policy, &seen, &history, at(120)).desired.get(), 6);
 }
@@ -72,7 +76,7 @@ fn r8_with_ready_unknown_there_is_no_second_growth_until_it_settles() {
 #[case("1000", TargetKind::Value)]
 #[case("501", TargetKind::AverageValue)]
 #[case("5000", TargetKind::AverageValue)]
-fn r9_more_load_never_asks_for_fewer(#[case] load: &str, #[case] kind: TargetKind) {
+fn r9_load_above_the_target_value_never_scales_down(#[case] load: &str, #[case] kind: TargetKind) {
     let mut policy = policy();
     policy.metrics = vec![metric("load", kind, "100")];
     policy.scale_up.tolerance = Quantity::ZERO;
@@ -82,7 +86,7 @@ fn r9_more_load_never_asks_for_fewer(#[case] load: &str, #[case] kind: TargetKin
 }
 
 #[test]
-fn r6_negative_load_is_no_load() {
+fn r6_negative_load_counts_as_zero() {
     assert_eq!(desired(&policy(), 3, fresh("-700")), 1);
     assert_eq!(desired(&by_value(policy()), 3, fresh("-700")), 1);
 }
@@ -93,7 +97,7 @@ fn r6_negative_load_is_no_load() {
 #[case(Reading::TooMany { series: 2, pod: None }, ReadingClass::TooMany)]
 #[case(failed(), ReadingClass::Failed)]
 #[case(Reading::Partial { value: Quantity::ZERO, cause: PartialCause::Warning { evidence: Evidence::Probed } }, ReadingClass::Partial)]
-fn r4_what_is_not_fresh_holds_and_says_so(#[case] reading: Reading, #[case] class: ReadingClass) {
+fn r4_reading_that_is_not_fresh_blocks_scale_down(#[case] reading: Reading, #[case] class: ReadingClass) {
     let decision = decide(&policy(), &observe(5, reading), &settled(5), at(0));
     assert_eq!(decision.desired.get(), 5);
     let step = decision.metrics().next().unwrap();
@@ -102,7 +106,7 @@ fn r4_what_is_not_fresh_holds_and_says_so(#[case] reading: Reading, #[case] clas
 }
 
 #[test]
-fn r2_a_part_of_the_load_may_grow_but_not_shrink() {
+fn r2_partial_reading_can_scale_up_but_not_down() {
     let part = |value: &str| Reading::Partial {
         value: quantity(value),
         cause: PartialCause::FewerSeries { now: 1, before: 2 },
@@ -112,7 +116,7 @@ fn r2_a_part_of_the_load_may_grow_but_not_shrink() {
 }
 
 #[test]
-fn r4_zero_for_missing_is_opt_in_and_wants_a_proven_source() {
+fn r4_missing_reading_counts_as_zero_only_if_configured_and_the_source_is_known_to_work() {
     let mut policy = policy();
     assert_eq!(desired(&policy, 3, Reading::Missing { source_proven: true }), 3);
     policy.metrics[0].when_missing = WhenMissing::Zero;
@@ -124,7 +128,7 @@ fn r4_zero_for_missing_is_opt_in_and_wants_a_proven_source() {
 }
 
 #[test]
-fn r4_an_ignored_metric_neither_asks_nor_blocks() {
+fn r4_ignored_missing_metric_does_not_block_scale_down() {
     let mut policy = policy();
     policy.metrics.push(MetricPolicy {
         when_missing: WhenMissing::Ignore,
@@ -137,7 +141,7 @@ fn r4_an_ignored_metric_neither_asks_nor_blocks() {
 }
 
 #[test]
-fn r11_the_largest_wins_and_one_that_is_not_fresh_blocks_shrinking() {
+fn r11_largest_proposal_wins_and_a_failed_metric_blocks_scale_down() {
     let mut policy = policy();
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
     let seen = |load: &str, other: Reading| {
@@ -148,8 +152,12 @@ fn r11_the_largest_wins_and_one_that_is_not_fresh_blocks_shrinking() {
     let count = |seen: &Observation| decide(&policy, seen, &settled(4), at(0)).desired.get();
     assert_eq!(count(&seen("200", fresh("70"))), 7);
     assert_eq!(count(&seen("200", fresh("10"))), 2);
-    let of_equals = decide(&policy, &seen("200", fresh("20")), &settled(4), at(0));
-    assert_eq!(of_equals.winner().unwrap().metric, "load", "the first one");
+    let tied = decide(&policy, &seen("200", fresh("20")), &settled(4), at(0));
+    assert_eq!(
+        tied.winner().unwrap().metric,
+        "load",
+        "of two equal proposals, the first metric's should be chosen"
+    );
     assert_eq!(count(&seen("200", failed())), 4);
     assert_eq!(count(&seen("600", failed())), 6);
 
@@ -172,12 +180,12 @@ fn r23_a_metric_without_a_reading_is_not_fresh() {
     seen.readings.clear();
     let decision = decide(&policy(), &seen, &settled(4), at(0));
     assert_eq!(decision.desired.get(), 4);
-    let ours = Reading::Failed(Failure::of(FailureClass::Internal));
-    assert_eq!(decision.metrics().next().unwrap().reading, ours);
+    let internal_failure = Reading::Failed(Failure::of(FailureClass::Internal));
+    assert_eq!(decision.metrics().next().unwrap().reading, internal_failure);
 }
 
 #[test]
-fn r23_a_metric_of_an_unknown_kind_is_compared_with_nothing() {
+fn r23_metric_of_an_unknown_kind_keeps_the_replica_count_and_shows_as_failed() {
     let mut policy = policy();
     policy.metrics[0].target = None;
     let reading = Reading::Failed(Failure::of(FailureClass::UnknownMetricKind));
@@ -187,27 +195,27 @@ fn r23_a_metric_of_an_unknown_kind_is_compared_with_nothing() {
 }
 
 #[test]
-fn r1_without_a_probe_there_is_no_change() {
+fn r1_unprobed_reading_requests_a_probe_instead_of_a_change() {
     let decision = decide(&policy(), &observe(3, unprobed("900")), &settled(3), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (3, true));
     let decision = decide(&policy(), &observe(3, unprobed("100")), &settled(3), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (3, true));
-    // A warning is no proof that what is there is new.
+    // A reading with a warning needs a probe too, because its samples may be stale.
     let decision = decide(&policy(), &observe(3, unprobed("900").warned()), &settled(3), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (3, true));
 }
 
 #[rstest]
-#[case(3, "300")] // at the target
+#[case(3, "300")] // the load is at the target value
 #[case(1, "0")] // at the minimum
 #[case(10, "99999")] // at the maximum
-fn r1_at_rest_nothing_is_probed(#[case] replicas: u32, #[case] load: &str) {
+fn r1_no_probe_is_needed_if_the_replica_count_would_not_change(#[case] replicas: u32, #[case] load: &str) {
     let decision = decide(&policy(), &observe(replicas, unprobed(load)), &settled(replicas), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (replicas, false));
 }
 
 #[test]
-fn all_unread_holds_and_then_falls_back_to_a_floor_that_never_shrinks() {
+fn fallback_raises_the_count_after_its_delay_and_never_lowers_it() {
     let mut policy = policy();
     policy.fallback = Some(Fallback {
         after: Seconds::new(60),
@@ -224,18 +232,18 @@ fn all_unread_holds_and_then_falls_back_to_a_floor_that_never_shrinks() {
 }
 
 #[test]
-fn r7_what_is_compared_is_the_share_of_each_replica_rounded_up() {
-    let told = |replicas: u32, total: &str| {
+fn r7_load_per_replica_is_rounded_up() {
+    let per_replica = |replicas: u32, total: &str| {
         let decision = decide(&policy(), &observe(replicas, fresh(total)), &settled(replicas), at(0));
         decision.trail.metrics[0].proposal.unwrap().compared
     };
-    assert_eq!(told(4, "400"), Quantity::from_units(100));
-    assert_eq!(told(3, "10"), Quantity::from_nanos(3_333_333_334));
-    assert_eq!(told(3, "0"), Quantity::ZERO);
+    assert_eq!(per_replica(4, "400"), Quantity::from_units(100));
+    assert_eq!(per_replica(3, "10"), Quantity::from_nanos(3_333_333_334));
+    assert_eq!(per_replica(3, "0"), Quantity::ZERO);
 }
 
 #[test]
-fn r8_growth_that_starting_replicas_may_already_be_says_so() {
+fn r8_scale_up_waits_if_pods_that_are_starting_would_cover_the_load() {
     let basis = |ready: u32, load: &str| {
         let seen = Observation {
             ready: Some(Replicas::new(ready)),
@@ -246,14 +254,14 @@ fn r8_growth_that_starting_replicas_may_already_be_says_so() {
         (proposal.replicas.get(), proposal.basis)
     };
     assert_eq!(basis(4, "150"), (6, Basis::AboveTarget));
-    // Two of four carry the load: at twice the target four would do, and four are there.
+    // Two of four pods are Ready at twice the target value. That needs four replicas, which already exist.
     assert_eq!(basis(2, "200"), (4, Basis::AwaitsReplicas));
     assert_eq!(basis(1, "200"), (4, Basis::AwaitsReplicas));
     assert_eq!(basis(2, "250"), (5, Basis::AboveTarget));
 }
 
 #[test]
-fn r14_an_evaluation_that_may_not_shrink_says_nothing_against_growth() {
+fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
@@ -269,7 +277,7 @@ fn r14_an_evaluation_that_may_not_shrink_says_nothing_against_growth() {
 }
 
 #[test]
-fn r11_of_equal_proposals_the_first_is_told() {
+fn r11_first_metric_is_chosen_if_two_proposals_are_equal() {
     let mut policy = policy();
     policy.metrics.push(metric("other", TargetKind::AverageValue, "100"));
     let mut seen = observe(4, fresh("700"));
@@ -279,7 +287,7 @@ fn r11_of_equal_proposals_the_first_is_told() {
 }
 
 #[test]
-fn r11_a_probe_that_fails_is_no_outage_and_calls_for_no_fallback() {
+fn r11_failed_probe_does_not_start_the_fallback() {
     let mut policy = policy();
     policy.fallback = Some(Fallback {
         after: Seconds::new(60),

@@ -1,10 +1,11 @@
-//! The steps towards a goal that was allowed once (M20).
+//! Tests of scaling one member at a time toward a replica count that the rate policies and cooldowns have already
+//! allowed (M20).
 
 use super::fixtures::*;
 use crate::*;
 
 #[test]
-fn m20_between_the_members_of_one_change_neither_rates_nor_cooldowns_count() {
+fn m20_rate_policies_and_cooldowns_do_not_apply_between_the_members_of_one_change() {
     let mut slow = policy();
     slow.scale_up.policies = vec![RatePolicy::pods(1, 600)];
     slow.scale_down.policies = vec![RatePolicy::pods(1, 600)];
@@ -22,7 +23,7 @@ fn m20_between_the_members_of_one_change_neither_rates_nor_cooldowns_count() {
         assert_eq!(decided(&slow, before, load), 5);
         assert_eq!(decided(&slow.at_any_pace(), before, load), goal);
     }
-    // A cooldown alone holds too, and so does a rate alone.
+    // Either the cooldown or the rate policy alone is enough to block the change.
     for policy in [
         Policy {
             cooldown: Cooldown::default(),
@@ -36,7 +37,7 @@ fn m20_between_the_members_of_one_change_neither_rates_nor_cooldowns_count() {
         assert_eq!(decided(&policy, (4, 5), "800"), 5);
         assert_eq!(decided(&policy.at_any_pace(), (4, 5), "800"), 8);
     }
-    // What disables a direction stays.
+    // `selectPolicy: Disabled` still applies.
     slow.scale_up.select = SelectPolicy::Disabled;
     assert_eq!(decided(&slow.at_any_pace(), (4, 5), "800"), 5);
 }

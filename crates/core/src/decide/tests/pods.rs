@@ -1,11 +1,11 @@
-//! Metrics of every pod; the rows of the HPA's own tests are in `tests/conformance`.
+//! Tests of per-pod metrics. The cases from the HPA's own tests are in `tests/conformance`.
 
 use super::fixtures::*;
 use crate::decision::Basis;
 use crate::per_pod::{Pod, PodCounts, PodPhase, PodSample};
 use crate::*;
 
-/// Pods that have run for long, of which each has this sample.
+/// Returns an observation of long-running pods, with one optional sample for each.
 fn observe_pods(replicas: u32, reading: Reading, amounts: &[Option<&str>]) -> Observation {
     let name = |index: usize| format!("pod-{index}");
     let pod = |(index, _)| Pod {
@@ -27,7 +27,7 @@ fn observe_pods(replicas: u32, reading: Reading, amounts: &[Option<&str>]) -> Ob
 }
 
 #[test]
-fn r10_pods_that_ask_for_exactly_as_many_as_there_are_are_awaited() {
+fn r10_high_load_waits_for_new_replicas_if_the_proposal_equals_the_current_count() {
     let basis = |amount: &str| {
         let seen = observe_pods(3, fresh("300"), &[Some(amount), Some(amount)]);
         let decision = decide(&policy(), &seen, &settled(3), at(0));
@@ -41,22 +41,22 @@ fn r10_pods_that_ask_for_exactly_as_many_as_there_are_are_awaited() {
 }
 
 #[test]
-fn r10_a_metric_without_series_tells_the_pods_that_it_should_have_them_of() {
-    let told = PodCounts {
+fn r10_metric_without_series_counts_all_pods_as_missing() {
+    let expected = PodCounts {
         missing: 2,
         ..PodCounts::default()
     };
-    // There are none, or none of these pods.
+    // The query has no series at all, or none for these pods.
     for reading in [Reading::Missing { source_proven: true }, fresh("100")] {
         let seen = observe_pods(2, reading, &[None, None]);
         let decision = decide(&policy(), &seen, &settled(2), at(0));
-        assert_eq!(decision.metrics().next().unwrap().pods, Some(told));
+        assert_eq!(decision.metrics().next().unwrap().pods, Some(expected));
     }
 }
 
 #[test]
-fn r10_where_the_pods_are_not_known_a_number_says_nothing_and_the_rest_what_it_is() {
-    let told = |reading: Reading| {
+fn r10_per_pod_reading_fails_if_it_has_a_value_but_the_pods_are_unknown() {
+    let reading_after = |reading: Reading| {
         let mut seen = observe_pods(2, reading, &[Some("500"), Some("500")]);
         seen.pods = None;
         let decision = decide(&policy(), &seen, &settled(2), at(0));
@@ -64,13 +64,13 @@ fn r10_where_the_pods_are_not_known_a_number_says_nothing_and_the_rest_what_it_i
         decision.metrics().next().unwrap().reading.clone()
     };
     let unknown = Reading::Failed(Failure::of(FailureClass::PodsUnknown));
-    assert_eq!(told(fresh("1000")), unknown);
+    assert_eq!(reading_after(fresh("1000")), unknown);
     let missing = Reading::Missing { source_proven: true };
-    assert_eq!(told(missing.clone()), missing);
+    assert_eq!(reading_after(missing.clone()), missing);
 }
 
 #[test]
-fn r10_of_an_answer_that_is_no_number_no_pods_are_told() {
+fn r10_reading_with_too_many_series_has_no_pod_counts() {
     let reading = Reading::TooMany { series: 2, pod: None };
     let seen = observe_pods(2, reading.clone(), &[Some("500"), None]);
     let decision = decide(&policy(), &seen, &settled(2), at(0));
@@ -79,9 +79,9 @@ fn r10_of_an_answer_that_is_no_number_no_pods_are_told() {
 }
 
 #[test]
-fn r16_a_growth_found_after_an_interruption_may_hide_our_removal() {
-    // Somebody grew one to five, we shrank to four and died before that was stored: one is remembered, four are there. What
-    // the four carry reads low, for a part of the minute that the rates look back over five shared the load.
+fn r16_unrecorded_scale_up_delays_scale_down_because_pods_may_also_have_been_removed() {
+    // A user scaled from 1 to 5. The operator scaled to 4 and crashed before storing that, so the history still says 1.
+    // The rates of the four pods are too low, because five pods shared the load for part of the one-minute range.
     let low = |second: i64| {
         let mut seen = observe_pods(4, fresh("160"), &[Some("40"), Some("40"), Some("40"), Some("40")]);
         let samples = seen.readings[0].pods.as_mut().unwrap();

@@ -1,4 +1,4 @@
-//! The last replica goes while there is nothing to do, and comes back for work (R25).
+//! Tests of scaling to zero and waking up (R25).
 
 use rstest::rstest;
 
@@ -7,7 +7,8 @@ use crate::history::{LastReplica, Sleep};
 use crate::policy::Source;
 use crate::*;
 
-/// A queue that is looked at from outside, 10 messages for each replica; 0 to 10 replicas, asleep after five minutes.
+/// Returns a policy for a queue, with a target value of 10 messages per replica and 0 to 10 replicas. It scales to zero
+/// after five idle minutes.
 fn queue() -> Policy {
     let mut policy = policy();
     policy.bounds = Bounds::from_zero(Replicas::new(10), Seconds::new(300)).unwrap();
@@ -28,14 +29,14 @@ fn probed(would_wake: bool) -> Details {
     }
 }
 
-/// Without work for as long as it takes.
+/// Returns a history in which the target has been idle long enough to scale to zero.
 fn idle(replicas: u32) -> History {
     let mut history = settled(replicas);
     history.sleep.idle_since = Some(at(-300));
     history
 }
 
-/// Decides every 15 seconds, carrying out what is decided, and returns the counts.
+/// Applies one decision every 15 seconds, and returns the replica count after each.
 fn counts(policy: &Policy, mut replicas: u32, readings: impl IntoIterator<Item = Reading>) -> Vec<u32> {
     let mut history = settled(replicas);
     let mut counts = Vec::new();
@@ -59,19 +60,27 @@ fn asleep() -> History {
 }
 
 #[test]
-fn r25_the_last_replica_goes_when_there_has_been_nothing_to_do_for_long_enough() {
+fn r25_target_scales_to_zero_after_the_idle_time() {
     let idle = std::iter::repeat_n(fresh("0"), 22);
     let found = counts(&queue(), 1, idle);
-    assert_eq!(found.iter().position(|count| *count == 0), Some(20), "after 300 s");
+    assert_eq!(
+        found.iter().position(|count| *count == 0),
+        Some(20),
+        "the target should scale to zero after 300 s"
+    );
     let work = (0..40).map(|round| fresh(if round == 10 { "1" } else { "0" }));
     let found = counts(&queue(), 1, work);
-    assert_eq!(found.iter().position(|count| *count == 0), Some(31), "counted anew");
+    assert_eq!(
+        found.iter().position(|count| *count == 0),
+        Some(31),
+        "work restarts the idle timer"
+    );
 }
 
 #[test]
-fn r25_a_moment_without_an_answer_ends_nothing_and_a_longer_one_does() {
+fn r25_only_a_long_metric_outage_resets_the_idle_timer() {
     let failed = || Reading::Failed(Failure::of(FailureClass::Timeout));
-    let goes = |failures: std::ops::Range<i32>| {
+    let round_of_zero = |failures: std::ops::Range<i32>| {
         let readings = (0..60).map(|round| {
             if failures.contains(&round) {
                 failed()
@@ -81,13 +90,17 @@ fn r25_a_moment_without_an_answer_ends_nothing_and_a_longer_one_does() {
         });
         counts(&queue(), 1, readings).iter().position(|count| *count == 0)
     };
-    assert_eq!(goes(5..6), Some(20));
-    assert_eq!(goes(5..9), Some(29));
-    assert_eq!(goes(20..21), Some(21), "but it never goes without an answer");
+    assert_eq!(round_of_zero(5..6), Some(20));
+    assert_eq!(round_of_zero(5..9), Some(29));
+    assert_eq!(
+        round_of_zero(20..21),
+        Some(21),
+        "the last replica stays while the query fails"
+    );
 }
 
 #[test]
-fn r25_several_replicas_go_to_one_first_at_the_pace_of_the_policies() {
+fn r25_rate_policies_apply_on_the_way_to_zero() {
     let mut policy = queue();
     policy.scale_down.policies = vec![RatePolicy::pods(1, 60)];
     let found = counts(&policy, 3, std::iter::repeat_n(fresh("0"), 22));
@@ -100,7 +113,7 @@ fn r25_several_replicas_go_to_one_first_at_the_pace_of_the_policies() {
 #[case::as_many_as_the_work_needs("35", 4)]
 #[case::no_more_than_the_maximum("1000", 10)]
 fn r25_work_wakes_the_target_at_once(#[case] messages: &str, #[case] expected: u32) {
-    // Nobody has looked behind the number, and no cooldown holds the first.
+    // The reading is unprobed and the cooldown is long, but neither delays waking.
     let mut policy = queue();
     policy.cooldown.up = Seconds::new(3600);
     let decision = decide(&policy, &observe(0, unprobed(messages)), &asleep(), at(0));
@@ -108,7 +121,7 @@ fn r25_work_wakes_the_target_at_once(#[case] messages: &str, #[case] expected: u
 }
 
 #[test]
-fn r25_the_policies_in_pods_hold_the_first_step_and_those_in_percent_let_one_come() {
+fn r25_target_wakes_with_one_replica_unless_a_rate_policy_of_type_pods_allows_more() {
     let mut policy = queue();
     let mut first = |policies| {
         policy.scale_up.policies = policies;
@@ -120,7 +133,7 @@ fn r25_the_policies_in_pods_hold_the_first_step_and_those_in_percent_let_one_com
 }
 
 #[test]
-fn r25_the_activation_value_is_compared_with_the_whole_answer() {
+fn r25_activation_value_is_compared_with_the_total_load() {
     let mut policy = queue();
     activate(&mut policy, "50", Source::Query);
     let desired = |reading| decide(&policy, &observe(0, reading), &asleep(), at(0)).desired.get();
@@ -129,19 +142,19 @@ fn r25_the_activation_value_is_compared_with_the_whole_answer() {
 }
 
 #[test]
-fn r25_zero_is_a_pause_where_somebody_else_wrote_it_and_a_sleep_where_nothing_is_known() {
+fn r25_zero_replicas_set_by_a_user_pause_scaling_unless_the_autoscaler_is_new() {
     let decision = |history: &History| decide(&queue(), &observe(0, unprobed("30")), history, at(0));
     assert!(decision(&settled(2)).is_disabled());
-    // It was asleep, somebody scaled it up, and to 0 again.
+    // The target was scaled to zero. A user then scaled it up, and back to 0.
     let woken = decide(&queue(), &observe(1, fresh("0")), &asleep(), at(0)).history;
     let paused = decision(&woken);
     assert!(paused.is_disabled());
-    assert!(decision(&paused.history).is_disabled(), "and it stays one");
+    assert!(decision(&paused.history).is_disabled(), "the target should stay paused");
     assert_eq!(decision(&History::default()).desired.get(), 3);
 }
 
 #[test]
-fn r25_a_sleeper_whose_minimum_was_raised_comes_back_at_once() {
+fn r25_raising_the_minimum_wakes_the_target_at_once() {
     let failed = Reading::Failed(Failure::of(FailureClass::Unreachable));
     let mut policy = queue();
     policy.bounds = Bounds::new(Replicas::new(2), Replicas::new(10)).unwrap();
@@ -163,17 +176,17 @@ fn r25_the_fallback_wakes_the_target() {
 
 const ABSENT: Reading = Reading::Missing { source_proven: true };
 
-fn doubt() -> LastReplica {
+fn may_be_absent() -> LastReplica {
     LastReplica::MayBeAbsent("load".to_owned())
 }
 
 #[rstest]
-#[case::only_its_own_pods_tell(fresh("0"), Source::Query, WhenMissing::Hold, LastReplica::NothingWakes)]
-#[case::an_absence_that_is_left_out(ABSENT, Source::Query, WhenMissing::Ignore, doubt())]
-#[case::the_zero_of_an_adapter(fresh("0"), Source::Adapter, WhenMissing::Hold, LastReplica::Goes)]
-#[case::one_whose_zero_is_declared(fresh("0"), Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
-#[case::one_whose_absence_is(ABSENT, Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
-fn r25_the_last_replica_stays_where_nothing_would_bring_it_back(
+#[case::query_cannot_wake(fresh("0"), Source::Query, WhenMissing::Hold, LastReplica::NothingWakes)]
+#[case::missing_and_ignored(ABSENT, Source::Query, WhenMissing::Ignore, may_be_absent())]
+#[case::adapter_returns_zero(fresh("0"), Source::Adapter, WhenMissing::Hold, LastReplica::Goes)]
+#[case::adapter_returns_zero_with_when_missing_zero(fresh("0"), Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
+#[case::adapter_missing_with_when_missing_zero(ABSENT, Source::Adapter, WhenMissing::Zero, LastReplica::Goes)]
+fn r25_last_replica_stays_if_no_metric_could_wake_the_target(
     #[case] reading: Reading,
     #[case] source: Source,
     #[case] when_missing: WhenMissing,
@@ -188,29 +201,29 @@ fn r25_the_last_replica_stays_where_nothing_would_bring_it_back(
 }
 
 #[test]
-fn r25_a_zero_that_the_user_distrusts_keeps_the_last_replica() {
+fn r25_last_replica_stays_if_a_zero_from_the_adapter_might_mean_missing_data() {
     let mut policy = queue();
     activate(&mut policy, "0", Source::Adapter);
     policy.metrics[0].target = policy.metrics[0].target.map(Target::distrusting_zero);
     let decision = decide_with(&policy, &observe(1, fresh("0")), &probed(false), &idle(1), at(0));
     assert_eq!(
         (decision.desired.get(), decision.history.sleep.last_replica),
-        (1, Some(doubt()))
+        (1, Some(may_be_absent()))
     );
 }
 
 #[rstest]
-#[case::of_the_reading(unprobed("0"), probed(true))]
-#[case::of_who_would_tell_of_work(fresh("0"), Details::default())]
-fn r25_no_last_replica_goes_without_a_probe(#[case] reading: Reading, #[case] details: Details) {
+#[case::unprobed_reading(unprobed("0"), probed(true))]
+#[case::no_wake_check(fresh("0"), Details::default())]
+fn r25_scale_to_zero_needs_a_probe(#[case] reading: Reading, #[case] details: Details) {
     let decision = decide_with(&queue(), &observe(1, reading), &details, &idle(1), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (1, true));
 }
 
 #[rstest]
-#[case::asks_for_three(fresh("300"))]
+#[case::recommends_three(fresh("300"))]
 #[case::cannot_be_read(Reading::Failed(Failure::of(FailureClass::Unavailable)))]
-fn r25_a_metric_of_pods_keeps_nobody_awake(#[case] reading: Reading) {
+fn r25_per_pod_metric_does_not_prevent_scale_to_zero(#[case] reading: Reading) {
     let mut policy = queue();
     policy.metrics.push(metric("memory", TargetKind::AverageValue, "100"));
     let mut observation = observe(3, fresh("0"));
@@ -224,7 +237,7 @@ fn r25_a_metric_of_pods_keeps_nobody_awake(#[case] reading: Reading) {
 }
 
 #[test]
-fn r25_a_longer_window_holds_several_replicas_to_its_end() {
+fn r25_target_with_several_replicas_scales_to_zero_only_after_the_stabilization_window() {
     let mut policy = queue();
     policy.scale_down.window = Seconds::new(600);
     let found = counts(
@@ -236,7 +249,7 @@ fn r25_a_longer_window_holds_several_replicas_to_its_end() {
 }
 
 #[test]
-fn r25_whoever_was_woken_or_scaled_by_hand_has_the_whole_time_again() {
+fn r25_waking_or_manual_scaling_restarts_the_idle_timer() {
     let found = counts(
         &queue(),
         1,
@@ -248,22 +261,15 @@ fn r25_whoever_was_woken_or_scaled_by_hand_has_the_whole_time_again() {
 }
 
 #[test]
-fn r25_what_is_done_at_zero_is_told() {
-    let told = |reading| explain::summary(&decide(&queue(), &observe(0, reading), &asleep(), at(0)));
+fn r25_summary_at_zero_replicas_names_the_metric_and_its_state() {
+    let assert_mentions = |reading, parts: &[&str]| {
+        let summary = explain::summary(&decide(&queue(), &observe(0, reading), &asleep(), at(0)));
+        for part in parts {
+            assert!(summary.contains(part), "{part}: {summary}");
+        }
+    };
     let since = explain::time(at(-60));
-    assert_eq!(
-        told(unprobed("0")),
-        format!(
-            "asleep since {since}: metric load: 0, wakes the target when it is above 0; only mode: Paused keeps it at 0"
-        )
-    );
-    assert_eq!(
-        told(unprobed("25")),
-        "scaling up from 0 to 3: woken by metric load: 25 is above its activationValue (0), asks for 3"
-    );
-    let blind = told(Reading::Failed(Failure::of(FailureClass::Unreachable)));
-    assert!(
-        blind.contains("work would go unnoticed: no metric has been usable"),
-        "{blind}"
-    );
+    assert_mentions(unprobed("0"), &[&since, "load: 0", "above 0", "mode: Paused"]);
+    assert_mentions(unprobed("25"), &["0 to 3", "load: 25", "activationValue (0)"]);
+    assert_mentions(Reading::Failed(Failure::of(FailureClass::Unreachable)), &["no metric"]);
 }

@@ -1,4 +1,4 @@
-//! Windows and cooldowns, and when they end.
+//! Tests of stabilization windows, cooldowns and the time of the next change.
 
 use jiff::SignedDuration;
 
@@ -8,7 +8,7 @@ use crate::history::Gap;
 use crate::*;
 
 #[test]
-fn r13_the_shrink_window_holds_the_highest_recommendation() {
+fn r13_scale_down_window_holds_the_highest_recommendation() {
     let mut policy = policy();
     policy.scale_down.window = Seconds::new(300);
     let mut run = Run::new(policy, 6);
@@ -28,7 +28,7 @@ fn r13_the_shrink_window_holds_the_highest_recommendation() {
 }
 
 #[test]
-fn r13_the_growth_window_holds_the_lowest_recommendation() {
+fn r13_scale_up_window_holds_the_lowest_recommendation() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
     let mut run = Run::new(policy, 2);
@@ -38,18 +38,18 @@ fn r13_the_growth_window_holds_the_lowest_recommendation() {
 }
 
 #[test]
-fn a_window_never_moves_against_the_present_count() {
+fn window_never_reverses_the_direction_of_a_change() {
     let mut policy = policy();
     policy.scale_down.window = Seconds::new(300);
     let mut run = Run::new(policy, 4);
-    run.step(0, fresh("900")); // grows to 9
-    run.replicas = 5; // somebody shrinks by hand
-    // The old recommendation of 9 must not push up again.
+    run.step(0, fresh("900")); // scales up to 9
+    run.replicas = 5; // a user scales down
+    // The old recommendation of 9 must not cause a scale-up.
     assert_eq!(run.step(15, fresh("400")).desired.get(), 5);
 }
 
 #[test]
-fn r19_cooldown_has_two_clocks() {
+fn r19_scale_up_and_scale_down_have_separate_cooldowns() {
     let mut policy = policy();
     policy.cooldown = Cooldown {
         up: Seconds::new(30),
@@ -60,15 +60,15 @@ fn r19_cooldown_has_two_clocks() {
     let held = run.step(29, fresh("500"));
     assert_eq!(held.desired.get(), 3);
     assert_eq!(held.next_change, Some(at(30)));
-    assert_eq!(run.step(1, fresh("500")).desired.get(), 5); // 30 s after the last growth
+    assert_eq!(run.step(1, fresh("500")).desired.get(), 5); // 30 s after the last scale-up
     assert_eq!(run.step(299, fresh("200")).desired.get(), 5); // 299 s after the last change
     assert_eq!(run.step(1, fresh("200")).desired.get(), 2);
-    // Growth does not rest after a shrink.
+    // A scale-down does not start the scale-up cooldown.
     assert_eq!(run.step(1, fresh("400")).desired.get(), 4);
 }
 
 #[test]
-fn r24_the_next_change_is_told_once_though_window_and_cooldown_end_at_different_times() {
+fn r24_next_change_time_is_the_later_of_window_and_cooldown() {
     let mut policy = policy();
     policy.scale_down.window = Seconds::new(300);
     policy.cooldown.down = Seconds::new(420);
@@ -76,7 +76,8 @@ fn r24_the_next_change_is_told_once_though_window_and_cooldown_end_at_different_
     run.step(0, fresh("700"));
     for _ in 0..27 {
         let held = run.step(15, fresh("300"));
-        // The window holds until 300 and the cooldown until 420. The first evaluations share a run with the seven.
+        // The window ends at 300 s and the cooldown at 420 s. For the first 30 s, newer recommendations are stored in
+        // one `Run` with the recommendation of 7, so the end of the window is not known yet.
         let known = run.now.duration_since(at(0)) > SignedDuration::from_secs(30);
         assert_eq!(held.next_change, known.then_some(at(420)));
     }
@@ -84,7 +85,7 @@ fn r24_the_next_change_is_told_once_though_window_and_cooldown_end_at_different_
 }
 
 #[test]
-fn r24_what_merely_shortens_a_change_is_not_waited_for() {
+fn r24_next_change_time_ignores_limits_that_only_make_the_change_smaller() {
     let mut policy = with_rules(vec![RatePolicy::pods(2, 60)], SelectPolicy::Max);
     policy.cooldown.down = Seconds::new(300);
     let mut run = Run::new(policy, 5);
@@ -104,14 +105,14 @@ fn r24_what_merely_shortens_a_change_is_not_waited_for() {
 }
 
 #[test]
-fn r24_what_holds_behind_a_window_is_foreseen() {
+fn r24_next_change_time_includes_limits_that_outlast_the_stabilization_window() {
     let mut policy = with_rules(vec![RatePolicy::pods(1, 600)], SelectPolicy::Max);
     policy.scale_down.window = Seconds::new(300);
     let mut run = Run::new(policy, 4);
     run.step(0, fresh("400"));
     run.history
         .record_change(change(5, 4, run.now, ChangeCause::Ours), &run.policy);
-    // The window holds until 300, the budget is used up until 600.
+    // The window blocks the scale-down until second 300, and the rate policy blocks it until second 600.
     let held = run.step(60, fresh("100"));
     assert_eq!(held.limits().count(), 1);
     assert_eq!(held.next_change, Some(at(600)));
@@ -137,7 +138,7 @@ fn r24_what_holds_behind_a_window_is_foreseen() {
 }
 
 #[test]
-fn r19_shrinking_rests_after_a_shrink_too() {
+fn r19_scale_down_starts_the_scale_down_cooldown() {
     let mut policy = policy();
     policy.cooldown.down = Seconds::new(300);
     let mut run = Run::new(policy, 6);
@@ -147,7 +148,7 @@ fn r19_shrinking_rests_after_a_shrink_too() {
 }
 
 #[test]
-fn r19_a_manual_change_starts_the_shrink_clock() {
+fn r19_manual_change_starts_the_scale_down_cooldown() {
     let mut policy = policy();
     policy.cooldown.down = Seconds::new(300);
     let mut run = Run::new(policy, 2);

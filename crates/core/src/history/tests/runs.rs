@@ -1,13 +1,13 @@
-//! Recommendations as runs.
+//! Tests of how consecutive recommendations are grouped into [`Run`] entries.
 
 use super::*;
 
 #[test]
-fn a_wide_run_ends_after_a_tenth_of_the_window() {
+fn different_recommendations_are_grouped_for_at_most_a_tenth_of_the_window() {
     let window = Seconds::new(300);
     let mut runs = Runs::default();
     runs.record(replicas(3), at(0), window);
-    runs.record(replicas(9), at(30), window); // a tenth: still the same run
+    runs.record(replicas(9), at(30), window); // exactly a tenth of the window later: same `Run`
     runs.record(replicas(3), at(31), window);
     let ends: Vec<_> = runs
         .as_slice()
@@ -15,7 +15,7 @@ fn a_wide_run_ends_after_a_tenth_of_the_window() {
         .map(|run| (run.min.get(), run.max.get()))
         .collect();
     assert_eq!(ends, [(3, 9), (3, 3)]);
-    // The nine is forgotten a window after it was last recommended, not when the threes end.
+    // The 9 leaves the window 300 s after it was last recommended, although 3 is still being recommended.
     assert_eq!(
         runs.highest(at(329), window, replicas(1)).map(|(high, _)| high),
         Some(replicas(9))
@@ -27,10 +27,10 @@ fn a_wide_run_ends_after_a_tenth_of_the_window() {
 }
 
 #[test]
-fn until_when_a_present_count_holds_is_known_at_once() {
+fn held_count_is_stored_separately_so_that_its_expiry_is_known() {
     let window = Seconds::new(300);
     let mut runs = Runs::default();
-    // A run is open that would take in whatever is recommended now.
+    // This starts a `Run` that an ordinary recommendation would join.
     runs.record(replicas(2), at(0), window);
     runs.hold(replicas(6), at(15), window);
     runs.record(replicas(2), at(15), window);
@@ -41,7 +41,7 @@ fn until_when_a_present_count_holds_is_known_at_once() {
 }
 
 #[test]
-fn at_most_64_runs_are_kept_and_the_oldest_merge_into_a_wider_one() {
+fn window_merges_its_two_oldest_entries_when_it_exceeds_64() {
     let run = |second: i64, count: u32| Run {
         min: replicas(count),
         max: replicas(count),
@@ -64,8 +64,9 @@ fn at_most_64_runs_are_kept_and_the_oldest_merge_into_a_wider_one() {
 }
 
 #[test]
-fn r13_what_is_not_the_highest_holds_as_long_as_it_lives() {
-    // Seven, then five for two seconds, then two: five replicas are held by both, and the later of the two ends it.
+fn r13_scale_down_waits_for_every_recommendation_at_or_above_the_current_count_to_expire() {
+    // The recommendations are 7, 5 and 2. At five replicas, both 7 and 5 block a scale-down, so it waits until the 5
+    // expires.
     let window = Seconds::new(60);
     let mut runs = Runs::default();
     runs.record(replicas(7), at(0), window);
@@ -76,7 +77,7 @@ fn r13_what_is_not_the_highest_holds_as_long_as_it_lives() {
         runs.highest(at(31), window, replicas(5)),
         Some((replicas(7), Some(at(78))))
     );
-    // Seven are held by the first alone.
+    // At seven replicas, only the first recommendation blocks a scale-down.
     assert_eq!(
         runs.highest(at(31), window, replicas(7)),
         Some((replicas(7), Some(at(60))))
@@ -88,7 +89,7 @@ fn r13_what_is_not_the_highest_holds_as_long_as_it_lives() {
 }
 
 #[test]
-fn r13_what_is_not_the_lowest_holds_growth_as_long_as_it_lives() {
+fn r13_scale_up_waits_for_every_recommendation_at_or_below_the_current_count_to_expire() {
     let window = Seconds::new(60);
     let mut runs = Runs::default();
     runs.record(replicas(2), at(0), window);

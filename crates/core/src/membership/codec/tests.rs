@@ -1,4 +1,4 @@
-//! What is stored is what is read back, and what is not understood is refused.
+//! Tests that operations round-trip through their stored format, and that unknown words are rejected.
 
 use proptest::prelude::*;
 
@@ -102,18 +102,18 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn what_is_stored_is_what_is_read_back(operation in any_operation()) {
+    fn operation_round_trips_through_its_stored_format(operation in any_operation()) {
         let text = operation.encode();
         prop_assert_eq!(Operation::decode(&text), Ok(operation), "{}", text);
     }
 
     #[test]
-    fn any_text_is_read_or_refused(text in "\\PC{0,80}") {
+    fn decoding_arbitrary_operation_text_never_panics(text in "\\PC{0,80}") {
         let _ = Operation::decode(&text);
     }
 
     #[test]
-    fn nothing_can_be_left_out_but_what_may_be_absent(operation in any_operation()) {
+    fn decode_fails_if_a_required_word_is_missing(operation in any_operation()) {
         let text = operation.encode();
         let may_be_absent = ["with", "step", "sent", "attempt", "progress", "turned", "undone", "drained"];
         for left_out in text.split(' ') {
@@ -131,7 +131,7 @@ const STORED: &str = "1 leave:draining:1:committed id=5-to-4-x epoch=7 target=t-
                       attempt=1@1795348774500=unclear";
 
 #[test]
-fn the_stored_form_stays_readable_for_later_versions() {
+fn operation_stored_by_a_released_version_still_decodes() {
     let operation = Operation::decode(STORED).unwrap();
     assert_eq!(
         operation.work,
@@ -144,17 +144,17 @@ fn the_stored_form_stays_readable_for_later_versions() {
 }
 
 #[test]
-fn m9_what_a_later_version_has_stored_is_refused_with_the_word() {
-    let refused = |from: &str, to: &str| Operation::decode(&STORED.replace(from, to)).unwrap_err().word;
-    assert_eq!(refused("1 leave", "2 leave"), "2");
+fn m9_decode_rejects_a_newer_format_and_names_the_first_unknown_word() {
+    let rejected = |from: &str, to: &str| Operation::decode(&STORED.replace(from, to)).unwrap_err().word;
+    assert_eq!(rejected("1 leave", "2 leave"), "2");
     assert_eq!(
-        refused("leave:draining:1:committed", "leave:pondering"),
+        rejected("leave:draining:1:committed", "leave:pondering"),
         "leave:pondering"
     );
-    assert_eq!(refused("floor=2", "ceiling=2"), "ceiling=2");
-    assert_eq!(refused("epoch=7", "epoch=7 epoch=8"), "epoch=8");
-    // A flag that is not known, and one that says nothing without another.
-    assert_eq!(refused("soft/rup", "soft/rux"), "step=soft/rux");
-    assert_eq!(refused("soft/rup", "soft/rp"), "step=soft/rp");
-    assert_eq!(refused("=unclear", "=perhaps"), "attempt=1@1795348774500=perhaps");
+    assert_eq!(rejected("floor=2", "ceiling=2"), "ceiling=2");
+    assert_eq!(rejected("epoch=7", "epoch=7 epoch=8"), "epoch=8");
+    // `x` is an unknown flag, and `p` is invalid without `u`.
+    assert_eq!(rejected("soft/rup", "soft/rux"), "step=soft/rux");
+    assert_eq!(rejected("soft/rup", "soft/rp"), "step=soft/rp");
+    assert_eq!(rejected("=unclear", "=perhaps"), "attempt=1@1795348774500=perhaps");
 }

@@ -1,18 +1,18 @@
-//! What one look shows of a member that leaves, and of those that stay. Nothing here chooses a phase or an act.
+//! Predicates that interpret one membership check during a leave. They choose no phase and no action.
 
 use jiff::Timestamp;
 
 use super::super::join::never_joined;
 use super::super::operation::{AbortCause, Attempt, Leave, Looks, Operation, Progress, Reply, Work};
-use super::super::plan::{asked, others};
+use super::super::plan::{others, recommended};
 use super::super::world::{Fact, PodState};
 use super::super::{Wait, has_passed, held_by_gate};
 use super::Leaving;
 
-/// May it go on?
+/// Conditions that block or abort a leave.
 impl Leaving<'_> {
-    /// What must be waited for before the first act.
-    pub(super) fn holds_at_start(self) -> Option<Wait> {
+    /// Returns the condition that the leave must wait for before its first action, if any.
+    pub(super) fn blocked_at_start(self) -> Option<Wait> {
         if !self.world.target.is_settled {
             return Some(Wait::Target);
         }
@@ -25,24 +25,24 @@ impl Leaving<'_> {
         held_by_gate(self.world, true)
     }
 
-    /// What must be waited for on the way, before every act that can still be left out.
-    pub(super) fn holds_on_the_way(self) -> Option<Wait> {
+    /// Returns the condition that the leave must wait for before each action up to the commit, if any.
+    pub(super) fn blocked_during_drain(self) -> Option<Wait> {
         if !self.profile.quorum.allows_leaving(self.operation.from) {
             return Some(Wait::Quorum);
         }
         let leaver = self.operation.member.ordinal;
-        let well = Fact::all(self.world.survivors(leaver).map(|view| view.is_healthy));
+        let healthy = Fact::all(self.world.survivors(leaver).map(|view| view.is_healthy));
         let ready = self.world.target.ordinals().filter(|ordinal| *ordinal != leaver);
         let mut ready = ready.map(|ordinal| self.world.pod(ordinal).is_some_and(|pod| pod.is_ready));
         let is_one_cluster = self.world.is_known_among(|| self.survivors());
-        if !well.is_yes() || !is_one_cluster.is_yes() || !ready.all(|ready| ready) {
+        if !healthy.is_yes() || !is_one_cluster.is_yes() || !ready.all(|ready| ready) {
             return Some(Wait::Agreement);
         }
         held_by_gate(self.world, false)
     }
 
-    /// What takes back an operation that can be taken back.
-    pub(super) fn hinders(self) -> Option<AbortCause> {
+    /// Returns the reason to abort a leave that has not committed, if any.
+    pub(super) fn abort_cause(self) -> Option<AbortCause> {
         let Self {
             operation,
             world,
@@ -52,7 +52,7 @@ impl Leaving<'_> {
         let (target, wish) = (&world.target, &world.wish);
         let is_gate_closed = || world.shut_gate(false).is_some_and(|gate| gate.is_open.is_no());
         let began = operation.work != Work::Leave(Leave::Gating);
-        if let Some(cause) = operation.why_called_off(world, profile) {
+        if let Some(cause) = operation.cancel_reason(world, profile) {
             Some(cause)
         } else if !self.is_highest() {
             Some(AbortCause::TargetChanged)
@@ -60,7 +60,7 @@ impl Leaving<'_> {
             Some(AbortCause::PodReplaced)
         } else if operation.to < wish.floor {
             Some(AbortCause::Bounds)
-        } else if operation.looks.is_turned() {
+        } else if operation.looks.is_reversed() {
             Some(AbortCause::Load)
         } else if began && !target.is_settled {
             Some(AbortCause::TargetChanged)
@@ -71,8 +71,8 @@ impl Leaving<'_> {
         }
     }
 
-    /// Why a member that is back is not drained anew.
-    pub(super) fn would_not_begin(self) -> Option<AbortCause> {
+    /// Returns the reason not to drain a member again after it turned out to be still in the cluster, if any.
+    pub(super) fn reason_not_to_restart(self) -> Option<AbortCause> {
         let Self {
             operation,
             world,
@@ -82,7 +82,7 @@ impl Leaving<'_> {
         let is_refused = operation
             .attempt
             .is_some_and(|attempt| attempt.reply == Some(Reply::Refused));
-        if asked(world, profile).unwrap_or(world.wish.desired) > operation.to {
+        if recommended(world, profile).unwrap_or(world.wish.desired) > operation.to {
             Some(AbortCause::Load)
         } else if is_refused {
             Some(AbortCause::Refused)
@@ -94,17 +94,19 @@ impl Leaving<'_> {
     }
 }
 
-/// Has it left, or is it a member?
+/// Evidence of whether the member has left.
 impl Leaving<'_> {
-    /// Both sides, in this one look: every survivor affirms it, and the member serves nobody (M2). The survivors count only
-    /// as one cluster, and as the one that the member was of: a pod that was made anew and has not found the others knows
-    /// of no member, and that is no affirmation.
+    /// Checks both sides of the proof: every remaining member confirms the leave, and the leaving member has no clients
+    /// (M2).
+    ///
+    /// The remaining members must form one cluster, and it must be the cluster that the member left. A recreated pod
+    /// that has not found its peers lists no members, so it cannot confirm the leave.
     pub(super) fn proof(self) -> Result<(), Wait> {
-        // Whose pod is being made anew affirms nothing.
-        if !self.world.drained.is_yes() || !self.is_everybody_there() {
+        // A member whose pod is being recreated cannot confirm the leave.
+        if !self.world.drained.is_yes() || !self.all_survivors_have_pods() {
             return Err(Wait::Proof);
         }
-        if !self.are_of_the_cluster() {
+        if !self.survivors_are_original_cluster() {
             return Err(Wait::NobodyAffirms);
         }
         match self.world.subject.is_quiet() {
@@ -114,64 +116,74 @@ impl Leaving<'_> {
         }
     }
 
-    /// Whether it has left a moment ago and has no client: its process takes some seconds to end, and its pod is Ready until then.
+    /// Returns whether the member has just left and has no clients. Its pod stays Ready for a few seconds until it
+    /// exits.
     fn is_about_to_stop(&self) -> bool {
         let has_just_left = !has_passed(Some(self.operation.since), self.profile.times.gossip, self.now);
         self.world.subject.is_idle.is_yes() && has_just_left
     }
 
-    /// A commit that may be sent again and is known not to be done, although it once was: whoever took over what the member held
-    /// was made anew, or it was hearsay.
+    /// Returns the index of a repeatable commit whose effect has been lost, so that it must be sent again.
+    ///
+    /// This happens if the member that took over the data was recreated, or if the earlier confirmation was wrong.
     pub(super) fn commit_to_repeat(self) -> Option<usize> {
         let steps = self.operation.plan.steps.iter().zip(&self.world.done);
         let mut steps = steps.map(|(planned, done)| planned.commits && planned.is_repeatable && done.is_no());
         steps.position(|is_undone| is_undone)
     }
 
-    /// Whether it never was a member: somebody else added its pod, which has not come in, and nobody can leave before it has.
+    /// Returns whether the pod never joined the cluster. Such a pod was added by another writer, and blocks every leave
+    /// until it joins.
     pub(super) fn is_newcomer(self) -> bool {
         never_joined(self.world, self.profile, &self.operation.member, false).is_yes()
     }
 
-    /// It belongs to the cluster and is not leaving: what was intended has not happened, or the member has come back. What the others
-    /// list may be old news; what it lists itself is not.
+    /// Returns whether the member is in the cluster and not leaving. If so, the commit had no effect or the member has
+    /// rejoined.
+    ///
+    /// The member's own list must show this too, because the other members' lists may be stale.
     pub(super) fn is_back(self) -> bool {
         self.belongs() && self.world.subject.is_leaving.is_no()
     }
 
-    /// Everybody of the cluster lists the member, and the member itself lists all of them. One of them was there before, if any of those
-    /// is left: else it is another cluster.
+    /// Returns whether the member and all its peers list each other.
+    ///
+    /// If a pod that an earlier check found in the cluster still exists, the peers must include such a pod. Otherwise
+    /// the member belongs to a different cluster.
     fn belongs(self) -> bool {
         let (member, world) = (&self.operation.member, self.world);
         let lists = |ordinal: u32, name: &str| world.view(ordinal).is_some_and(|view| view.lists(name).is_yes());
-        let is_anybody_left = self.survivors().any(|pod| self.operation.knows(pod));
+        let has_known_pod = self.survivors().any(|pod| self.operation.knows(pod));
         lists(member.ordinal, &member.name)
-            && (self.neighbours()).any(|pod| !is_anybody_left || self.operation.knows(pod))
-            && (self.neighbours()).all(|pod| lists(member.ordinal, &pod.member) && lists(pod.ordinal, &member.name))
+            && (self.peers()).any(|pod| !has_known_pod || self.operation.knows(pod))
+            && (self.peers()).all(|pod| lists(member.ordinal, &pod.member) && lists(pod.ordinal, &member.name))
     }
 
-    /// Its pod was to go, and is one of a member again that serves clients: it holds what nobody else has, as before the
-    /// operation. If the pod goes all the same, nobody has drained it (M10). Where it stays one look is not enough: what the others list
-    /// may be older than the act that struck it off.
+    /// Returns whether a member whose pod was due for removal has rejoined and serves clients again.
+    ///
+    /// The member then holds unique data, so deleting its pod counts as a removal without a drain (M10). If the pod
+    /// stays, the rejoin must be confirmed by a second check, because the other members' lists may predate the leave.
     pub(super) fn serves_again(self) -> bool {
         let Self { operation, world, .. } = self;
         let stays = world.target.ordinals().contains(&operation.member.ordinal);
         let is_sure = !stays || has_passed(operation.looks.undone, self.profile.times.gossip, self.now);
         let is_let_in = self.outliving.left_behind(operation, world, Fact::Unknown).is_none();
-        self.was_to_go() && world.subject.is_ready && self.belongs() && is_sure && is_let_in
+        self.was_scaled_away() && world.subject.is_ready && self.belongs() && is_sure && is_let_in
     }
 }
 
-/// Which pods are the cluster?
+/// Evidence of which pods form the cluster.
 impl Leaving<'_> {
     fn survivors(&self) -> impl Iterator<Item = &PodState> {
         let leaver = self.operation.member.ordinal;
         self.world.pods.iter().filter(move |pod| pod.ordinal != leaver)
     }
 
-    /// The other pods but those that nobody else lists: such a one is of no cluster, for example because it was started again after it
-    /// had left, and is not asked for its opinion.
-    fn neighbours(&self) -> impl Iterator<Item = &PodState> {
+    /// Returns the remaining pods that are, or might be, on another member's list.
+    ///
+    /// An unlisted pod, such as one that restarted after it had left, is not in the cluster. So its own list is
+    /// ignored.
+    fn peers(&self) -> impl Iterator<Item = &PodState> {
         let is_listed = |pod: &&PodState| {
             let mut others = self.world.survivors(pod.ordinal).map(|view| view.lists(&pod.member));
             others.any(|lists| !lists.is_no())
@@ -179,60 +191,63 @@ impl Leaving<'_> {
         self.survivors().filter(is_listed)
     }
 
-    /// Whether every member below this one, which are those that stay, has a pod.
-    fn is_everybody_there(&self) -> bool {
+    /// Returns whether every member with a lower ordinal has a pod.
+    fn all_survivors_have_pods(&self) -> bool {
         let leaver = self.operation.member.ordinal;
         let mut others = self.world.target.ordinals().take_while(|ordinal| *ordinal < leaver);
         others.all(|ordinal| self.world.pod(ordinal).is_some())
     }
 
-    /// Whether the survivors know each other, and one of them is known from the looks before.
-    pub(super) fn are_of_the_cluster(&self) -> bool {
+    /// Returns whether the remaining members are still the original cluster. They must list each other, and an earlier
+    /// check must have found one of their pods in the cluster.
+    pub(super) fn survivors_are_original_cluster(&self) -> bool {
         let is_known = self.survivors().any(|pod| self.operation.knows(pod));
         is_known && self.world.is_known_among(|| self.survivors()).is_yes()
     }
 
-    /// The pods that are known to be of the cluster, as of this look: whoever is of one mind with those that were, or with
-    /// the member itself.
-    fn of_the_cluster(&self) -> Vec<String> {
-        if self.are_of_the_cluster() {
+    /// Returns the UIDs of the pods that are known to be in the cluster. A pod qualifies if it and an already known
+    /// pod, or it and the leaving member, list each other.
+    fn cluster_pod_uids(&self) -> Vec<String> {
+        if self.survivors_are_original_cluster() {
             others(self.world, self.operation.member.ordinal)
         } else if self.belongs() {
-            self.neighbours().map(|pod| pod.uid.clone()).collect()
+            self.peers().map(|pod| pod.uid.clone()).collect()
         } else {
             self.operation.survivors.clone()
         }
     }
 }
 
-/// What has become of its pod?
+/// Evidence of what happened to the member's pod.
 impl Leaving<'_> {
-    /// Whether it is the pod of this member that goes when the replicas are lowered: `spec.ordinals.start` may be edited.
+    /// Returns whether lowering the replicas would remove this member's pod. Editing `spec.ordinals.start` can change
+    /// that.
     pub(super) fn is_highest(self) -> bool {
         let Self { operation, world, .. } = self;
         world.target.first_ordinal.saturating_add(operation.to.get()) == operation.member.ordinal
     }
 
-    /// Whether its pod is on its way out without us: another one will stand in its place, which must find the cluster as it was.
+    /// Returns whether the pod is being deleted externally. The drain must then be undone, so that the replacement pod
+    /// can serve clients.
     fn is_evicted(self) -> bool {
         let pod = self.world.pod(self.operation.member.ordinal);
         pod.is_some_and(|pod| pod.is_terminating)
     }
 
-    /// Whether another pod stands in the place of the member: what was proven of the one says nothing of the other.
+    /// Returns whether the member's pod was replaced. The proof for the old pod does not apply to the new one.
     pub(super) fn is_replaced(self) -> bool {
         let uid = &self.world.subject.uid;
         uid.is_some() && *uid != self.operation.member.uid
     }
 
-    /// Whether the pod is gone and has no place any more, whatever the count: `spec.ordinals.start` may be edited.
+    /// Returns whether the pod is gone and its ordinal is out of range, as after an edit of `spec.ordinals.start`.
     pub(super) fn is_outside(self) -> bool {
         let ordinals = self.world.target.ordinals();
         self.world.subject.uid.is_none() && !ordinals.contains(&self.operation.member.ordinal)
     }
 
-    /// Whether its pod was to go with the replicas that were lowered, whoever did that.
-    fn was_to_go(self) -> bool {
+    /// Returns whether the replicas were lowered to remove this pod, by the operator or by another writer.
+    fn was_scaled_away(self) -> bool {
         match self.operation.work {
             Work::Leave(Leave::Patched) => self.world.target.replicas != self.operation.from,
             Work::Leave(Leave::Gone | Leave::Verifying) => true,
@@ -241,10 +256,10 @@ impl Leaving<'_> {
     }
 }
 
-/// Does it move, and since when?
+/// Tracking of progress and deadlines.
 impl Leaving<'_> {
-    /// The operation with what this look adds to what the looks before it found.
-    pub(super) fn noted(self) -> Operation {
+    /// Returns the operation updated with this check's observations.
+    pub(super) fn updated(self) -> Operation {
         let Self {
             operation,
             world,
@@ -252,16 +267,16 @@ impl Leaving<'_> {
             now,
             ..
         } = self;
-        let is_turned = operation.can_abort() && asked(world, profile) > Some(operation.to);
+        let is_reversed = operation.can_abort() && recommended(world, profile) > Some(operation.to);
         let since = |holds: bool, since: Option<Timestamp>| if holds { since.or(Some(now)) } else { None };
-        // What was sent and is under way may begin to work between two looks that both find nothing of it.
-        let may_be_back = self.was_to_go() || world.subject.is_leaving.is_no();
-        let is_back = may_be_back && self.belongs() && !self.is_under_way();
+        // A request that is still in flight may take effect later, so the member does not count as back yet.
+        let may_be_back = self.was_scaled_away() || world.subject.is_leaving.is_no();
+        let is_back = may_be_back && self.belongs() && !self.is_in_flight();
         Operation {
-            survivors: self.of_the_cluster(),
+            survivors: self.cluster_pod_uids(),
             progress: self.moved(),
             looks: Looks {
-                turned: operation.looks.turned_by(&world.wish, is_turned),
+                turned: operation.looks.count_reversals(&world.wish, is_reversed),
                 undone: since(is_back, operation.looks.undone),
                 drained: since(self.proof().is_ok(), operation.looks.drained),
             },
@@ -269,12 +284,12 @@ impl Leaving<'_> {
         }
     }
 
-    /// The number that shows it going on, as of this look.
+    /// Returns the progress value and the time when it last changed.
     fn moved(self) -> Option<Progress> {
         match (self.world.progress, self.operation.progress) {
             (Some(value), Some(known)) if known.value == value => Some(known),
             (Some(value), _) => Some(Progress { value, since: self.now }),
-            // Not known is not the same as not moving (M19).
+            // An unreadable progress value does not count as a stall (M19).
             (None, known) => known,
         }
     }
@@ -284,9 +299,9 @@ impl Leaving<'_> {
         is_known && has_passed(Some(self.operation.last_moved()), self.profile.times.stall, self.now)
     }
 
-    /// Whether the last act may still arrive.
-    pub(super) fn is_under_way(self) -> bool {
-        self.operation.is_under_way(self.profile.times.in_flight, self.now)
+    /// Returns whether the last request may still be in flight.
+    pub(super) fn is_in_flight(self) -> bool {
+        self.operation.is_in_flight(self.profile.times.in_flight, self.now)
     }
 
     pub(super) fn is_overdue(self) -> bool {
@@ -294,7 +309,7 @@ impl Leaving<'_> {
     }
 }
 
-/// Whether the API server has said that it is.
+/// Returns whether the API server confirmed the patch.
 pub(super) fn is_done(attempt: Attempt) -> bool {
     attempt.reply == Some(Reply::Expected)
 }

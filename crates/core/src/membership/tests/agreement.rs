@@ -1,4 +1,4 @@
-//! When everybody is there and of one mind, and how many there have to be.
+//! Tests of cluster health, agreement and quorum.
 
 use rstest::rstest;
 
@@ -8,8 +8,8 @@ use crate::membership::*;
 #[rstest]
 #[case::a_pod_is_missing(|world: &mut World| drop(world.pods.pop()))]
 #[case::a_pod_is_not_ready(|world: &mut World| world.pods[1].is_ready = false)]
-#[case::a_pod_is_too_many(|world: &mut World| world.pods.push(PodState { ordinal: 3, ..world.pods[2].clone() }))]
-fn a_target_is_whole_with_exactly_its_pods_all_of_them_ready(#[case] change: fn(&mut World)) {
+#[case::a_pod_is_surplus(|world: &mut World| world.pods.push(PodState { ordinal: 3, ..world.pods[2].clone() }))]
+fn target_is_complete_only_if_exactly_its_expected_pods_exist_and_are_ready(#[case] change: fn(&mut World)) {
     let mut world = world(3, 3);
     assert!(world.is_whole() && world.is_in_order());
     change(&mut world);
@@ -19,12 +19,12 @@ fn a_target_is_whole_with_exactly_its_pods_all_of_them_ready(#[case] change: fn(
 
 #[rstest]
 #[case::one_lists_fewer(|views: &mut [View]| views[2].lists = Some(vec![name(2)]), Fact::No)]
-#[case::one_lists_somebody_else_instead(|views: &mut [View]| views[2].lists = Some(vec![name(0), name(7), name(2)]), Fact::No)]
-#[case::one_lists_somebody_besides(|views: &mut [View]| views[0].lists = Some((0..4).map(name).collect()), Fact::No)]
-#[case::one_is_not_well(|views: &mut [View]| views[2].is_healthy = Fact::No, Fact::No)]
-#[case::one_does_not_answer(|views: &mut [View]| views[2].lists = None, Fact::Unknown)]
-#[case::one_does_not_know_whether_it_is_well(|views: &mut [View]| views[1].is_healthy = Fact::Unknown, Fact::Unknown)]
-fn they_agree_when_each_lists_exactly_those_that_have_pods_and_is_well(
+#[case::one_lists_a_wrong_member(|views: &mut [View]| views[2].lists = Some(vec![name(0), name(7), name(2)]), Fact::No)]
+#[case::one_lists_an_extra_member(|views: &mut [View]| views[0].lists = Some((0..4).map(name).collect()), Fact::No)]
+#[case::one_is_unhealthy(|views: &mut [View]| views[2].is_healthy = Fact::No, Fact::No)]
+#[case::one_does_not_respond(|views: &mut [View]| views[2].lists = None, Fact::Unknown)]
+#[case::health_of_one_is_unknown(|views: &mut [View]| views[1].is_healthy = Fact::Unknown, Fact::Unknown)]
+fn members_agree_only_if_each_is_healthy_and_lists_exactly_the_existing_pods(
     #[case] change: fn(&mut [View]),
     #[case] agreed: Fact,
 ) {
@@ -34,9 +34,9 @@ fn they_agree_when_each_lists_exactly_those_that_have_pods_and_is_well(
     assert_eq!(world.is_agreed(), agreed);
 }
 
-/// Members that were taken away undrained are listed still, and make whoever lists them unwell (M10).
+/// Members that were removed without a drain are still listed, which makes the others report unhealthy (M10).
 #[test]
-fn m10_who_has_no_pod_any_more_is_no_reason_to_wait_as_long_as_the_others_know_each_other() {
+fn m10_members_agree_even_if_they_still_list_members_removed_without_a_drain() {
     let mut world = world(3, 3);
     for view in &mut world.views {
         view.lists = Some((0..5).map(name).collect());
@@ -48,17 +48,17 @@ fn m10_who_has_no_pod_any_more_is_no_reason_to_wait_as_long_as_the_others_know_e
     assert_eq!(world.is_known_among(|| world.pods.iter()), Fact::No);
     world.views.pop();
     assert_eq!(world.is_known_among(|| world.pods.iter()), Fact::Unknown);
-    // Where nobody lists anybody else, being unwell is a reason.
-    let mut unwell = super::fixtures::world(3, 3);
-    unwell.views[1].is_healthy = Fact::No;
-    assert!(!unwell.is_in_order());
+    // If no removed member is listed, one unhealthy member does prevent agreement.
+    let mut unhealthy = super::fixtures::world(3, 3);
+    unhealthy.views[1].is_healthy = Fact::No;
+    assert!(!unhealthy.is_in_order());
 }
 
 #[rstest]
 #[case(Quorum::One, [false, true, true, true])]
 #[case(Quorum::Majority { down_to_one: false }, [false, false, true, true])]
 #[case(Quorum::Majority { down_to_one: true }, [false, true, true, true])]
-fn the_last_member_never_leaves_and_two_only_where_one_is_a_quorum(
+fn quorum_setting_decides_whether_a_member_may_leave_a_cluster_of_one_or_two(
     #[case] quorum: Quorum,
     #[case] of_one_to_four: [bool; 4],
 ) {

@@ -1,4 +1,4 @@
-//! A cluster of three that is well, its last member leaving in two steps of which the second commits.
+//! Fixtures for a healthy cluster whose highest member leaves in two drain steps. The second step is the commit.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -39,7 +39,8 @@ pub(super) fn profile() -> Profile {
     }
 }
 
-/// A cluster of so many, all well and of one mind, of which as many are wished for.
+/// Returns the result of a membership check in which all `replicas` members are healthy and agree. The desired replica
+/// count is `desired`.
 pub(super) fn world(replicas: u32, desired: u32) -> World {
     let names: Vec<String> = (0..replicas).map(name).collect();
     let pod = |ordinal: u32| PodState {
@@ -96,14 +97,14 @@ pub(super) fn world(replicas: u32, desired: u32) -> World {
     }
 }
 
-/// Something else is asked for from now on.
-pub(super) fn ask(world: &mut World, desired: u32) {
+/// Sets the desired and the recommended replica count.
+pub(super) fn set_desired(world: &mut World, desired: u32) {
     let desired = Replicas::new(desired);
     let wish = &mut world.wish;
     (wish.desired, wish.at_any_rate, wish.asked) = (desired, desired, Some(desired));
 }
 
-/// What is seen once the last member has left and its process has ended.
+/// Returns the result of a membership check after the highest member has left and its process has exited.
 pub(super) fn left(replicas: u32, desired: u32) -> World {
     let mut left = world(replicas, desired);
     let last = replicas - 1;
@@ -125,12 +126,12 @@ pub(super) fn left(replicas: u32, desired: u32) -> World {
     left
 }
 
-/// The operation that this world asks for.
+/// Returns the operation that begins after this check.
 pub(super) fn begun(world: &World) -> Operation {
     begin(world, &profile(), name, "op-1", at(0)).unwrap()
 }
 
-/// An operation as it is somewhere on its way.
+/// Returns an operation in the given phase, with both drain steps marked as sent.
 pub(super) fn on_its_way(world: &World, work: Work) -> Operation {
     let mut operation = begun(world);
     operation.work = work;
@@ -138,7 +139,7 @@ pub(super) fn on_its_way(world: &World, work: Work) -> Operation {
     operation
 }
 
-pub(super) fn seen(operation: &Operation, world: &World, seconds: i64) -> Step {
+pub(super) fn run_check(operation: &Operation, world: &World, seconds: i64) -> Step {
     step(
         operation,
         &Event::Looked(Box::new(world.clone())),
@@ -147,14 +148,14 @@ pub(super) fn seen(operation: &Operation, world: &World, seconds: i64) -> Step {
     )
 }
 
-/// Looks until something is done, waited for, or ended.
-pub(super) fn until_settled(operation: &Operation, world: &World, seconds: i64) -> Step {
-    let mut next = seen(operation, world, seconds);
+/// Repeats the check until the operation acts, waits or ends.
+pub(super) fn check_until_action(operation: &Operation, world: &World, seconds: i64) -> Step {
+    let mut next = run_check(operation, world, seconds);
     for _ in 0..10 {
         if next.then != Then::Look {
             break;
         }
-        next = seen(&next.operation, world, seconds);
+        next = run_check(&next.operation, world, seconds);
     }
     next
 }

@@ -1,9 +1,10 @@
-//! Whoever left without a drain is forgotten by an act that has to be answered, and once more if others were down then (M10).
+//! Tests of forgetting a member that was removed without a drain (M10).
 
 use super::fixtures::*;
 use crate::membership::*;
 
-/// Two members that list these besides, of which nothing is left.
+/// Returns a cluster of two members that still list the members at the `dead` ordinals. The pods and volumes of those
+/// are gone.
 fn with_dead(dead: &[u32]) -> World {
     let mut world = world(2, 2);
     for view in &mut world.views {
@@ -18,38 +19,38 @@ fn replied(operation: &Operation, reply: Reply) -> Operation {
 }
 
 #[test]
-fn m10_to_forget_is_done_when_it_was_answered_and_not_when_the_name_is_gone() {
+fn m10_forgetting_a_member_completes_only_after_a_successful_response() {
     let listed = with_dead(&[2]);
-    let sent = seen(&begun(&listed), &listed, 1);
+    let sent = run_check(&begun(&listed), &listed, 1);
     assert_eq!(sent.then, Then::Act(Effect::Forget));
     let sent = sent.operation;
-    let struck_off = with_dead(&[]);
-    // Somebody is at it still, and would be cut off.
-    assert_eq!(seen(&sent, &struck_off, 60).then, Then::Wait(Wait::Forgotten));
-    let answered = replied(&sent, Reply::Expected);
-    assert_eq!(seen(&answered, &struck_off, 3).then, Then::End(Ended::Done));
-    // Nobody knows: again, and not for ever.
+    let delisted = with_dead(&[]);
+    // The request is still running, and another one would interrupt it.
+    assert_eq!(run_check(&sent, &delisted, 60).then, Then::Wait(Wait::Forgotten));
+    let confirmed = replied(&sent, Reply::Expected);
+    assert_eq!(run_check(&confirmed, &delisted, 3).then, Then::End(Ended::Done));
+    // After an unclear response the request is repeated, until the deadline.
     let unclear = replied(&sent, Reply::Unclear);
-    assert_eq!(seen(&unclear, &struck_off, 30).then, Then::Wait(Wait::Forgotten));
-    let again = seen(&unclear, &struck_off, 31);
+    assert_eq!(run_check(&unclear, &delisted, 30).then, Then::Wait(Wait::Forgotten));
+    let again = run_check(&unclear, &delisted, 31);
     assert_eq!(
         (again.then, again.operation.is_repeated()),
         (Then::Act(Effect::Forget), true)
     );
-    assert_eq!(seen(&sent, &struck_off, 61).then, Then::Act(Effect::Forget));
+    assert_eq!(run_check(&sent, &delisted, 61).then, Then::Act(Effect::Forget));
     let late = Then::End(Ended::Aborted(AbortCause::Deadline));
-    assert_eq!(seen(&unclear, &struck_off, 900).then, late);
-    // It can wait, and another size cannot.
-    let mut wanted = struck_off.clone();
-    ask(&mut wanted, 3);
-    assert_eq!(seen(&unclear, &wanted, 3).then, Then::End(Ended::Done));
+    assert_eq!(run_check(&unclear, &delisted, 900).then, late);
+    // A change of the desired replicas takes priority over repeating the request.
+    let mut wanted = delisted.clone();
+    set_desired(&mut wanted, 3);
+    assert_eq!(run_check(&unclear, &wanted, 3).then, Then::End(Ended::Done));
     assert!(!unclear.is_taken_over());
-    // Somebody else has done it.
-    assert_eq!(seen(&begun(&listed), &struck_off, 1).then, Then::End(Ended::Done));
+    // The member was forgotten externally.
+    assert_eq!(run_check(&begun(&listed), &delisted, 1).then, Then::End(Ended::Done));
 }
 
 #[test]
-fn m10_where_the_profile_has_nothing_for_it_the_others_forget_by_themselves() {
+fn m10_operation_waits_for_the_cluster_to_drop_the_member_if_the_profile_has_no_forget_request() {
     let listed = with_dead(&[2]);
     let mut profile = profile();
     profile.can_forget = false;
@@ -60,11 +61,11 @@ fn m10_where_the_profile_has_nothing_for_it_the_others_forget_by_themselves() {
 }
 
 #[test]
-fn m10_who_was_forgotten_while_others_were_down_is_once_more_when_they_are_forgotten_too() {
+fn m10_forget_request_is_repeated_if_other_members_were_down_the_first_time() {
     let both = with_dead(&[2, 3]);
-    let first = seen(&begun(&both), &both, 1).operation;
+    let first = run_check(&begun(&both), &both, 1).operation;
     let mut one = with_dead(&[3]);
-    assert_eq!(seen(&first, &one, 2).then, Then::End(Ended::Done));
+    assert_eq!(run_check(&first, &one, 2).then, Then::End(Ended::Done));
     assert!(!first.is_taken_over());
     one.wish.unrepaired = vec![2];
     assert_eq!(begun(&one).member.ordinal, 3);
@@ -73,20 +74,20 @@ fn m10_who_was_forgotten_while_others_were_down_is_once_more_when_they_are_forgo
     let again = begun(&none);
     assert_eq!((again.work, again.member.ordinal), (Work::Forget, 2));
     assert!(again.is_repeated() && !again.is_taken_over());
-    let sent = seen(&again, &none, 1);
+    let sent = run_check(&again, &none, 1);
     assert_eq!(sent.then, Then::Act(Effect::Forget));
-    let answered = replied(&sent.operation, Reply::Expected);
-    assert_eq!(seen(&answered, &none, 3).then, Then::End(Ended::Done));
-    // Not while anybody is down or unwell: that would begin and end for ever.
+    let confirmed = replied(&sent.operation, Reply::Expected);
+    assert_eq!(run_check(&confirmed, &none, 3).then, Then::End(Ended::Done));
+    // The forget request is not repeated while a member is down or unhealthy, because it would keep failing.
     let mut evicted = none.clone();
     evicted.pods.remove(1);
-    let mut unwell = none.clone();
-    unwell.views[0].is_healthy = Fact::Unknown;
-    for world in [evicted, unwell] {
+    let mut unhealthy = none.clone();
+    unhealthy.views[0].is_healthy = Fact::Unknown;
+    for world in [evicted, unhealthy] {
         assert_eq!(begin(&world, &profile(), name, "op-2", at(0)), Err(Idle::AtGoal));
     }
-    // What else is wanted comes first, and whose place is taken again is nobody's business.
-    ask(&mut none, 3);
+    // Scaling takes priority over repeating the request. A member whose ordinal is in use again need not be forgotten.
+    set_desired(&mut none, 3);
     assert_eq!(begun(&none).work, Work::Join(Join::Gating));
     let mut back = world(3, 3);
     back.wish.unrepaired = vec![2];

@@ -1,9 +1,10 @@
-//! The name of a member stays on a list of those that get no data, and the next pod of that name would be kept out (M21).
+//! Tests of a drain step that puts the member's name on an exclusion list (M21). Unless the step is undone, it keeps
+//! the next pod with that name out of the cluster.
 
 use super::fixtures::*;
 use crate::membership::*;
 
-/// The first step puts the name of the member on a list that the others keep.
+/// Begins an operation whose first step puts the member's name on the cluster's exclusion list.
 fn begun(world: &World) -> Operation {
     outliving().begun(begin(world, &listing(), name, "op-1", at(0)).unwrap(), world)
 }
@@ -28,7 +29,7 @@ fn looked(operation: &Operation, world: &World, seconds: i64) -> Step {
     )
 }
 
-/// The third of three, whose pod is gone.
+/// Returns the leave of the third of three members, after its pod is gone.
 fn gone() -> (Operation, World) {
     let mut operation = begun(&world(3, 2));
     (operation.work, operation.reached) = (Work::Leave(Leave::Gone), 2);
@@ -38,7 +39,7 @@ fn gone() -> (Operation, World) {
 }
 
 #[test]
-fn m21_a_leave_ends_when_nothing_keeps_out_the_next_pod_of_that_name() {
+fn m21_leave_ends_only_after_the_member_is_off_the_exclusion_list() {
     let (operation, mut world) = gone();
     world.residue[0] = Fact::Yes;
     let undone = looked(&operation, &world, 1);
@@ -52,13 +53,13 @@ fn m21_a_leave_ends_when_nothing_keeps_out_the_next_pod_of_that_name() {
     let verifying = looked(&undone.operation, &world, 3).operation;
     assert_eq!(verifying.work, Work::Leave(Leave::Verifying));
     assert_eq!(looked(&verifying, &world, 33).then, Then::End(Ended::Done));
-    // What was sent twice came late.
+    // A duplicate request arrived late and excluded the name again.
     world.residue[0] = Fact::Yes;
     assert_eq!(looked(&verifying, &world, 33).operation.work, Work::Leave(Leave::Gone));
 }
 
 #[test]
-fn m21_who_is_made_anew_while_its_name_stands_there_is_let_in_before_the_leave_ends() {
+fn m21_recreated_pod_is_taken_off_the_exclusion_list_before_the_leave_ends() {
     let (operation, _) = gone();
     let mut raised = world(4, 4);
     raised.residue[0] = Fact::Yes;
@@ -72,7 +73,7 @@ fn m21_who_is_made_anew_while_its_name_stands_there_is_let_in_before_the_leave_e
 }
 
 #[test]
-fn m21_nobody_is_added_whose_name_stands_there_and_who_was_is_let_in() {
+fn m21_join_takes_the_member_off_the_exclusion_list_before_and_after_scaling() {
     let mut found = world(2, 3);
     found.residue[0] = Fact::Yes;
     let operation = begun(&found);
@@ -86,7 +87,7 @@ fn m21_nobody_is_added_whose_name_stands_there_and_who_was_is_let_in() {
     found.residue[0] = Fact::No;
     let raised = raise(&found);
     assert!(matches!(raised.then, Then::Act(Effect::Raise { .. })));
-    // Nobody could tell, and its pod is there.
+    // The name may also be found on the exclusion list only after the pod exists.
     let mut shut_out = world(3, 3);
     (shut_out.pods[2].is_ready, shut_out.residue[0]) = (false, Fact::Yes);
     assert_eq!(
@@ -96,25 +97,25 @@ fn m21_nobody_is_added_whose_name_stands_there_and_who_was_is_let_in() {
 }
 
 #[test]
-fn m21_who_was_kept_out_from_the_beginning_is_let_in_at_once() {
+fn m21_leftover_exclusion_of_a_member_is_undone_at_once_unless_the_status_was_lost() {
     let mut found = world(3, 3);
     found.residue[0] = Fact::Yes;
     let next = |found: &World| {
         let adopted = adopt(found, &listing(), 2, name, "op-1", at(0)).unwrap();
         let adopted = outliving().begun(adopted, found);
-        // The second step leaves nothing.
+        // The second step has no effect to undo.
         let first = looked(&adopted, found, 1).operation;
         looked(&first, found, 1).then
     };
     assert_eq!(next(&found), Then::Act(Effect::Undo(0)));
-    // A request of the leave that nobody remembers may put the name there once more.
+    // A request of the lost operation may still be in flight and exclude the name again.
     found.is_record_lost = true;
     assert_eq!(next(&found), Then::Wait(Wait::UnderWay));
 }
 
-/// Its name was taken off the list by hand, before the replicas were lowered.
+/// The user took the name off the exclusion list before the replicas were lowered.
 #[test]
-fn m7_who_is_let_in_again_without_having_left_for_good_is_drained_anew() {
+fn m7_drain_restarts_if_an_uncommitted_step_is_undone_externally() {
     let mut profile = listing();
     profile.drain.truncate(1);
     let mut found = world(3, 2);
@@ -122,7 +123,7 @@ fn m7_who_is_let_in_again_without_having_left_for_good_is_drained_anew() {
     let mut operation = begun(&found);
     operation.plan.steps.truncate(1);
     operation.work = Work::Leave(Leave::Patched);
-    let operation = operation.intending(at(0));
+    let operation = operation.with_attempt(at(0));
     let looked = |seconds| {
         step_with(
             &operation,

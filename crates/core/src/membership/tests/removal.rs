@@ -1,4 +1,4 @@
-//! From the last step of a drain to the moment when everybody has forgotten the member (M1 to M4).
+//! Tests of a leave from its last drain step until the cluster has forgotten the member (M1 to M4).
 
 use rstest::rstest;
 
@@ -20,7 +20,7 @@ fn is_overdue_abort(step: &Step) -> bool {
 }
 
 #[test]
-fn a_proof_that_has_to_last_is_waited_for() {
+fn replicas_are_lowered_only_after_the_proof_held_for_the_confirm_time() {
     let mut profile = profile();
     profile.times.confirm = Seconds::new(5);
     let look = |operation: &Operation, world: &World, seconds| {
@@ -45,87 +45,93 @@ fn a_proof_that_has_to_last_is_waited_for() {
 }
 
 #[test]
-fn without_proof_it_is_taken_back_when_it_does_not_move_but_never_after_the_commit() {
+fn leave_that_stalls_without_a_proof_is_aborted_only_before_the_commit() {
     let world = world(3, 2);
-    assert_eq!(seen(&drained(false), &world, 119).then, Then::Wait(Wait::Proof));
-    assert!(is_overdue_abort(&seen(&drained(false), &world, 120)));
-    // Its pod has only just come here, and all of it has taken too long.
+    assert_eq!(run_check(&drained(false), &world, 119).then, Then::Wait(Wait::Proof));
+    assert!(is_overdue_abort(&run_check(&drained(false), &world, 120)));
+    // The phase has only just begun, but the whole operation has reached its deadline.
     let late = drained(false).at(Work::Leave(Leave::Drained { committed: false }), at(899));
-    assert_eq!(seen(&late, &world, 899).then, Then::Wait(Wait::Proof));
-    assert!(is_overdue_abort(&seen(&late, &world, 900)));
-    // What has committed waits for as long as it takes.
+    assert_eq!(run_check(&late, &world, 899).then, Then::Wait(Wait::Proof));
+    assert!(is_overdue_abort(&run_check(&late, &world, 900)));
+    // A committed leave waits without a deadline.
     let mut leaves = world;
     leaves.subject.is_leaving = Fact::Yes;
-    let committed = seen(&drained(true), &leaves, 1_000);
+    let committed = run_check(&drained(true), &leaves, 1_000);
     assert_eq!(committed.then, Then::Wait(Wait::Proof));
     assert_eq!(committed.operation.work, drained(true).work);
 }
 
 #[test]
-fn m1_who_is_back_after_the_last_step_is_believed_to_be_so_as_before_it() {
+fn m1_drain_restarts_if_two_checks_find_that_the_drained_member_has_rejoined() {
     let world = world(3, 2);
     for operation in [drained(true), leaving(Leave::Patched)] {
-        let first = seen(&operation, &world, 10);
+        let first = run_check(&operation, &world, 10);
         assert_eq!(first.then, Then::Wait(Wait::InDoubt));
-        assert_eq!(seen(&first.operation, &world, 25).operation.work, draining(0, false));
+        assert_eq!(
+            run_check(&first.operation, &world, 25).operation.work,
+            draining(0, false)
+        );
     }
 }
 
 #[test]
-fn a_member_that_has_left_stays_as_a_pod_where_somebody_raised_the_replicas() {
+fn pod_of_a_departed_member_stays_if_the_replicas_were_raised() {
     let mut gone = left(3, 2);
     gone.target.replicas = replicas(4);
     let verifying = Work::Leave(Leave::Verifying);
-    assert_eq!(seen(&drained(true), &gone, 1).operation.work, verifying);
-    // There everybody has to agree about it: nobody lists it, and it has a pod.
-    let waits = seen(&leaving(Leave::Verifying), &gone, 1);
+    assert_eq!(run_check(&drained(true), &gone, 1).operation.work, verifying);
+    // The pod exists but no member lists it, so the operation waits for it to rejoin.
+    let waits = run_check(&leaving(Leave::Verifying), &gone, 1);
     assert_eq!(
         (waits.then, waits.operation.work),
         (Then::Wait(Wait::LeftAndStays), verifying)
     );
-    // Lowered again, it is the next to go.
-    let lowered = seen(&leaving(Leave::Verifying), &left(3, 2), 1);
+    // Once the replicas are lowered again, this pod is the next to be removed.
+    let lowered = run_check(&leaving(Leave::Verifying), &left(3, 2), 1);
     assert_eq!(lowered.operation.work, Work::Leave(Leave::Patched));
 }
 
 #[rstest]
-#[case::somebody_lowered_them(|world: &mut World| world.target.replicas = replicas(2))]
-#[case::the_pod_is_another(|world: &mut World| world.subject.uid = Some("another".to_owned()))]
-#[case::its_ordinal_has_no_place_any_more(|world: &mut World| (world.subject.uid, world.target.first_ordinal) = (None, 3))]
-fn m14_after_the_commit_what_somebody_else_removed_is_dealt_with(#[case] change: fn(&mut World)) {
+#[case::scaled_down_externally(|world: &mut World| world.target.replicas = replicas(2))]
+#[case::the_pod_was_replaced(|world: &mut World| world.subject.uid = Some("another".to_owned()))]
+#[case::the_ordinal_is_out_of_range(|world: &mut World| (world.subject.uid, world.target.first_ordinal) = (None, 3))]
+fn m14_committed_leave_skips_the_rest_of_the_drain_if_the_pod_is_removed_externally(#[case] change: fn(&mut World)) {
     let mut world = world(3, 2);
     world.subject.is_leaving = Fact::Yes;
     for operation in [draining(1, true), drained(true).work] {
         let operation = leaving_at(operation);
-        assert_ne!(seen(&operation, &world, 1).operation.work, Work::Leave(Leave::Patched));
+        assert_ne!(
+            run_check(&operation, &world, 1).operation.work,
+            Work::Leave(Leave::Patched)
+        );
         let mut changed = world.clone();
         change(&mut changed);
         assert_eq!(
-            seen(&operation, &changed, 1).operation.work,
+            run_check(&operation, &changed, 1).operation.work,
             Work::Leave(Leave::Patched)
         );
     }
-    // No pod at all is none in its place.
+    // A missing pod does not count as a replaced pod.
     world.subject.uid = None;
     assert_ne!(
-        seen(&drained(true), &world, 1).operation.work,
+        run_check(&drained(true), &world, 1).operation.work,
         Work::Leave(Leave::Patched)
     );
 }
 
 fn leaving_at(work: Work) -> Operation {
-    on_its_way(&world(3, 2), work).intending(at(0))
+    on_its_way(&world(3, 2), work).with_attempt(at(0))
 }
 
 #[test]
-fn m3_another_pod_in_its_place_is_not_removed_for_what_was_proven_of_the_first() {
+fn m3_proof_for_the_old_pod_does_not_allow_removing_its_replacement() {
     let mut gone = left(3, 2);
     assert!(matches!(
-        seen(&leaving(Leave::Patched), &gone, 1).then,
+        run_check(&leaving(Leave::Patched), &gone, 1).then,
         Then::Act(Effect::Lower { .. })
     ));
     gone.subject.uid = Some("another".to_owned());
-    let step = seen(&leaving(Leave::Patched), &gone, 1);
+    let step = run_check(&leaving(Leave::Patched), &gone, 1);
     assert_eq!(
         (step.then, step.operation.work),
         (Then::Look, Work::Leave(Leave::Verifying))
@@ -133,63 +139,66 @@ fn m3_another_pod_in_its_place_is_not_removed_for_what_was_proven_of_the_first()
 }
 
 #[test]
-fn m2_every_survivor_must_have_a_pod_but_not_the_member_that_has_left() {
+fn m2_proof_needs_a_pod_for_every_member_except_the_leaving_one() {
     let mut gone = left(3, 2);
-    // Nobody is there who could be asked whether it is stopped.
+    // The leaving member has no pod, so it cannot report whether it is stopped.
     (gone.subject.uid, gone.subject.is_stopped) = (None, Fact::Unknown);
     gone.pods.retain(|pod| pod.ordinal != 2);
     assert!(matches!(
-        seen(&drained(true), &gone, 1).then,
+        run_check(&drained(true), &gone, 1).then,
         Then::Act(Effect::Lower { .. })
     ));
     gone.pods.retain(|pod| pod.ordinal != 1);
-    assert_eq!(seen(&drained(true), &gone, 1).then, Then::Wait(Wait::Proof));
+    assert_eq!(run_check(&drained(true), &gone, 1).then, Then::Wait(Wait::Proof));
 }
 
 #[test]
-fn m2_what_the_member_itself_lists_makes_survivors_known_as_well() {
+fn m2_pods_count_as_cluster_members_if_they_and_the_leaving_member_list_each_other() {
     let mut operation = leaving(Leave::Draining {
         step: 0,
         committed: false,
     });
     operation.survivors = vec!["of-old".to_owned()];
-    // None of the pods is known from before, and the member belongs to them.
+    // No pod is known from an earlier check, but the pods and the leaving member list each other.
     assert_eq!(
-        seen(&operation, &world(3, 2), 1).operation.survivors,
+        run_check(&operation, &world(3, 2), 1).operation.survivors,
         ["uid-0", "uid-1"]
     );
-    assert_eq!(seen(&operation, &left(3, 2), 1).operation.survivors, ["of-old"]);
+    assert_eq!(run_check(&operation, &left(3, 2), 1).operation.survivors, ["of-old"]);
 }
 
 #[test]
-fn m1_the_act_of_a_commit_in_doubt_is_sent_once_and_then_waited_for() {
+fn m1_commit_with_an_unknown_outcome_is_resent_only_if_it_is_repeatable() {
     let mut world = world(3, 2);
     world.done[0] = Fact::Yes;
     world.subject.is_leaving = Fact::Yes;
-    // It comes after one that commits, and was never sent.
+    // The operation has already committed, but has not sent this step yet.
     let fresh = on_its_way(&super::fixtures::world(3, 2), draining(1, true));
-    let sent = seen(&fresh, &world, 1);
+    let sent = run_check(&fresh, &world, 1);
     assert_eq!(sent.then, Then::Act(Effect::Drain(1)));
     assert_eq!(
-        seen(&sent.operation, &world, 40).then,
+        run_check(&sent.operation, &world, 40).then,
         Then::Wait(Wait::Step("hard".to_owned()))
     );
-    let mut repeatable = fresh.intending(at(1));
+    let mut repeatable = fresh.with_attempt(at(1));
     repeatable.plan.steps[1].is_repeatable = true;
     assert_eq!(
-        seen(&repeatable, &world, 30).then,
+        run_check(&repeatable, &world, 30).then,
         Then::Wait(Wait::Step("hard".to_owned()))
     );
-    assert_eq!(seen(&repeatable, &world, 31).then, Then::Act(Effect::Drain(1)));
-    // It does not move, or all of it takes too long: either is told as a stall.
+    assert_eq!(run_check(&repeatable, &world, 31).then, Then::Act(Effect::Drain(1)));
+    // Both a lack of progress and the overall deadline are reported as a stall.
     let stalled = Then::Wait(Wait::Stalled("hard".to_owned()));
-    assert_eq!(seen(&sent.operation, &world, 120).then, stalled);
-    let late = sent.operation.at(draining(1, true), at(890)).intending(at(890));
-    assert_eq!(seen(&late, &world, 899).then, Then::Wait(Wait::Step("hard".to_owned())));
-    assert_eq!(seen(&late, &world, 900).then, stalled);
+    assert_eq!(run_check(&sent.operation, &world, 120).then, stalled);
+    let late = sent.operation.at(draining(1, true), at(890)).with_attempt(at(890));
+    assert_eq!(
+        run_check(&late, &world, 899).then,
+        Then::Wait(Wait::Step("hard".to_owned()))
+    );
+    assert_eq!(run_check(&late, &world, 900).then, stalled);
 }
 
-/// The third of three has no pod any more, and everybody lists it still.
+/// Returns a cluster that still lists its third member, whose pod is gone.
 fn without_a_pod() -> World {
     let mut small = world(2, 2);
     small.subject.uid = None;
@@ -200,50 +209,56 @@ fn without_a_pod() -> World {
 }
 
 #[test]
-fn m4_who_is_still_listed_is_forgotten_after_a_pause_and_only_where_the_profile_can() {
+fn m4_listed_member_without_a_pod_is_forgotten_if_the_profile_supports_it() {
     let small = without_a_pod();
     let gone = leaving(Leave::Gone);
-    let forget = seen(&gone, &small, 1);
+    let forget = run_check(&gone, &small, 1);
     assert_eq!(forget.then, Then::Act(Effect::Forget));
-    // It may be at it still.
-    assert_eq!(seen(&forget.operation, &small, 60).then, Then::Wait(Wait::Forgotten));
-    assert_eq!(seen(&forget.operation, &small, 61).then, Then::Act(Effect::Forget));
+    // The first request may still be running.
+    assert_eq!(
+        run_check(&forget.operation, &small, 60).then,
+        Then::Wait(Wait::Forgotten)
+    );
+    assert_eq!(run_check(&forget.operation, &small, 61).then, Then::Act(Effect::Forget));
     let mut profile = profile();
     profile.can_forget = false;
     let waits = step(&gone, &Event::Looked(Box::new(small)), &profile, at(1));
     assert_eq!(waits.then, Then::Wait(Wait::Forgotten));
 }
 
-/// It was started again, joined and served before its pod went.
+/// The member restarted, rejoined and served clients before its pod was deleted.
 #[test]
-fn m10_who_came_back_after_the_proof_is_forgotten_only_if_nothing_of_it_is_left() {
+fn m10_member_that_rejoined_after_the_proof_is_not_forgotten_while_its_pvc_exists() {
     let mut small = without_a_pod();
     let gone = leaving(Leave::Gone);
-    // Its claim may be deleted yet.
+    // The PVC may yet be deleted, so the operation waits.
     small.subject.has_stale_claim = Fact::Yes;
-    assert_eq!(seen(&gone, &small, 119).then, Then::Wait(Wait::Forgotten));
-    assert_eq!(seen(&gone, &small, 120).then, Then::End(Ended::Overtaken));
-    // Nobody knows yet what it is.
+    assert_eq!(run_check(&gone, &small, 119).then, Then::Wait(Wait::Forgotten));
+    assert_eq!(run_check(&gone, &small, 120).then, Then::End(Ended::Overtaken));
+    // It is not yet known whether the member is drained.
     small.drained = Fact::Unknown;
-    assert_eq!(seen(&gone, &small, 120).then, Then::Wait(Wait::Forgotten));
-    // Some are members until they are forgotten, and proven drained all the same.
+    assert_eq!(run_check(&gone, &small, 120).then, Then::Wait(Wait::Forgotten));
+    // Some systems list a drained member until it is forgotten.
     small.drained = Fact::Yes;
-    assert_eq!(seen(&gone, &small, 120).then, Then::Act(Effect::Forget));
+    assert_eq!(run_check(&gone, &small, 120).then, Then::Act(Effect::Forget));
 }
 
 #[test]
-fn m4_who_is_listed_again_while_the_others_are_watched_is_forgotten_again() {
+fn m4_member_is_forgotten_again_if_it_reappears_while_the_cluster_settles() {
     let mut small = world(2, 2);
     small.subject.uid = None;
     let verifying = leaving(Leave::Verifying);
-    assert_eq!(seen(&verifying, &small, 1).then, Then::Wait(Wait::Settled));
+    assert_eq!(run_check(&verifying, &small, 1).then, Then::Wait(Wait::Settled));
     small.views[0].lists = Some((0..3).map(name).collect());
-    assert_eq!(seen(&verifying, &small, 1).operation.work, Work::Leave(Leave::Gone));
+    assert_eq!(
+        run_check(&verifying, &small, 1).operation.work,
+        Work::Leave(Leave::Gone)
+    );
 }
 
-/// A person, or a tool that owns the manifest, lowers the replicas while the queues are still being moved.
+/// The user or a GitOps tool lowers the replicas while the member's queues are still being moved.
 #[test]
-fn m4_who_was_removed_by_somebody_else_before_it_had_left_is_forgotten_by_nobody() {
+fn m4_member_removed_externally_during_its_drain_is_not_forgotten() {
     let mut lowered = world(2, 2);
     lowered.subject.uid = None;
     for view in &mut lowered.views {
@@ -251,36 +266,44 @@ fn m4_who_was_removed_by_somebody_else_before_it_had_left_is_forgotten_by_nobody
     }
     let draining = leaving_at(draining(1, true));
     let ended = Then::End(Ended::Aborted(AbortCause::ReplicasChanged));
-    assert_eq!(until_settled(&draining, &lowered, 1).then, ended);
-    // M10 takes it from there: a person decides.
+    assert_eq!(check_until_action(&draining, &lowered, 1).then, ended);
+    // The member now counts as removed without a drain (M10). It is forgotten only if the user allows that or its PVC
+    // is gone.
     let undrained = begin(&lowered, &profile(), name, "op-2", at(2));
     lowered.subject.has_stale_claim = Fact::Yes;
     let held = begin(&lowered, &profile(), name, "op-2", at(2));
     assert_eq!(held, Err(Idle::Undrained("broker-2".to_owned())));
     assert_eq!(undrained.unwrap().work, Work::Forget);
-    // Whether it is listed still is not known, and whoever is not listed has left.
+    // The operation waits while a member does not respond. Once no member lists the removed one, it counts as having
+    // left.
     lowered.views[0].lists = None;
-    assert_eq!(until_settled(&draining, &lowered, 1).then, Then::Wait(Wait::Forgotten));
+    assert_eq!(
+        check_until_action(&draining, &lowered, 1).then,
+        Then::Wait(Wait::Forgotten)
+    );
     for view in &mut lowered.views {
         view.lists = Some((0..2).map(name).collect());
     }
-    assert_eq!(until_settled(&draining, &lowered, 1).then, Then::Wait(Wait::Settled));
+    assert_eq!(
+        check_until_action(&draining, &lowered, 1).then,
+        Then::Wait(Wait::Settled)
+    );
 }
 
 #[test]
-fn a_commit_that_the_member_refuses_is_given_up_and_not_tried_for_ever() {
+fn rejected_commit_aborts_the_leave_instead_of_retrying_forever() {
     let mut world = world(3, 2);
     world.done[0] = Fact::Yes;
     let sent = leaving_at(draining(1, true));
     let refused = step(&sent, &Event::Replied(Reply::Refused), &profile(), at(1)).operation;
-    let first = seen(&refused, &world, 60);
+    let first = run_check(&refused, &world, 60);
     assert_eq!(first.then, Then::Wait(Wait::InDoubt));
     let cause = AbortCause::Refused;
     let aborting = Work::Leave(Leave::Aborting { left: 2, cause });
-    assert_eq!(seen(&first.operation, &world, 75).operation.work, aborting);
-    // Nor is one that came back again and again until all of it has taken too long.
-    let late = seen(&sent, &world, 885);
+    assert_eq!(run_check(&first.operation, &world, 75).operation.work, aborting);
+    // A member that keeps rejoining also aborts the leave, at the overall deadline.
+    let late = run_check(&sent, &world, 885);
     let cause = AbortCause::Deadline;
     let aborting = Work::Leave(Leave::Aborting { left: 2, cause });
-    assert_eq!(seen(&late.operation, &world, 900).operation.work, aborting);
+    assert_eq!(run_check(&late.operation, &world, 900).operation.work, aborting);
 }

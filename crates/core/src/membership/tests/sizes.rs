@@ -1,19 +1,20 @@
-//! The sizes that a cluster rests at (M20).
+//! Tests of rounding to the member counts that a profile allows (M20).
 
 use rstest::rstest;
 
 use super::fixtures::*;
 use crate::membership::*;
 
-/// A cluster of `from` members that may rest at 3, 5 and 7. Of the decision: the count after all limits, and before the limit of rate.
+/// The profile allows 3, 5 and 7 members. Each tuple holds three counts: the current one, the desired one after all
+/// limits, and the desired one before the rate policies.
 #[rstest]
-#[case::asked_for_what_is_no_size((4, 4, 4), Some(4), Ok(5))]
+#[case::recommendation_is_rounded_up((4, 4, 4), Some(4), Ok(5))]
 #[case::held_on_the_way_down((4, 4, 4), Some(3), Err(Idle::Held))]
-#[case::held_since_nothing_is_known((4, 4, 4), None, Err(Idle::Held))]
-#[case::a_part_of_the_way((7, 6, 3), Some(3), Ok(5))]
-#[case::a_part_of_the_way_that_the_window_ends((7, 6, 6), Some(3), Err(Idle::AtGoal))]
-#[case::all_of_the_way((7, 3, 3), Some(3), Ok(3))]
-fn m20_a_cluster_goes_on_to_a_size_to_rest_at(
+#[case::held_without_a_recommendation((4, 4, 4), None, Err(Idle::Held))]
+#[case::partial_step_allowed_by_the_rate_policy((7, 6, 3), Some(3), Ok(5))]
+#[case::partial_step_allowed_by_the_window((7, 6, 6), Some(3), Err(Idle::AtGoal))]
+#[case::full_step((7, 3, 3), Some(3), Ok(3))]
+fn m20_goal_is_rounded_to_an_allowed_member_count_unless_a_limit_blocks_the_change(
     #[case] (from, desired, at_any_rate): (u32, u32, u32),
     #[case] asked: Option<u32>,
     #[case] expected: Result<u32, Idle>,
@@ -39,7 +40,7 @@ fn m20_a_cluster_goes_on_to_a_size_to_rest_at(
 #[case::a_list_goes_down_to_the_largest(Sizes::List(vec![replicas(1), replicas(3), replicas(7)]), 4, (1, 6), Some(3))]
 #[case::no_size_fits(Sizes::List(vec![replicas(1)]), 4, (2, 6), None)]
 #[case::no_odd_size_fits(Sizes::Odd, 2, (2, 2), None)]
-fn m20_a_cluster_rests_at_allowed_sizes(
+fn m20_desired_count_is_rounded_to_an_allowed_count_within_the_bounds(
     #[case] sizes: Sizes,
     #[case] wish: u32,
     #[case] (floor, ceiling): (u32, u32),

@@ -1,111 +1,56 @@
-//! What is told of an operation, as the person reads it who was called because of it.
+//! Tests the messages about membership operations.
 
 use std::collections::BTreeSet;
 
-use rstest::rstest;
+use insta::assert_snapshot;
 
 use super::fixtures::*;
 use crate::explain::membership as explain;
 use crate::membership::*;
 
-#[rstest]
-#[case(
-    Work::Leave(Leave::Gating),
-    "Leave",
-    "Gating",
-    "shrinking from 3 to 2: broker-2 would leave, and nothing has been done yet"
-)]
-#[case(
-    draining(1, false),
-    "Leave",
-    "Draining",
-    "shrinking from 3 to 2: broker-2 is being drained, step hard"
-)]
-#[case(
-    draining(1, true),
-    "Leave",
-    "Draining",
-    "shrinking from 3 to 2: broker-2 is being drained, step hard, which cannot be taken back any more"
-)]
-#[case(
-    draining(2, false),
-    "Leave",
-    "Draining",
-    "shrinking from 3 to 2: broker-2 is being drained, every step is done"
-)]
-#[case(Work::Leave(Leave::Drained { committed: true }), "Leave", "Drained", "shrinking from 3 to 2: every drain step for broker-2 is done")]
-#[case(
-    Work::Leave(Leave::Patched),
-    "Leave",
-    "Patched",
-    "shrinking from 3 to 2: broker-2 has left, and its pod is being removed"
-)]
-#[case(
-    Work::Leave(Leave::Gone),
-    "Leave",
-    "Gone",
-    "shrinking from 3 to 2: the pod of broker-2 is gone, and the others have to forget it"
-)]
-#[case(
-    Work::Leave(Leave::Verifying),
-    "Leave",
-    "Verifying",
-    "shrinking from 3 to 2: broker-2 is gone, and the others are watched for a while"
-)]
-#[case(Work::Leave(Leave::Aborting { left: 1, cause: AbortCause::Load }), "Leave", "Aborting", "shrinking from 3 to 2 is being taken back: the metrics ask for the other direction now")]
-#[case(
-    Work::Forget,
-    "Forget",
-    "Forgetting",
-    "broker-2, which nobody drained, is being forgotten"
-)]
-fn a_shrink_is_told_with_its_sizes_its_member_and_how_far_it_is(
-    #[case] work: Work,
-    #[case] kind: &str,
-    #[case] phase: &str,
-    #[case] told: &str,
-) {
-    let operation = on_its_way(&world(3, 2), work);
-    assert_eq!((work.kind(), work.phase()), (kind, phase));
-    assert_eq!(explain::operation(&operation), told);
-}
-
-#[rstest]
-#[case(
-    Join::Gating,
-    "Gating",
-    "growing from 3 to 4: broker-3 would come, and nothing has been done yet"
-)]
-#[case(Join::Patched, "Patched", "growing from 3 to 4: broker-3 is coming")]
-#[case(
-    Join::Settling,
-    "Settling",
-    "growing from 3 to 4: broker-3 has come, and the cluster is watched for a while"
-)]
-#[case(
-    Join::Withdrawing,
-    "Withdrawing",
-    "growing from 3 to 4 is being taken back: broker-3 never came into the cluster, and its pod is being removed"
-)]
-fn a_growth_is_told_likewise(#[case] at: Join, #[case] phase: &str, #[case] told: &str) {
-    let work = Work::Join(at);
-    assert_eq!((work.kind(), work.phase()), ("Join", phase));
-    assert_eq!(explain::operation(&on_its_way(&world(3, 4), work)), told);
+#[test]
+fn operation_message_names_the_replica_counts_the_member_and_the_phase() {
+    let aborting = |cause| Work::Leave(Leave::Aborting { left: 1, cause });
+    let cases = [
+        (2, Work::Leave(Leave::Gating), "Leave", "Gating"),
+        (2, draining(1, false), "Leave", "Draining"),
+        (2, draining(1, true), "Leave", "Draining"),
+        (2, draining(2, false), "Leave", "Draining"),
+        (2, Work::Leave(Leave::Drained { committed: true }), "Leave", "Drained"),
+        (2, Work::Leave(Leave::Patched), "Leave", "Patched"),
+        (2, Work::Leave(Leave::Gone), "Leave", "Gone"),
+        (2, Work::Leave(Leave::Verifying), "Leave", "Verifying"),
+        (2, aborting(AbortCause::Load), "Leave", "Aborting"),
+        (2, aborting(AbortCause::Leftover), "Leave", "Aborting"),
+        (2, Work::Forget, "Forget", "Forgetting"),
+        (4, Work::Join(Join::Gating), "Join", "Gating"),
+        (4, Work::Join(Join::Patched), "Join", "Patched"),
+        (4, Work::Join(Join::Settling), "Join", "Settling"),
+        (4, Work::Join(Join::Withdrawing), "Join", "Withdrawing"),
+    ];
+    let messages = cases.map(|(desired, work, kind, phase)| {
+        assert_eq!((work.kind(), work.phase()), (kind, phase));
+        explain::operation(&on_its_way(&world(3, desired), work))
+    });
+    assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
-fn the_goal_is_told_where_this_operation_does_not_reach_it() {
-    let mut operation = begun(&world(5, 2));
-    assert!(explain::operation(&operation).starts_with("shrinking from 5 to 4 on the way to 2: "));
-    operation.goal = operation.to;
-    assert!(explain::operation(&operation).starts_with("shrinking from 5 to 4: "));
-    // What was found without a record was begun for nobody knows what.
-    operation.goal = operation.from;
-    assert!(explain::operation(&operation).starts_with("shrinking from 5 to 4: "));
+fn operation_message_names_the_final_member_count_only_if_more_operations_follow() {
+    let operation = begun(&world(5, 2));
+    // An operation that the operator found in progress, but not in the status, has an unknown goal. Its `goal` is then
+    // set to `from`.
+    let messages = [operation.goal, operation.to, operation.from].map(|goal| {
+        explain::operation(&Operation {
+            goal,
+            ..operation.clone()
+        })
+    });
+    assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
-fn what_is_waited_for_is_told_each_in_words_of_its_own() {
+fn each_reason_for_waiting_has_a_distinct_message() {
     let step = || "hard".to_owned();
     let waits = [
         Wait::Agreement,
@@ -124,6 +69,7 @@ fn what_is_waited_for_is_told_each_in_words_of_its_own() {
         Wait::PodGone,
         Wait::LeaverLingers,
         Wait::DeletionStalled,
+        Wait::LeftAndStays,
         Wait::Forgotten,
         Wait::NodeLost,
         Wait::Joined,
@@ -132,106 +78,73 @@ fn what_is_waited_for_is_told_each_in_words_of_its_own() {
         Wait::UnderWay,
         Wait::Undone(step()),
         Wait::TargetReplaced,
+        Wait::Stopped,
         Wait::Deposed,
     ];
     let operation = begun(&world(3, 2));
-    let told: BTreeSet<String> = waits.iter().map(|wait| explain::wait(&operation, wait)).collect();
-    assert_eq!(told.len(), waits.len());
-    assert!(told.iter().all(|told| told.len() > 20), "{told:#?}");
-    assert_eq!(
-        explain::wait(&operation, &Wait::Step(step())),
-        "waiting for the step hard to be done"
-    );
-    assert_eq!(
-        explain::wait(&operation, &Wait::Quorum),
-        "waiting: a cluster of 2 would have no quorum"
-    );
-}
-
-#[rstest]
-#[case(
-    Work::Leave(Leave::Verifying),
-    Ended::Done,
-    "shrank from 3 to 2: broker-2 has left, and everybody agrees"
-)]
-#[case(
-    Work::Join(Join::Settling),
-    Ended::Done,
-    "grew from 3 to 2: broker-2 has joined, and everybody agrees"
-)]
-#[case(Work::Forget, Ended::Done, "broker-2 is forgotten by everybody")]
-#[case(
-    Work::Leave(Leave::Gating),
-    Ended::Aborted(AbortCause::Gate),
-    "the removal of broker-2 was given up, and nothing of it is left: a gate closed"
-)]
-#[case(
-    Work::Join(Join::Gating),
-    Ended::Aborted(AbortCause::Person),
-    "adding broker-2 was given up, and nothing of it is left: a person asked for it"
-)]
-#[case(
-    Work::Forget,
-    Ended::Aborted(AbortCause::ReplicasChanged),
-    "forgetting broker-2 was given up: somebody changed the replicas"
-)]
-#[case(
-    Work::Join(Join::Withdrawing),
-    Ended::Withdrawn,
-    "broker-2 never came into the cluster, and its pod was removed again"
-)]
-#[case(
-    Work::Leave(Leave::Verifying),
-    Ended::Overtaken,
-    "broker-2 had left, and is a member again: its pod was kept, or made anew"
-)]
-#[case(
-    Work::Leave(Leave::Patched),
-    Ended::Overtaken,
-    "the operation on broker-2 ended early: the member, its StatefulSet or the MetricAutoscaler was changed meanwhile; check that every \
-     pod is a member, and that every member has a pod"
-)]
-fn how_it_ended_is_told(#[case] work: Work, #[case] ended: Ended, #[case] told: &str) {
-    assert_eq!(explain::ended(&on_its_way(&world(3, 2), work), ended), told);
-}
-
-#[rstest]
-#[case(Stop::NotActive, "mode is not Active")]
-#[case(Stop::MembershipRemoved, "spec.membership was removed")]
-#[case(Stop::ProfileChanged, "the profile was changed")]
-#[case(Stop::Contended, "another writer sets the replicas")]
-#[case(Stop::Deleted, "the MetricAutoscaler is being deleted")]
-fn whoever_stops_it_is_told(#[case] stop: Stop, #[case] told: &str) {
-    assert_eq!(explain::cause_of(AbortCause::Stop(stop)), told);
-    assert_eq!(explain::idle(&Idle::Stop(stop)), format!("no operation begins: {told}"));
+    let messages = waits.map(|wait| explain::wait(&operation, &wait));
+    assert_eq!(BTreeSet::from_iter(&messages).len(), messages.len());
+    assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
-fn why_nothing_begins_is_told_with_what_a_person_can_do() {
-    assert_eq!(explain::idle(&Idle::AtGoal), "no operation is under way");
-    let told = explain::idle(&Idle::Undrained("broker-4".to_owned()));
-    assert!(
-        told.ends_with("with the annotation metricautoscaler.dev/forget: broker-4"),
-        "{told}"
-    );
+fn each_outcome_of_an_operation_has_a_message() {
+    let cases = [
+        (2, Work::Leave(Leave::Verifying), Ended::Done),
+        (4, Work::Join(Join::Settling), Ended::Done),
+        (2, Work::Forget, Ended::Done),
+        (2, Work::Leave(Leave::Gating), Ended::Aborted(AbortCause::Gate)),
+        (4, Work::Join(Join::Gating), Ended::Aborted(AbortCause::Person)),
+        (2, Work::Forget, Ended::Aborted(AbortCause::ReplicasChanged)),
+        (4, Work::Join(Join::Withdrawing), Ended::Withdrawn),
+        (2, Work::Leave(Leave::Verifying), Ended::Overtaken),
+        (2, Work::Leave(Leave::Patched), Ended::Overtaken),
+    ];
+    let messages = cases.map(|(desired, work, ended)| explain::ended(&on_its_way(&world(3, desired), work), ended));
+    assert_snapshot!(messages.join("\n"));
 }
 
 #[test]
-fn m6_when_the_next_shrink_may_begin_is_told_with_the_annotation_that_begins_it() {
+fn each_reason_to_stop_operations_has_a_message_for_aborting_and_for_not_starting() {
+    let stops = [
+        Stop::NotActive,
+        Stop::MembershipRemoved,
+        Stop::ProfileChanged,
+        Stop::Contended,
+        Stop::Deleted,
+    ];
+    let messages = stops.map(|stop| {
+        [
+            explain::cause_of(AbortCause::Stop(stop)),
+            explain::idle(&Idle::Stop(stop)),
+        ]
+    });
+    assert_snapshot!(messages.concat().join("\n"));
+}
+
+#[test]
+fn idle_message_explains_why_no_operation_starts() {
+    let causes = [
+        Idle::AtGoal,
+        Idle::Held,
+        Idle::Stopped,
+        Idle::TargetGoing,
+        Idle::NoAllowedSize,
+        Idle::Undrained("broker-4".to_owned()),
+        Idle::NoPod,
+        Idle::RecordLost,
+        Idle::Leaving,
+    ];
+    assert_snapshot!(causes.map(|cause| explain::idle(&cause)).join("\n"));
+}
+
+#[test]
+fn m6_message_after_aborted_scale_downs_says_when_and_how_to_retry() {
     let one = Aborts::default().and_another(at(0));
     let two = one.and_another(at(0));
     let three = two.and_another(at(0));
-    let told = |aborts: Aborts, now| explain::back_off(aborts, aborts.retry(at(now)), "op-1");
-    assert_eq!(told(one, 300), None);
-    assert_eq!(
-        told(one, 0).unwrap(),
-        "no shrink before 1970-01-01T00:05:00Z: the last one was taken back; the annotation \
-         metricautoscaler.dev/retry: op-1 begins at once"
-    );
-    assert!(told(two, 0).unwrap().contains("the last 2 were taken back"));
-    assert_eq!(
-        told(three, 100_000).unwrap(),
-        "no shrink any more: the last 3 were taken back; find out why, then edit the spec or set the annotation \
-         metricautoscaler.dev/retry: op-1"
-    );
+    let message = |aborts: Aborts, now| explain::back_off(aborts, aborts.retry(at(now)), "op-1");
+    assert_eq!(message(one, 300), None);
+    let messages = [message(one, 0), message(two, 0), message(three, 100_000)];
+    assert_snapshot!(messages.map(Option::unwrap).join("\n"));
 }

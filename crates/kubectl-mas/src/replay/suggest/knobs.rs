@@ -1,4 +1,4 @@
-//! What the search may change, and to what. Pure.
+//! The spec fields ("knobs") that the search may change, and the values that it may try.
 
 use std::ops::RangeInclusive;
 
@@ -8,34 +8,34 @@ use serde_json::{Value, json};
 use crate::autoscaler::Autoscaler;
 use crate::setting::{Setting, field};
 
-/// No target is raised beyond so many percent of the requests.
+/// The highest utilization target, in percent, that the search may suggest as an increase.
 const HIGHEST_UTILIZATION: f64 = 90.0;
 
 #[derive(Debug)]
 pub(in crate::replay) struct Knobs {
-    /// For each knob, the values besides today's.
+    /// For each spec field that the search may change, the values to try instead of the current one.
     values: Vec<Vec<Setting>>,
-    /// The field of each target, and its amount as it is written.
+    /// The field path and the current amount of each metric's target value.
     targets: Vec<(String, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Position {
-    /// For each knob, which of its values; none for today's.
+    /// For each spec field, the index of the chosen value in `Knobs::values`, or `None` for the current value.
     values: Vec<Option<usize>>,
-    /// Of today's targets.
+    /// The metrics' target values, in percent of their current amounts.
     pub(super) percent: i32,
 }
 
 impl Knobs {
     pub(super) const PERCENT: RangeInclusive<i32> = 50..=115;
 
-    /// What the user has set stays.
-    pub(in crate::replay) fn of(autoscaler: &Autoscaler, set: &[Setting]) -> Self {
+    /// Lists the spec fields that the search may change. Omits the fields that the user has fixed with `--set`.
+    pub(in crate::replay) fn new(autoscaler: &Autoscaler, set: &[Setting]) -> Self {
         let policy = &autoscaler.policy;
         let (up, down, min) = (&policy.scale_up, &policy.scale_down, policy.bounds.lowest().get());
-        let others = |field: &str, today: u32, values: &[u32]| {
-            let others = values.iter().filter(|value| **value != today);
+        let others = |field: &str, current: u32, values: &[u32]| {
+            let others = values.iter().filter(|value| **value != current);
             others.map(|value| Setting::new(field, value)).collect::<Vec<_>>()
         };
         let tolerances = |field: &str, rules: &ScalingRules| {
@@ -44,7 +44,8 @@ impl Knobs {
                 .filter(|value| value.parse::<Quantity>().ok() != Some(rules.tolerance));
             others.map(|value| Setting::new(field, value)).collect()
         };
-        // A second replica, or a quorum, is there for another reason than the load.
+        // Never lower `minReplicas` below 2, because those replicas provide availability. Never change it with
+        // `spec.membership`, because it may protect a quorum.
         let minimums = [2, min / 2, min.saturating_sub(1), min + 1].into_iter();
         let minimums: Vec<u32> = minimums
             .filter(|other| *other >= min.min(2) && min > 0 && autoscaler.spec.membership.is_none())
@@ -88,7 +89,7 @@ impl Knobs {
         self.values.len()
     }
 
-    /// Today's.
+    /// Returns the starting point of the search: the current settings.
     pub(super) fn start(&self) -> Position {
         Position {
             values: vec![None; self.count()],
@@ -96,7 +97,8 @@ impl Knobs {
         }
     }
 
-    /// With each other value of one knob, today's first.
+    /// Returns a copy of `from` for each other value of the spec field `knob`. The value in the current spec comes
+    /// first.
     pub(super) fn turned(&self, from: &Position, knob: usize) -> Vec<Position> {
         let values = [None].into_iter().chain((0..self.values[knob].len()).map(Some));
         let with = |value| {
@@ -107,7 +109,7 @@ impl Knobs {
         values.filter(|value| *value != from.values[knob]).map(with).collect()
     }
 
-    /// Only what differs from today.
+    /// Returns the settings that turn the current spec into the one that `position` describes.
     pub(super) fn settings(&self, position: &Position) -> Vec<Setting> {
         let target = |(field, amount): &(String, String)| {
             let other =
@@ -125,16 +127,17 @@ impl Knobs {
     }
 }
 
-fn policies(field: &str, today: &ScalingRules, values: &[&[(&str, u32, u32)]]) -> Vec<Setting> {
+fn policies(field: &str, current: &ScalingRules, values: &[&[(&str, u32, u32)]]) -> Vec<Setting> {
     let policy =
         |(kind, value, period): &(&str, u32, u32)| json!({"type": kind, "value": value, "periodSeconds": period});
-    let values = values.iter().filter(|_| today.select == SelectPolicy::Max);
+    let values = values.iter().filter(|_| current.select == SelectPolicy::Max);
     values
         .map(|policies| Setting::new(field, policies.iter().map(policy).collect::<Value>()))
         .collect()
 }
 
-/// Not that of a schedule, which names replicas.
+/// Returns the field path and the amount of each metric's target value. Skips queries that depend only on the time,
+/// because they return replica counts, not load.
 fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     let mut targets = Vec::new();
     for metric in autoscaler.metrics.iter().filter(|metric| !metric.is_a_schedule()) {
@@ -146,15 +149,15 @@ fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     targets
 }
 
-/// With the unit that it has, and three digits.
+/// Scales an amount by `percent`. Keeps its unit, and rounds to three significant digits.
 fn scaled(amount: &str, percent: i32, is_utilization: bool) -> Option<String> {
     let (number, unit) = amount.split_at(amount.find(char::is_alphabetic).unwrap_or(amount.len()));
-    let today: f64 = number.parse().ok()?;
-    let other = today * f64::from(percent) / 100.0;
+    let current: f64 = number.parse().ok()?;
+    let other = current * f64::from(percent) / 100.0;
     if is_utilization {
         return Some(format!(
             "{:.0}",
-            other.floor().min(today.max(HIGHEST_UTILIZATION)).max(1.0)
+            other.floor().min(current.max(HIGHEST_UTILIZATION)).max(1.0)
         ));
     }
     let rounded: f64 = format!("{other:.2e}").parse().ok()?;
@@ -166,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_keeps_its_unit_and_a_utilization_its_headroom() {
+    fn scaling_a_target_value_keeps_its_unit_and_caps_a_utilization() {
         for (amount, is_utilization, expected) in [
             ("60m", false, "66m"),
             ("64Mi", false, "70.4Mi"),

@@ -1,4 +1,4 @@
-//! Nodes of VerneMQ's double as the members, and the profile that is shipped for them.
+//! Replays scenarios on simulated VerneMQ nodes, with the built-in profile.
 
 use std::net::IpAddr;
 
@@ -12,23 +12,23 @@ use super::DEADLINE;
 use super::real::{Operator, Real};
 use crate::program::program;
 
-/// A leave waits for the sessions of these, so that it ends when the model says so.
+/// The simulator's flags. The client sessions listed as `stuck` block a leave until the test disconnects them.
 const FLAGS: [&str; 2] = [
     r#"--knobs={"reply_cut_seconds": 3600, "stuck": ["client-0", "client-1", "client-2"]}"#,
-    // It gives up after 300 seconds of VerneMQ's, in which a story must have gone on.
+    // A leave times out after 300 simulated seconds. Slow the clock, so that no leave times out during a scenario.
     "--time-scale=0.2",
 ];
 
-/// See the module.
+/// A cluster of simulated VerneMQ nodes.
 pub(crate) struct Brokers {
     nodes: Nodes,
     operator: Operator,
-    /// Acts that are answered when they are over.
+    /// The requests that are still running. Their responses arrive only when the leave has finished.
     acts: JoinSet<()>,
 }
 
 impl Brokers {
-    /// As many as the model has.
+    /// Starts as many nodes as the model has replicas.
     pub(crate) async fn open(start: &Cluster) -> Self {
         let mut brokers = Self {
             nodes: Nodes::new(&program()).unwrap().with_flags(&FLAGS),
@@ -43,7 +43,7 @@ impl Brokers {
         brokers
     }
 
-    /// Whoever is Ready gets a client.
+    /// Connects a client to a node, as happens when its pod becomes Ready.
     async fn serve(&self, at: usize) {
         let broker = self.nodes.broker(&at.to_string());
         let client = format!("client-{at}");
@@ -89,8 +89,9 @@ impl Real for Brokers {
             Action::Start(at) => self.nodes.start(&at.to_string()).await.unwrap(),
             Action::Ready(at) => self.serve(at).await,
             Action::Crash(at) => self.nodes.kill(&at.to_string()),
-            Action::Rejoin(_) => panic!("the double is of a version that takes nobody back"),
-            // What they do by themselves, and what does not befall members: time, the operator, people, Kubernetes.
+            Action::Rejoin(_) => panic!("the simulated VerneMQ version does not let a node rejoin"),
+            // The nodes gossip and join on their own. The other actions concern time, the operator, the user or
+            // Kubernetes.
             Action::Gossip(_)
             | Action::Join(_)
             | Action::Tick

@@ -1,7 +1,7 @@
-//! Real etcd as the members, and the profile that is shipped for it.
+//! Replays scenarios on real etcd processes, with the built-in profile.
 //!
-//! A member leaves in one step, and its process ends with it: what the model has before that step does not exist here, and of
-//! that the model's own word is taken.
+//! An etcd member leaves in a single step and then exits. The model's earlier, reversible step has no equivalent, so
+//! the facts about that step are copied from the model.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -11,7 +11,7 @@ use autoscaler_core::membership::{Effect, World};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::hosts::new_address;
 use autoscaler_testkit::process::{Process, ProcessSpec};
-use autoscaler_testkit::wait::{eventually, patiently};
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use model::{Action, Cluster, HARD, SOFT};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -19,20 +19,20 @@ use tempfile::TempDir;
 use super::DEADLINE;
 use super::real::{Operator, Real};
 
-/// The step of the profile that removes a member.
+/// The profile's step that removes a member.
 const REMOVE: Effect = Effect::Drain(0);
 
-/// See the module.
+/// A cluster of etcd processes.
 pub(crate) struct Etcds {
     program: PathBuf,
     operator: Operator,
     running: BTreeMap<usize, (Ipv4Addr, Process)>,
-    // Last: children end before their directory goes.
+    // Declared last, so that the processes stop before their directory is deleted.
     directory: TempDir,
 }
 
 impl Etcds {
-    /// As many as the model has.
+    /// Starts as many members as the model has replicas.
     pub(crate) async fn open(start: &Cluster) -> Self {
         let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
         let mut etcds = Self {
@@ -47,7 +47,8 @@ impl Etcds {
         etcds
     }
 
-    /// A member without data: it is added by one that is there, or founds the cluster.
+    /// Starts a member without data. The first member creates the cluster, and later ones are added through a running
+    /// member.
     async fn start(&mut self, at: usize) {
         let (name, address) = (format!("etcd-{at}"), new_address());
         let (peers, clients) = (format!("http://{address}:2380"), format!("http://{address}:2379"));
@@ -55,7 +56,7 @@ impl Etcds {
         let (state, cluster) = match other {
             None => ("new", format!("{name}={peers}")),
             Some(other) => {
-                // For the first seconds after a change the cluster refuses the next.
+                // etcd rejects a membership change for a few seconds after the previous one.
                 let add = || ask(other, "cluster/member/add", json!({"peerURLs": [peers]}));
                 let added = eventually("a member is added", DEADLINE, add).await;
                 let rows = added["members"].as_array().unwrap().iter().map(|row| {
@@ -75,7 +76,7 @@ impl Etcds {
             format!("--advertise-client-urls={clients}"),
             format!("--initial-cluster-state={state}"),
             format!("--initial-cluster={cluster}"),
-            // The disk's safety is not what is tested, and a busy machine is slow.
+            // Durability is not under test, and a busy machine needs long timeouts.
             "--unsafe-no-fsync".to_owned(),
             "--heartbeat-interval=300".to_owned(),
             "--election-timeout=3000".to_owned(),
@@ -111,12 +112,12 @@ impl Real for Etcds {
 
     async fn carry_out(&mut self, before: &Cluster, action: Action) {
         match action {
-            // For the first seconds after a change the cluster refuses the next. The operator asks again then, and so it is here:
-            // what the model delivers is carried out.
+            // etcd rejects a membership change for a few seconds after the previous one. The model assumes that a
+            // delivered request takes effect, so retry until it does.
             Action::Deliver(index) if before.flights[index].effect == Effect::Drain(HARD) => {
                 let flight = before.flights[index];
                 let (_, leaver) = &self.running[&usize::from(flight.ordinal)];
-                patiently("the member is removed, and ends", DEADLINE, || async {
+                eventually_slowly("the member is removed, and exits", DEADLINE, || async {
                     let act = self.operator.act(before, flight, REMOVE, self.address());
                     act.await;
                     !leaver.is_running()
@@ -130,12 +131,15 @@ impl Real for Etcds {
             }
             Action::Leave(at) => {
                 let (_, process) = &self.running[&at];
-                assert!(process.wait_exit(DEADLINE).await.is_some(), "it does not end");
+                assert!(
+                    process.wait_exit(DEADLINE).await.is_some(),
+                    "the removed member does not exit"
+                );
                 self.running.remove(&at);
             }
-            // Whoever has left has ended before its pod goes.
-            Action::Vanish(at) => assert!(!self.running.contains_key(&at), "it runs"),
-            Action::Start(_) | Action::Crash(_) | Action::Rejoin(_) => panic!("no story has {action:?}"),
+            // A removed member exits before its pod is deleted.
+            Action::Vanish(at) => assert!(!self.running.contains_key(&at), "the member is still running"),
+            Action::Start(_) | Action::Crash(_) | Action::Rejoin(_) => panic!("no etcd scenario has {action:?}"),
             Action::Deliver(_)
             | Action::Gossip(_)
             | Action::Join(_)

@@ -1,33 +1,34 @@
-//! Real members in place of the model's, and how the operator's own code asks and tells them.
+//! Connects the model to real member processes through the operator's member client.
 //!
-//! Of Kubernetes there is nothing here: which pods there are, and what their kubelet says of them, is the model's.
+//! Kubernetes is not involved: the pods and their status come from the model.
 
 use std::net::IpAddr;
 
 use autoscaler_core::membership::{Effect, Operation, SubjectState, World};
-use autoscaler_member_client::{self as members, ActRequest, Compiled, Found, LookRequest, Members, Pod};
+use autoscaler_member_client::{self as members, ActRequest, CheckRequest, Compiled, Found, Members, Pod};
 use autoscaler_testkit::hosts::new_address;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use model::{Action, Cluster, Flight};
 
 use crate::operation::{operation, pod};
-use crate::prometheus::Says;
+use crate::prometheus::StubPrometheus;
 
 /// A cluster of processes.
 pub(crate) trait Real {
-    /// What the model does one by one, and these members at once without being told.
+    /// Returns whether real members take this action immediately and on their own, while the model needs a separate
+    /// step.
     fn does_by_itself(action: Action) -> bool;
 
-    /// What happens in the model happens to the processes.
+    /// Applies an action of the model to the processes.
     async fn carry_out(&mut self, before: &Cluster, action: Action);
 
-    /// The world as the operator would see it, in the model's words: of the members what they tell, of Kubernetes what the
-    /// model has.
+    /// Returns the `World` that the operator would see. Facts about members come from the processes, and facts about
+    /// Kubernetes from the model.
     async fn look(&self, model: &Cluster) -> World;
 }
 
-/// The operator's side: a profile, and where the pods of a set are.
+/// The operator's side of a replay: the profile, the client and the name of the `StatefulSet`.
 #[derive(Clone)]
 pub(crate) struct Operator {
     profile: Compiled,
@@ -44,20 +45,20 @@ impl Operator {
         }
     }
 
-    /// One look.
+    /// Runs a membership check, and translates the member names to the model's.
     pub(crate) async fn look(&self, model: &Cluster, address: impl Fn(usize) -> Option<IpAddr>) -> World {
         let cluster = self.cluster(model, address);
         let stored = model.stored.as_ref().map(|operation| operation.member.ordinal);
         let about = stored.unwrap_or_else(|| model.replicas.into());
         let operation = operation(&self.profile, &cluster, about);
-        let says = Says(Some(0.0));
-        let request = LookRequest {
+        let prometheus = StubPrometheus(Some(0.0));
+        let request = CheckRequest {
             profile: &self.profile,
             cluster: &cluster,
             about: Some(about),
             operation: Some(&operation),
         };
-        let look = self.members.look(request, &says);
+        let look = self.members.look(request, &prometheus);
         let mut found = look.await;
         let names = found.views.iter_mut().filter_map(|view| view.lists.as_mut());
         for name in names.flatten() {
@@ -68,7 +69,7 @@ impl Operator {
         world(model, found)
     }
 
-    /// What the machine has asked for, ready to be sent.
+    /// Returns a future that sends the act that the state machine requested.
     pub(crate) fn act(
         &self,
         model: &Cluster,
@@ -78,7 +79,7 @@ impl Operator {
     ) -> BoxFuture<'static, ()> {
         let cluster = self.cluster(model, address);
         let mut operation: Operation = operation(&self.profile, &cluster, flight.ordinal.into());
-        // The pod that it was sent to may be another one by now.
+        // The member's pod may have been replaced since the request was sent.
         let pod = model.pods[usize::from(flight.ordinal)].filter(|pod| Some(pod.uid) == flight.uid);
         let known = cluster.pods.iter().find(|pod| pod.ordinal == u32::from(flight.ordinal));
         operation.member.uid = pod.and(known).map(|pod| pod.uid.clone());
@@ -90,17 +91,17 @@ impl Operator {
                 operation: &operation,
                 effect,
             };
-            // A reply proves nothing.
+            // The reply is ignored, because only a membership check shows whether the request took effect.
             members.act(request, |_| true).await;
         };
         act.boxed()
     }
 
-    /// The pods of the model at the addresses of the processes.
+    /// Returns the model's pods, with the IPs of the processes.
     fn cluster(&self, model: &Cluster, address: impl Fn(usize) -> Option<IpAddr>) -> members::Cluster {
         let pods = model.world().pods.into_iter().map(|state| {
             let runs_at = address(usize::try_from(state.ordinal).unwrap());
-            // Where nobody listens.
+            // A pod without a process gets an unused address, which refuses connections.
             let mut pod = pod(state.ordinal, runs_at.unwrap_or_else(|| new_address().into()));
             pod.containers[0].is_running = runs_at.is_some();
             Pod {

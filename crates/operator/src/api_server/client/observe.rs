@@ -1,4 +1,5 @@
-//! Counts every request, and reads from its answer the API server's clock (R17) and its wish for a pause (R28). Changes nothing.
+//! A client middleware that counts every request, and reads two response headers: `Date` to measure clock skew (R17),
+//! and `Retry-After` to pause the request queue (R28). It does not modify requests or responses.
 
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -16,8 +17,9 @@ use crate::api_server::queue::Queue;
 use crate::clock::Clock;
 use crate::own_metrics::Metrics;
 
-/// A `Date` on an answer that took longer is too old to compare a clock with.
-const PROMPT: Duration = Duration::from_secs(1);
+/// The `Date` header is used to measure clock skew only if the request took less than this. After a slower request, the
+/// header is too inaccurate.
+const MAX_ROUND_TRIP: Duration = Duration::from_secs(1);
 
 /// Wraps a service in [`Observe`].
 #[derive(Debug, Clone)]
@@ -44,7 +46,7 @@ impl<Inner> Layer<Inner> for ObserveLayer {
     }
 }
 
-/// See the module.
+/// The service that records metrics, clock skew and `Retry-After` for each request.
 #[derive(Debug, Clone)]
 pub(super) struct Observe<Inner> {
     inner: Inner,
@@ -67,28 +69,28 @@ where
     }
 
     fn call(&mut self, request: Request<Sent>) -> Self::Future {
-        let unanswered = Unanswered::new(RequestName::of(request.method(), request.uri()), self.with.clone());
-        let answer = self.inner.call(request);
+        let in_flight = InFlightRequest::new(RequestName::new(request.method(), request.uri()), self.with.clone());
+        let result = self.inner.call(request);
         async move {
-            let answer = answer.await;
-            if let Ok(response) = &answer {
-                unanswered.answered(response.status().as_u16(), response.headers());
+            let result = result.await;
+            if let Ok(response) = &result {
+                in_flight.record_response(response.status().as_u16(), response.headers());
             }
-            answer
+            result
         }
         .boxed()
     }
 }
 
-/// A request that is counted when it is dropped, which is also what a deadline does to it.
-struct Unanswered {
+/// A request in flight. It is counted on drop, so that requests cancelled by a timeout are counted too.
+struct InFlightRequest {
     name: RequestName,
     with: ObserveLayer,
     sent: crate::clock::BootTime,
     code: Option<u16>,
 }
 
-impl Unanswered {
+impl InFlightRequest {
     fn new(name: RequestName, with: ObserveLayer) -> Self {
         let sent = with.clock.boot();
         Self {
@@ -99,24 +101,26 @@ impl Unanswered {
         }
     }
 
-    fn answered(mut self, code: u16, headers: &HeaderMap) {
+    fn record_response(mut self, code: u16, headers: &HeaderMap) {
         self.code = Some(code);
         let took = self.with.clock.boot().since(self.sent);
-        if let Some(date) = server_date(headers).filter(|_| took < PROMPT) {
+        if let Some(date) = server_date(headers).filter(|_| took < MAX_ROUND_TRIP) {
             self.with.clock.note_server_date(date);
         }
-        // A read may be refused by one adapter of metrics, or by a cache that is not filled yet; events have limits of their own.
-        let is_about_all = ["patch", "update"].contains(&self.name.verb);
+        // An HTTP 429 pauses the whole queue only if the request was a patch or an update. A 429 on a read might come
+        // from a single metrics adapter, or from a watch cache that is still filling. Events have their own rate
+        // limits.
+        let affects_all_requests = ["patch", "update"].contains(&self.name.verb);
         let seconds = headers
             .get(RETRY_AFTER)
             .and_then(|text| text.to_str().ok()?.parse().ok());
-        if let Some(seconds) = seconds.filter(|_| code == 429 && is_about_all) {
+        if let Some(seconds) = seconds.filter(|_| code == 429 && affects_all_requests) {
             self.with.queue.pause(Duration::from_secs(seconds));
         }
     }
 }
 
-impl Drop for Unanswered {
+impl Drop for InFlightRequest {
     fn drop(&mut self) {
         let took = self.with.clock.boot().since(self.sent);
         let RequestName { verb, resource } = &self.name;
@@ -145,7 +149,7 @@ mod tests {
         Request::get("/apis/apps/v1/deployments").body(()).unwrap()
     }
 
-    async fn answer(delay: Duration) -> Result<Response<()>, std::io::Error> {
+    async fn respond_after(delay: Duration) -> Result<Response<()>, std::io::Error> {
         tokio::time::sleep(delay).await;
         let response = Response::builder()
             .status(200)
@@ -154,20 +158,20 @@ mod tests {
     }
 
     #[test]
-    fn an_http_date_is_read() {
+    fn date_header_is_parsed() {
         let mut headers = HeaderMap::new();
         headers.insert(DATE, HeaderValue::from_static("Sun, 06 Nov 1994 08:49:37 GMT"));
         assert_eq!(server_date(&headers), Some("1994-11-06T08:49:37Z".parse().unwrap()));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r17_only_prompt_answers_tell_the_time() {
+    async fn r17_only_fast_responses_are_used_to_measure_clock_skew() {
         // The simulated clock starts at 1970-01-01T00:00:00Z.
         for (delay, skew) in [(Duration::from_millis(900), -59_100), (Duration::from_millis(1_100), 0)] {
             let clock = Clock::simulated(0);
             let layer = ObserveLayer::new(clock.clone(), Metrics::new(&clock).0, Queue::default());
             layer
-                .layer(service_fn(|_| answer(delay)))
+                .layer(service_fn(|_| respond_after(delay)))
                 .oneshot(request())
                 .await
                 .unwrap();
@@ -176,7 +180,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r28_a_write_that_is_throttled_pauses_the_queue() {
+    async fn r28_throttled_write_pauses_the_queue() {
         for (method, retry_after, paused) in [
             ("PATCH", "7", 7),
             ("PATCH", "soon", 0),
@@ -200,18 +204,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn answers_failures_and_abandoned_requests_are_counted() {
+    async fn successful_failed_and_cancelled_requests_are_counted() {
         let clock = Clock::simulated(0);
         let (metrics, registry) = Metrics::new(&clock);
         let layer = ObserveLayer::new(clock, metrics, Queue::default());
         layer
-            .layer(service_fn(|_| answer(Duration::ZERO)))
+            .layer(service_fn(|_| respond_after(Duration::ZERO)))
             .oneshot(request())
             .await
             .unwrap();
         let broken = service_fn(|_| async { Err::<Response<()>, _>(std::io::Error::other("refused")) });
         layer.layer(broken).oneshot(request()).await.unwrap_err();
-        let never = layer.layer(service_fn(|_| answer(Duration::MAX))).oneshot(request());
+        let never = layer
+            .layer(service_fn(|_| respond_after(Duration::MAX)))
+            .oneshot(request());
         tokio::time::timeout(Duration::from_secs(1), never).await.unwrap_err();
         let mut text = String::new();
         encode(&mut text, &registry).unwrap();

@@ -1,19 +1,21 @@
-//! Answers: what is this request called in the terms of the API? From its method and path alone.
+//! Derives the Kubernetes verb and resource of a request from its HTTP method and path.
 
 use http::{Method, Uri};
 
-/// A request in the words of RBAC and the audit log.
+/// The verb and resource of a request, as RBAC and the audit log name them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RequestName {
     pub(super) verb: &'static str,
-    /// `deployments`, `deployments/scale`; `discovery` for what is no resource. Never the name of an object.
+    /// The resource, such as `deployments` or `deployments/scale`, or `discovery` for a non-resource path. It never
+    /// contains an object's name.
     pub(super) resource: String,
 }
 
 impl RequestName {
-    pub(super) fn of(method: &Method, uri: &Uri) -> Self {
+    pub(super) fn new(method: &Method, uri: &Uri) -> Self {
         let parts: Vec<&str> = uri.path().split('/').filter(|part| !part.is_empty()).collect();
-        // The name of a metric, or of an object that has one, is no resource.
+        // Paths of the metrics APIs contain metric and object names, which must not appear in labels. Use the API group
+        // as the resource name instead.
         if let ["apis", group, _version, ..] = parts.as_slice()
             && group.ends_with("metrics.k8s.io")
         {
@@ -100,13 +102,13 @@ mod tests {
     #[case("GET", "/apis/apps/v1", "get", "discovery")]
     #[case("GET", "/apis", "get", "discovery")]
     #[case("GET", "/version", "get", "discovery")]
-    fn requests_are_named_as_in_the_audit_log(
+    fn verb_and_resource_of_a_request_match_the_audit_log(
         #[case] method: &str,
         #[case] uri: &str,
         #[case] verb: &'static str,
         #[case] resource: &str,
     ) {
-        let name = RequestName::of(&method.parse().unwrap(), &uri.parse().unwrap());
+        let name = RequestName::new(&method.parse().unwrap(), &uri.parse().unwrap());
         let expected = RequestName {
             verb,
             resource: resource.to_owned(),

@@ -1,16 +1,17 @@
-//! What goes wrong with the scripted server: from one write on nothing arrives any more, as if the operator had been killed.
+//! Fault injection for the fake API server. It can reject writes. It can also cut the operator off at a given write,
+//! which simulates that the operator is killed.
 
 use axum::body::Body;
 use http::Response;
 
-use super::{ScriptedServer, refusal};
+use super::{ScriptedServer, error_response};
 
-/// Where the operator is cut off.
+/// The point at which the operator is cut off from the API server and the members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cut {
-    /// Just before this write or act, counted from 0.
+    /// Just before the write or member action with this zero-based index.
     Before(usize),
-    /// Just after it: it arrives, and its answer does not.
+    /// Just after the write or member action with this index. It is applied, but its response is lost.
     After(usize),
 }
 
@@ -18,11 +19,11 @@ pub(crate) enum Cut {
 pub(super) struct Faults {
     cut: Option<Cut>,
     is_cut: bool,
-    refused: Option<(&'static str, u16)>,
+    rejected: Option<(&'static str, u16)>,
 }
 
 impl ScriptedServer {
-    /// Cuts the operator off at this write or act.
+    /// Sets the point at which the operator is cut off, and clears all other faults.
     pub(crate) fn cut(&self, cut: Option<Cut>) {
         self.state().faults = Faults {
             cut,
@@ -30,36 +31,37 @@ impl ScriptedServer {
         };
     }
 
-    /// Refuses writes to paths that end so.
-    pub(crate) fn refuse_writes(&self, to: &'static str, code: u16) {
-        self.state().faults.refused = Some((to, code));
+    /// Rejects writes to paths that end in `to` with the given HTTP status.
+    pub(crate) fn reject_writes(&self, to: &'static str, code: u16) {
+        self.state().faults.rejected = Some((to, code));
     }
 
-    /// Whether it is cut off.
+    /// Returns whether the operator has been cut off.
     pub(crate) fn is_cut(&self) -> bool {
         self.state().faults.is_cut
     }
 
-    /// Notes a write or an act. Returns whether it arrives, and whether its answer does.
+    /// Records a write, or an action sent to a member. Returns two flags: whether it takes effect, and whether the
+    /// operator receives the response.
     pub(crate) fn arrives(&self, what: &str) -> (bool, bool) {
         let mut state = self.state();
         if state.faults.is_cut {
             return (false, false);
         }
         let index = state.done.len();
-        let (arrives, answered) = match state.faults.cut {
+        let (arrives, responded) = match state.faults.cut {
             Some(Cut::Before(at)) if at == index => (false, false),
             Some(Cut::After(at)) if at == index => (true, false),
             _ => (true, true),
         };
-        state.faults.is_cut = !answered;
+        state.faults.is_cut = !responded;
         if arrives {
             state.done.push(what.to_owned());
         }
-        (arrives, answered)
+        (arrives, responded)
     }
 
-    /// What was done, in order.
+    /// Returns the applied writes and member actions, in order.
     pub(crate) fn done(&self) -> Vec<String> {
         self.state().done.clone()
     }
@@ -67,12 +69,12 @@ impl ScriptedServer {
     pub(super) fn fault(&self, method: &str, path: &str) -> Option<Response<Body>> {
         let state = self.state();
         if state.faults.is_cut {
-            return Some(refusal(503));
+            return Some(error_response(503));
         }
-        let refused = state
+        let rejected = state
             .faults
-            .refused
+            .rejected
             .filter(|(to, _)| method != "GET" && path.ends_with(to));
-        refused.map(|(_, code)| refusal(code))
+        rejected.map(|(_, code)| error_response(code))
     }
 }

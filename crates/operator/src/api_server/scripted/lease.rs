@@ -1,11 +1,12 @@
-//! The one Lease of the scripted server: created, replaced by its version, listed and watched.
+//! The single Lease of the fake API server. The server can create, list and watch it, and update it with a
+//! `resourceVersion` check.
 
 use axum::body::Body;
 use http::Response;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::{Value, json};
 
-use super::{ScriptedServer, refusal, respond};
+use super::{ScriptedServer, error_response, respond};
 
 pub(crate) const NAMESPACE: &str = "operator";
 pub(crate) const NAME: &str = "metric-autoscaler";
@@ -27,7 +28,7 @@ impl ScriptedServer {
         self.publish("ADDED", lease);
     }
 
-    /// Changes the lease as a person would, without asking for its version. Without a lease, nothing happens.
+    /// Edits the Lease as a user would, without a `resourceVersion` check. Does nothing if there is no Lease.
     pub(crate) fn edit_lease(&self, edit: impl FnOnce(&mut Lease)) {
         if let Some(mut lease) = self.lease() {
             edit(&mut lease);
@@ -39,23 +40,24 @@ impl ScriptedServer {
         self.lease().map(|lease| self.publish("DELETED", lease));
     }
 
-    /// What was asked since this was last called: `PUT`, `POST`, `GET`, `LIST`, `WATCH`.
+    /// Returns the verbs of the requests received so far, and clears that log. A verb is `PUT`, `POST`, `GET`, `LIST`
+    /// or `WATCH`.
     pub(crate) fn take_requests(&self) -> Vec<String> {
-        let verb = |asked: String| match asked.split_once(' ').unwrap() {
+        let verb = |request: String| match request.split_once(' ').unwrap() {
             ("get", LEASES) => "LIST".to_owned(),
             (verb, _) => verb.to_uppercase(),
         };
-        self.state().asked.drain(..).map(verb).collect()
+        self.state().requests.drain(..).map(verb).collect()
     }
 
     pub(super) fn write_lease(&self, method: &str, sent: Lease) -> Response<Body> {
-        self.state().asked.push(format!("{method} {LEASE}"));
+        self.state().requests.push(format!("{method} {LEASE}"));
         let identity = |lease: &Lease| (lease.metadata.uid.clone(), lease.metadata.resource_version.clone());
         match (method, self.lease()) {
             ("POST", None) => respond(201, &self.publish("ADDED", sent)),
             ("PUT", Some(kept)) if identity(&kept) == identity(&sent) => respond(200, &self.publish("MODIFIED", sent)),
-            (_, Some(_)) => refusal(409),
-            (_, None) => refusal(404),
+            (_, Some(_)) => error_response(409),
+            (_, None) => error_response(404),
         }
     }
 

@@ -1,4 +1,4 @@
-//! A network between one client and the scripted server, which can be slow or hold things back.
+//! A simulated network between one client and the scripted server. It can delay or hold back messages.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,12 +11,12 @@ use tower::service_fn;
 
 use super::ScriptedServer;
 
-/// One direction of a network.
+/// The state of one direction of the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Way {
-    /// Things arrive after that time.
+    /// Messages arrive after this delay.
     Open(Duration),
-    /// Things arrive when it opens again.
+    /// Messages are held back until the direction opens again.
     Held,
 }
 
@@ -53,25 +53,26 @@ async fn travel(way: Arc<watch::Sender<Way>>) {
 }
 
 impl ScriptedServer {
-    /// A client behind that network.
+    /// Returns a client that reaches this server through `network`.
     pub(crate) fn client_behind(&self, network: &Network) -> Client {
         let (server, network) = (self.clone(), network.clone());
         let service = service_fn(move |request| {
             let (server, Network { there, back }) = (server.clone(), network.clone());
-            // A request that is on its way arrives, whether or not anybody still waits for its answer.
-            let answered = tokio::spawn(async move {
+            // A request in flight still arrives if the client stops waiting for the response, so it runs in its own
+            // task.
+            let delivery = tokio::spawn(async move {
                 travel(there).await;
-                let answer = server.answer(request).await;
+                let response = server.handle(request).await;
                 travel(back.clone()).await;
-                answer.map(|answer| answer.map(|body| delayed(body, back)))
+                response.map(|response| response.map(|body| delayed(body, back)))
             });
-            async { answered.await? }
+            async { delivery.await? }
         });
         Client::new(service, "default")
     }
 }
 
-/// Each event of a watch travels by itself.
+/// Delays each event of a watch response separately.
 fn delayed(body: Body, way: Arc<watch::Sender<Way>>) -> Body {
     if body.size_hint().exact().is_some() {
         return body;

@@ -1,20 +1,20 @@
-//! The writes that the scripted server carries out: status, finalizers, scale and events.
+//! The writes that the scripted server supports: status, finalizers, scale and events.
 
 use autoscaler_api::{GROUP, KIND, VERSION};
 use axum::body::Body;
 use http::Response;
 use serde_json::{Value, json};
 
-use super::{ScriptedServer, refusal, respond};
+use super::{ScriptedServer, error_response, respond};
 
 const NAMESPACE: &str = "default";
 
-/// The path of a `StatefulSet`.
+/// Returns the API path of a `StatefulSet`.
 pub(crate) fn stateful_set(name: &str) -> String {
     format!("/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{name}")
 }
 
-/// The path of the pods.
+/// Returns the API path of the pod list.
 pub(crate) fn pods() -> String {
     format!("/api/v1/namespaces/{NAMESPACE}/pods")
 }
@@ -37,12 +37,12 @@ impl ScriptedServer {
         }
     }
 
-    /// Somebody writes to an object, and changes nothing that matters here.
+    /// Bumps an object's `resourceVersion`, as an unrelated write by another client would.
     pub(crate) fn touch(&self, path: &str) {
-        self.state().object(path).map(stamp);
+        self.state().object(path).map(bump_resource_version);
     }
 
-    /// Keeps a new autoscaler, with more in its spec.
+    /// Stores a new autoscaler. The fields of `more` are merged into its spec.
     pub(crate) fn put(&self, name: &str, kind: &str, more: &Value) {
         let metric = json!({"name": "load", "prometheus": {"query": "sum(load)"}, "target": {"averageValue": 100}});
         let mut object = json!({
@@ -60,83 +60,83 @@ impl ScriptedServer {
         self.serve(&autoscaler_path(name), object);
     }
 
-    /// An autoscaler as it is kept.
+    /// Returns the stored autoscaler.
     pub(crate) fn object(&self, name: &str) -> Value {
         self.found(&autoscaler_path(name)).unwrap()
     }
 
-    /// What was sent for a status, whether or not it was accepted.
+    /// Returns every status patch that was received, including rejected ones.
     pub(crate) fn statuses(&self) -> Vec<Value> {
         self.state().statuses.clone()
     }
 
-    /// Every event that was created.
+    /// Returns every event that was created.
     pub(crate) fn events(&self) -> Vec<Value> {
         self.state().events.clone()
     }
 
-    /// Changes an autoscaler as somebody else does.
+    /// Edits an autoscaler as another client would.
     pub(crate) fn edit(&self, name: &str, edit: impl FnOnce(&mut Value)) {
         let mut state = self.state();
         let object = state.object(&autoscaler_path(name)).unwrap();
         edit(object);
-        stamp(object);
+        bump_resource_version(object);
     }
 
-    /// As in a server-side apply by the only manager: what is left out is deleted, and a version, if one is named, has to
-    /// be the present one.
+    /// Applies the status like a server-side apply by the only field manager: omitted fields are deleted, and a
+    /// `resourceVersion`, if given, must be current.
     fn apply_status(&self, name: &str, sent: &Value) -> Response<Body> {
         let phase = sent["status"]["operation"]["record"].as_str().unwrap_or("none");
-        let (arrives, answered) = self.arrives(&format!("status {phase}"));
+        let (arrives, responded) = self.arrives(&format!("status {phase}"));
         if !arrives {
-            return refusal(503);
+            return error_response(503);
         }
         let mut state = self.state();
         state.statuses.push(sent.clone());
         let Some(object) = state.object(&autoscaler_path(name)) else {
-            return refusal(404);
+            return error_response(404);
         };
         let version = &sent["metadata"]["resourceVersion"];
         if !version.is_null() && *version != object["metadata"]["resourceVersion"] {
-            return refusal(409);
+            return error_response(409);
         }
         object["status"] = sent["status"].clone();
-        stamp(object);
-        if !answered {
-            return refusal(503);
+        bump_resource_version(object);
+        if !responded {
+            return error_response(503);
         }
         respond(200, object)
     }
 
-    /// A merge patch with a version, or a JSON patch with tests.
+    /// Applies a scale patch: either a merge patch with a `resourceVersion`, or a JSON patch with `test` operations.
     fn patch_scale(&self, path: &str, sent: &Value) -> Response<Body> {
-        let of = path.trim_end_matches("/scale");
-        let Some(target) = self.found(of) else {
-            return refusal(404);
+        let target_path = path.trim_end_matches("/scale");
+        let Some(target) = self.found(target_path) else {
+            return error_response(404);
         };
         let wanted = match sent.as_array() {
             Some(operations) => {
                 let holds = |test: &Value| target.pointer(test["path"].as_str().unwrap()) == Some(&test["value"]);
                 let mut tests = operations.iter().filter(|operation| operation["op"] == "test");
                 if !tests.all(holds) {
-                    return refusal(422);
+                    return error_response(422);
                 }
                 operations.last().unwrap()["value"].clone()
             }
             None if sent["metadata"]["resourceVersion"] != target["metadata"]["resourceVersion"] => {
-                return refusal(409);
+                return error_response(409);
             }
             None => sent["spec"]["replicas"].clone(),
         };
-        let (arrives, answered) = self.arrives(&format!("scale {} > {wanted}", target["spec"]["replicas"]));
+        let (arrives, responded) = self.arrives(&format!("scale {} > {wanted}", target["spec"]["replicas"]));
         let mut target = target;
         if arrives {
             target["spec"]["replicas"] = wanted.clone();
-            stamp(&mut target);
-            self.serve(of, target.clone());
+            bump_resource_version(&mut target);
+            self.serve(target_path, target.clone());
         }
-        if !answered {
-            return refusal(503);
+        if !responded {
+            return error_response(503);
         }
         let scale = json!({"metadata": target["metadata"], "spec": {"replicas": wanted}});
         respond(200, &scale)
@@ -145,23 +145,23 @@ impl ScriptedServer {
     fn patch_finalizers(&self, name: &str, patch: &Value) -> Response<Body> {
         let object = self.object(name);
         if patch["metadata"]["resourceVersion"] != object["metadata"]["resourceVersion"] {
-            return refusal(409);
+            return error_response(409);
         }
         let finalizers = patch["metadata"]["finalizers"].clone();
-        let (arrives, answered) = self.arrives(&format!("finalizers {finalizers}"));
+        let (arrives, responded) = self.arrives(&format!("finalizers {finalizers}"));
         if arrives {
             self.edit(name, |object| object["metadata"]["finalizers"] = finalizers);
         }
-        if answered {
+        if responded {
             respond(200, &self.object(name))
         } else {
-            refusal(503)
+            error_response(503)
         }
     }
 }
 
-/// Another version.
-fn stamp(object: &mut Value) {
+/// Increments the object's `resourceVersion`.
+fn bump_resource_version(object: &mut Value) {
     let version = &mut object["metadata"]["resourceVersion"];
     let number: u64 = version.as_str().unwrap().parse().unwrap();
     *version = json!((number + 1).to_string());

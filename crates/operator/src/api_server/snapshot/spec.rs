@@ -1,13 +1,14 @@
-//! A spec as it is kept between two edits. Parsed, a single metric takes a kilobyte, and only compiling reads it.
+//! The compact form in which a spec is cached. Metrics are kept as JSON text, because a parsed metric takes about a
+//! kilobyte and is needed only to compile the spec.
 
 use autoscaler_api::v1beta1::Spec;
 use autoscaler_api::{Membership, Mode, ScaleTargetRef, SpecError};
 use kube::core::{DynamicObject, ObjectMeta};
 use serde_json::{Value, json};
 
-/// The fields that every evaluation reads, and the whole as text.
+/// A cached spec: the fields that every evaluation reads, and the full spec as JSON text.
 #[derive(Debug)]
-pub(crate) struct KeptSpec {
+pub(crate) struct CachedSpec {
     pub scale_target_ref: ScaleTargetRef,
     pub mode: Mode,
     pub interval_seconds: i32,
@@ -15,9 +16,9 @@ pub(crate) struct KeptSpec {
     text: Box<str>,
 }
 
-impl KeptSpec {
-    /// `written` is what `parsed` was read from.
-    pub(super) fn of(parsed: Spec, written: &Value) -> Self {
+impl CachedSpec {
+    /// Creates the cached form. `written` is the JSON that `parsed` was parsed from.
+    pub(super) fn new(parsed: Spec, written: &Value) -> Self {
         Self {
             scale_target_ref: parsed.scale_target_ref,
             mode: parsed.mode,
@@ -27,7 +28,7 @@ impl KeptSpec {
         }
     }
 
-    /// All of it, parsed again.
+    /// Parses and returns the full spec.
     pub(crate) fn whole(&self) -> Result<Spec, SpecError> {
         let written: Value =
             serde_json::from_str(&self.text).map_err(|error| SpecError::new("spec", error.to_string()))?;

@@ -1,7 +1,8 @@
-//! What a decision asks of the members. Pure.
+//! Turns the last scaling decision into the goal for membership operations.
 //!
-//! While an operation is under way, or between two on the way to one goal, what was decided at any pace counts: cooldowns and
-//! limits of rate have allowed the goal, and do not stand between its members (M20).
+//! Cooldowns and rate limits apply only when a goal is set. They are ignored during an operation, and between two
+//! operations toward the same goal. They have already allowed the whole change, so they must not delay each member
+//! again (M20).
 
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
@@ -12,72 +13,73 @@ use super::MembershipState;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::spec::CompiledSpec;
 
-/// See the module.
+/// The result of the last evaluation, as input for membership checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Intent {
-    /// The version of the spec that it was made of, and whether it was being deleted.
-    of: (i64, bool),
-    /// What was decided; none if nothing could be.
-    wanted: Option<Wanted>,
-    /// The count that the metrics ask for, whatever holds it back; none unless all of them are known.
-    asked: Option<Replicas>,
-    /// Why nothing may go on that can still be taken back.
+    /// The autoscaler's generation at the evaluation, and whether it was being deleted.
+    version: (i64, bool),
+    /// The decided replica counts. `None` if the evaluation made no decision.
+    counts: Option<DesiredReplicas>,
+    /// The replicas that the metrics recommend, before windows and rate limits. `None` if a metric is unusable.
+    recommended: Option<Replicas>,
+    /// The reason, if any, why no operation may start. It also aborts an operation that has not committed.
     stop: Option<Stop>,
     /// `minReplicas` and `maxReplicas`, if the spec can be read.
     pub(crate) bounds: Option<(Replicas, Replicas)>,
-    /// The rest after a shrink.
+    /// The scale-down cooldown.
     pub(crate) cooldown: Seconds,
 }
 
-/// Counts, and the one that they were decided at: what was held there is no wish to come back to it.
+/// The desired replica counts of one decision. `at` is the replica count when the decision was made. It is needed
+/// because a decision to stay at 3 must not remove a fourth member that has joined since (M20).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Wanted {
+struct DesiredReplicas {
     at: Replicas,
-    /// After every limit.
+    /// The desired replicas after all limits.
     desired: Replicas,
-    /// Before the limit of rate.
+    /// The desired replicas before the rate limit.
     at_any_rate: Replicas,
-    /// At any pace.
+    /// The desired replicas without cooldowns, rate limits and tolerance.
     free: Replicas,
 }
 
 impl Intent {
-    /// Before anything is decided: nothing new begins, and what goes on, goes on.
+    /// Creates the result of an evaluation that made no decision. No operation begins, and one in progress continues.
     pub(crate) fn undecided(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> Self {
         let policy = spec.as_ref().ok().map(|spec| &spec.policy);
         Self {
-            of: version(snapshot),
-            wanted: None,
-            asked: None,
+            version: version(snapshot),
+            counts: None,
+            recommended: None,
             stop: stop(snapshot),
             bounds: policy.map(|policy| (policy.bounds.min(), policy.bounds.max())),
             cooldown: policy.map_or(Seconds::ZERO, |policy| policy.cooldown.down),
         }
     }
 
-    /// `free` is the same decision at any pace, if there is one.
+    /// Adds a decision. `free` is the same decision without cooldowns, rate limits and tolerance, if one was made.
     pub(crate) fn decided(self, decision: &Decision, free: Option<&Decision>) -> Self {
         let free = free.unwrap_or(decision);
         let is_rate = |limit: &&Limit| matches!(limit.cause, LimitCause::Rate { .. });
         let shortened = decision.limits().find(is_rate);
         Self {
-            wanted: Some(Wanted {
+            counts: Some(DesiredReplicas {
                 at: decision.current,
                 desired: decision.desired,
                 at_any_rate: shortened.map_or(decision.desired, |limit| limit.wanted),
                 free: free.desired,
             }),
-            asked: asked(free).map(|asked| self.bounds.map_or(asked, |(min, max)| asked.clamp(min, max))),
+            recommended: recommended(free).map(|count| self.bounds.map_or(count, |(min, max)| count.clamp(min, max))),
             ..self
         }
     }
 
-    /// Nothing could be decided, for this reason.
+    /// Records that the evaluation made no decision. `reason` is the reason that the status condition gives.
     pub(crate) fn blocked(self, reason: &str) -> Self {
         match reason {
             reason::PAUSED => self.stopped_by(Stop::NotActive),
             reason::TARGET_CONFLICT | reason::TARGET_MANAGED | reason::CONTENDED => self.stopped_by(Stop::Contended),
-            // What is not known may be known at the next evaluation: nothing new begins, and what goes on, goes on.
+            // Other causes may be gone by the next evaluation, so an operation in progress continues.
             _ => self,
         }
     }
@@ -89,103 +91,106 @@ impl Intent {
         }
     }
 
-    /// For tests: at this count that one is wanted, by Fresh metrics.
+    /// Creates an intent for tests: with `at` replicas, Fresh metrics recommend `desired`.
     #[cfg(test)]
-    pub(crate) fn wanting(
+    pub(crate) fn for_test(
         snapshot: &Snapshot,
         (at, desired): (Replicas, Replicas),
         bounds: (Replicas, Replicas),
         cooldown: Seconds,
     ) -> Self {
         Self {
-            of: version(snapshot),
-            wanted: Some(Wanted {
+            version: version(snapshot),
+            counts: Some(DesiredReplicas {
                 at,
                 desired,
                 at_any_rate: desired,
                 free: desired,
             }),
-            asked: Some(desired),
+            recommended: Some(desired),
             stop: None,
             bounds: Some(bounds),
             cooldown,
         }
     }
 
-    /// Whether nobody has edited or deleted the autoscaler since: what was wished for may be wanted no more, and the next evaluation knows.
-    pub(crate) fn is_of(&self, snapshot: &Snapshot) -> bool {
-        self.of == version(snapshot)
+    /// Returns whether the autoscaler has been neither edited nor deleted since the evaluation. Otherwise the
+    /// evaluation's result may be obsolete.
+    pub(crate) fn is_current(&self, snapshot: &Snapshot) -> bool {
+        self.version == version(snapshot)
     }
 
-    /// Whether anything may begin.
+    /// Returns whether a new operation may begin.
     pub(crate) fn may_begin(&self) -> bool {
-        self.wanted.is_some() && self.stop.is_none()
+        self.counts.is_some() && self.stop.is_none()
     }
 
-    /// Whether the operator has to stay out of it.
+    /// Returns whether there is a reason to stop, such as a pause, a deletion or a conflicting autoscaler.
     pub(crate) fn is_stopped(&self) -> bool {
         self.stop.is_some()
     }
 
-    /// Why nothing begins.
+    /// Returns the reason why no operation begins.
     pub(crate) fn idle(&self) -> Idle {
         self.stop.map_or(Idle::AtGoal, Idle::Stop)
     }
 
-    /// The size to go to from this one, with nothing under way, and a goal that was not reached yet.
+    /// Returns the desired replicas while no operation is in progress. `goal` is the unreached goal of earlier
+    /// operations.
     pub(crate) fn desired(&self, replicas: Replicas, goal: Option<Replicas>) -> Replicas {
-        let Some(Wanted { at, desired, free, .. }) = self.wanted else {
+        let Some(DesiredReplicas { at, desired, free, .. }) = self.counts else {
             return replicas;
         };
         let desired = if at == replicas { desired } else { replicas };
         let Some((goal, direction)) = goal.and_then(|goal| Some((goal, Direction::between(replicas, goal)?))) else {
             return desired;
         };
-        if let Some(asked) = self.asked
-            && Direction::between(replicas, asked) != Some(direction)
+        if let Some(recommended) = self.recommended
+            && Direction::between(replicas, recommended) != Some(direction)
         {
-            return desired; // nobody asks for it any more
+            return desired; // The metrics no longer recommend this direction.
         }
         match Direction::between(replicas, free) {
-            // No farther than the goal: what lies beyond it has not been allowed yet.
+            // Go no further than the goal, because cooldowns and rate limits have allowed only that much.
             Some(towards) if towards == direction => direction.nearer(goal, free),
-            // Held by a window or a lock, or the other way.
+            // A stabilization window or another limit holds the count, or the direction has reversed.
             Some(_) | None => desired,
         }
     }
 
-    /// The wish as of this look.
+    /// Builds the state machine's [`Wish`] for one membership check.
     pub(crate) fn wish(&self, snapshot: &Snapshot, membership: &MembershipState, replicas: Replicas) -> Wish {
         let operation = membership.operation();
         let (floor, ceiling) = self.bounds.unzip();
-        let under_way = operation.filter(|operation| operation.work != Work::Forget);
-        let desired = match (under_way, self.wanted) {
-            (Some(_), Some(wanted)) => wanted.free,
-            // Not `to`: one that was only found to be leaving is not wanted to leave.
+        let in_progress = operation.filter(|operation| operation.work != Work::Forget);
+        let desired = match (in_progress, self.counts) {
+            (Some(_), Some(counts)) => counts.free,
+            // Use `goal`, not `to`. They differ if the operator found a member already leaving and took over its leave,
+            // which does not mean that a scale-down is desired.
             (Some(operation), None) => operation.goal,
-            // As it was judged when it began.
-            (None, _) => self.desired(replicas, membership.past.goal),
+            // Use the same rule as when an operation begins.
+            (None, _) => self.desired(replicas, membership.past().goal),
         };
-        let limited = self.wanted.filter(|wanted| wanted.desired == desired);
+        let limited = self.counts.filter(|counts| counts.desired == desired);
         let requests = &snapshot.requests;
         Wish {
             desired,
-            at_any_rate: limited.map_or(desired, |wanted| wanted.at_any_rate),
-            asked: self.asked,
-            is_new: membership.is_new,
+            at_any_rate: limited.map_or(desired, |counts| counts.at_any_rate),
+            asked: self.recommended,
+            is_new: membership.is_intent_new(),
             floor: floor
                 .or(operation.map(|operation| operation.floor))
                 .unwrap_or(Replicas::new(1)),
             ceiling: ceiling.unwrap_or(operation.map_or(replicas, |operation| operation.to.max(replicas))),
             stop: self.stop,
             abort: requests.abort.clone(),
-            is_called_off: requests.abort.is_some() && requests.abort == membership.past.last_id,
-            forget: membership.past.to_forget(&requests.forget),
-            unrepaired: membership.past.unrepaired.clone(),
+            is_called_off: requests.abort.is_some() && requests.abort == membership.past().last_id,
+            forget: membership.past().to_forget(&requests.forget),
+            unrepaired: membership.past().unrepaired.clone(),
         }
     }
 
-    /// The profile under way is not the one of now (M9).
+    /// Marks that the profile has changed since the operation began (M9).
     pub(crate) fn and_profile_changed(self) -> Self {
         self.stopped_by(Stop::ProfileChanged)
     }
@@ -195,7 +200,7 @@ fn version(snapshot: &Snapshot) -> (i64, bool) {
     (snapshot.generation, snapshot.terminating)
 }
 
-/// What stands in the way whatever the metrics say.
+/// Returns the reason to stop operations if the autoscaler is being deleted, or `spec.membership` was removed.
 fn stop(snapshot: &Snapshot) -> Option<Stop> {
     if snapshot.terminating {
         return Some(Stop::Deleted);
@@ -204,16 +209,17 @@ fn stop(snapshot: &Snapshot) -> Option<Stop> {
     spec.membership.is_none().then_some(Stop::MembershipRemoved)
 }
 
-/// What the metrics ask for, if none of them keeps the cluster from shrinking. What the spec forbids for good nobody asks for.
-fn asked(free: &Decision) -> Option<Replicas> {
+/// Returns the replicas that the metrics recommend, or `None` if an unusable metric blocks scaling down. A
+/// recommendation in a direction that the spec disables does not count.
+fn recommended(free: &Decision) -> Option<Replicas> {
     let is_disabled = |limit: &Limit| matches!(limit.cause, LimitCause::Disabled { .. });
-    let (_, asked) = free.merged()?;
+    let (_, recommended) = free.merged()?;
     if free.metrics().any(|step| step.blocks_since().is_some()) {
         return None;
     }
     Some(if free.limits().any(is_disabled) {
         free.desired
     } else {
-        asked
+        recommended
     })
 }

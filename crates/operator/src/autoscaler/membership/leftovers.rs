@@ -1,70 +1,76 @@
-//! Whom to ask whether anything is left of an operation of which no status tells (M13): every pod once, the highest first, for it is the
-//! one that may be in the middle of leaving. Pure.
+//! Searches for leftovers: effects of an operation that the status does not record, for example after a lost status
+//! (M13).
 //!
-//! What outlives a pod, such as its name on a list, may stand there because a person wants it so. It counts as left over only of a pod that
-//! was not there when the cluster was at rest the last time (M21).
+//! Each pod is checked once, from the highest ordinal down, because the highest is the most likely to be leaving.
+//!
+//! Some effects outlive a pod, such as its name on an exclusion list. The user may have set such an effect
+//! deliberately. So it counts as a leftover only if the pod did not exist in the last steady state (M21).
 
 use std::ops::Range;
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{Fact, TargetState, World};
 
-/// Who was asked already.
+/// The progress of the search for leftovers: effects of drain steps that the status does not record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Leftovers {
-    /// Nobody.
+    /// No pod has been checked.
     #[default]
     Unknown,
-    /// The pod at this ordinal, and all above it.
+    /// The pod with this ordinal and all higher ones have no leftovers.
     NoneFrom(u32),
-    /// Everybody.
+    /// No pod has leftovers.
     None,
 }
 
 impl Leftovers {
-    /// The ordinal that the next look is about, of these; none of none.
+    /// Returns the ordinal to check next. Returns `None` if the target has no replicas.
     pub(crate) fn next(self, ordinals: &Range<u32>) -> Option<u32> {
         let highest = ordinals.clone().next_back()?;
         match self {
-            Self::NoneFrom(asked) if asked > ordinals.start => Some(highest.min(asked - 1)),
+            Self::NoneFrom(checked) if checked > ordinals.start => Some(highest.min(checked - 1)),
             Self::Unknown | Self::NoneFrom(_) | Self::None => Some(highest),
         }
     }
 
-    /// After a look about this one that found nothing. Where several have come since the cluster was at rest, the others are asked too.
+    /// Returns the progress after a check of the pod `checked` found no leftovers. If several pods were added since the
+    /// last steady state, the search continues with the lower ones.
     #[must_use]
-    pub(crate) fn without(self, asked: u32, target: &TargetState, settled: Settled) -> Self {
+    pub(crate) fn without(self, checked: u32, target: &TargetState, settled: Settled) -> Self {
         let ordinals = target.ordinals();
-        let is_next_new = asked > ordinals.start && settled.is_new(asked - 1, target);
+        let is_next_new = checked > ordinals.start && settled.is_new(checked - 1, target);
         match self {
-            Self::None if is_next_new => Self::NoneFrom(asked),
+            Self::None if is_next_new => Self::NoneFrom(checked),
             Self::None => Self::None,
-            Self::Unknown | Self::NoneFrom(_) if asked <= ordinals.start => Self::None,
-            Self::Unknown | Self::NoneFrom(_) => Self::NoneFrom(asked),
+            Self::Unknown | Self::NoneFrom(_) if checked <= ordinals.start => Self::None,
+            Self::Unknown | Self::NoneFrom(_) => Self::NoneFrom(checked),
         }
     }
 }
 
-/// So many members were there at rest.
+/// The member count in the last steady state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Settled(Replicas);
 
 impl Settled {
-    /// Everybody may have been shut out by an operation of which no status tells.
-    pub(crate) const NOBODY: Self = Self(Replicas::ZERO);
+    /// A count of zero, so that every pod is treated as new. It is used after the status was lost, because a lost
+    /// operation may have put any name on an exclusion list.
+    pub(crate) const NONE: Self = Self(Replicas::ZERO);
 
-    /// As the status has it. Without one nothing was ever done here.
-    pub(crate) fn of(last_replicas: Option<Replicas>) -> Self {
+    /// Starts from `status.lastReplicas`. If it is unset, the operator has never acted on the target, and no pod is
+    /// new.
+    pub(crate) fn new(last_replicas: Option<Replicas>) -> Self {
         Self(last_replicas.unwrap_or(Replicas::new(u32::MAX)))
     }
 
-    /// Whether a pod has come since.
+    /// Returns whether the pod was added after the last steady state.
     pub(crate) fn is_new(self, ordinal: u32, target: &TargetState) -> bool {
         ordinal.saturating_sub(target.first_ordinal) >= self.0.get()
     }
 
-    /// After a look at rest. Those that are still to come have not been asked, and what was sent before the status was lost may still put
-    /// a name there.
+    /// Returns the member count to remember after a check in steady state. Pods that do not exist yet are not counted,
+    /// because they were not checked. The count does not change while a request from before a status loss may still
+    /// arrive.
     #[must_use]
     pub(crate) fn after(self, world: &World) -> Self {
         if world.is_record_lost {
@@ -77,7 +83,8 @@ impl Settled {
     }
 }
 
-/// Of what is left of steps, leaves out what a person may want there.
+/// Ignores the leftover effects of the drain steps in `outliving`, because the user may have set those effects
+/// deliberately.
 pub(crate) fn disregard(residue: &mut [Fact], outliving: impl Iterator<Item = usize>) {
     for index in outliving {
         if let Some(residue) = residue.get_mut(index) {
@@ -101,39 +108,39 @@ mod tests {
     }
 
     #[test]
-    fn m13_every_pod_is_asked_once_from_the_highest_down() {
+    fn m13_leftover_search_checks_each_pod_once_starting_at_the_highest_ordinal() {
         let (mut leftovers, ordinals) = (Leftovers::default(), 10..13);
         let (target, settled) = (target(&ordinals), Settled(Replicas::new(3)));
-        let mut asked = Vec::new();
+        let mut checked = Vec::new();
         while leftovers != Leftovers::None {
             let next = leftovers.next(&ordinals).unwrap();
-            asked.push(next);
+            checked.push(next);
             leftovers = leftovers.without(next, &target, settled);
         }
-        assert_eq!(asked, [12, 11, 10]);
-        // And then the one that would leave next.
+        assert_eq!(checked, [12, 11, 10]);
+        // After the search, checks go to the pod that would leave next.
         assert_eq!(leftovers.next(&ordinals), Some(12));
         assert_eq!(leftovers.without(12, &target, settled), Leftovers::None);
     }
 
     #[test]
-    fn m21_of_several_pods_that_somebody_else_made_each_is_asked() {
-        let (settled, target) = (Settled::of(Some(Replicas::new(2))), target(&(0..4)));
+    fn m21_leftover_search_checks_each_pod_that_another_writer_added() {
+        let (settled, target) = (Settled::new(Some(Replicas::new(2))), target(&(0..4)));
         let new: Vec<u32> = (0..4).filter(|ordinal| settled.is_new(*ordinal, &target)).collect();
         assert_eq!(new, [2, 3]);
-        let asked = Leftovers::None.without(3, &target, settled);
-        assert_eq!(asked.next(&(0..4)), Some(2));
-        // One that the operator has added is asked like the highest at any time.
+        let checked = Leftovers::None.without(3, &target, settled);
+        assert_eq!(checked.next(&(0..4)), Some(2));
+        // If only one pod is new, it has the highest ordinal. That pod is always checked, so no search is needed.
         let of_three = Settled(Replicas::new(3));
         assert_eq!(Leftovers::None.without(3, &target, of_three), Leftovers::None);
     }
 
     #[test]
-    fn m13_pods_may_come_and_go_meanwhile() {
-        let asked = Leftovers::NoneFrom(4);
-        assert_eq!(asked.next(&(0..9)), Some(3));
-        assert_eq!(asked.next(&(0..2)), Some(1));
-        assert_eq!(asked.next(&(0..0)), None);
-        assert_eq!(asked.next(&(7..9)), Some(8));
+    fn m13_leftover_search_continues_after_the_replica_count_changes() {
+        let checked = Leftovers::NoneFrom(4);
+        assert_eq!(checked.next(&(0..9)), Some(3));
+        assert_eq!(checked.next(&(0..2)), Some(1));
+        assert_eq!(checked.next(&(0..0)), None);
+        assert_eq!(checked.next(&(7..9)), Some(8));
     }
 }

@@ -1,7 +1,7 @@
 //! Decides which pods are too new to be sent the credential (M22).
 //!
-//! A new member may get its cluster's credentials only some seconds after it has joined. VerneMQ reads its API keys at the
-//! first request that carries one, and never again, so an early request would lock the operator out of that broker.
+//! A new member may get its cluster's credentials only some seconds after it has joined. VerneMQ reads its API keys at
+//! the first request that carries one, and never again, so an early request would lock the operator out of that broker.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use jiff::Timestamp;
 pub(crate) struct PodTimes {
     /// When the last of its running containers started.
     pub running_since: Option<Timestamp>,
-    /// Since when it has been Ready, if it is.
+    /// The time when the pod became Ready, if it is Ready.
     pub ready_since: Option<Timestamp>,
 }
 
@@ -29,12 +29,14 @@ enum Standing {
     Listed(Timestamp),
 }
 
-/// What earlier checks found about the pods, by UID. It is not stored: a new leader relies on the pods' times.
+/// Whether each pod, by UID, had joined the cluster in earlier checks. This is not stored in the status, so a new
+/// leader relies on `PodTimes` alone.
 #[derive(Debug, Default)]
 pub(crate) struct Newcomers(BTreeMap<String, Standing>);
 
 impl Newcomers {
-    /// Returns whether a pod has neither been a Ready member for `gossipSeconds`, nor run for `stallSeconds`.
+    /// Returns whether a pod is too new to get the credential. It stops being new once it has been a Ready member for
+    /// `gossipSeconds`, or has run for `stallSeconds`.
     pub(crate) fn is_new(&self, uid: &str, pod: PodTimes, times: &Times, now: Timestamp) -> bool {
         let member_since = match self.0.get(uid) {
             Some(Standing::Established) => return false,
@@ -48,9 +50,10 @@ impl Newcomers {
         !has_lasted(member_since, times.gossip) && !has_lasted(pod.running_since, times.stall)
     }
 
-    /// Records which pods are established, and whether the other members list each new pod.
+    /// Records which pods are no longer new, and whether the other members list each new pod.
     ///
-    /// `leaving` is the ordinal of a member that leaves. Its list does not count, because it may name only itself.
+    /// `leaving` is the ordinal of the leaving member. Its member list is ignored, because it may contain only that
+    /// member.
     pub(crate) fn record(&mut self, pods: &[Pod], world: &World, leaving: Option<u32>, now: Timestamp) {
         let standing = |pod: &Pod| {
             if !pod.is_credential_withheld {
@@ -96,7 +99,7 @@ mod tests {
     #[case::was_ready_before_the_first_check(Some(100), Some(30), None, false)]
     #[case::has_restarted(Some(1), None, Some(Standing::Established), false)]
     #[case::never_joins(Some(300), None, Some(Standing::Unlisted), false)]
-    fn m22_a_pod_is_new_until_it_has_been_a_ready_member_or_has_stalled(
+    fn m22_pod_is_new_until_it_has_been_a_ready_member_or_has_run_long_enough(
         #[case] running: Option<i64>,
         #[case] ready: Option<i64>,
         #[case] standing: Option<Standing>,

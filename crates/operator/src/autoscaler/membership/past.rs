@@ -1,4 +1,4 @@
-//! What is remembered between operations: aborts in a row, and the size that operations are on the way to. Pure.
+//! The state that is kept between operations, in `status.membership`.
 
 use autoscaler_api::MembershipStatus;
 use autoscaler_api::conditions::clip;
@@ -10,30 +10,32 @@ use autoscaler_core::{Replicas, Seconds};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-/// See the module.
+/// The results of past operations, and the replica count that the next operation continues toward.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct PastOperations {
-    /// Shrinks in a row that were taken back.
+    /// The consecutive aborted scale-downs.
     pub aborts: Aborts,
-    /// The generation of the spec at the last of them.
+    /// The generation of the spec at the last abort.
     pub aborted_generation: Option<i64>,
-    /// The size that operations are on the way to.
+    /// The replica count that a series of operations is moving toward.
     pub goal: Option<Replicas>,
-    /// The id of the last operation.
+    /// The ID of the last operation.
     pub last_id: Option<String>,
-    /// How it ended.
+    /// The message that describes how the last operation ended.
     pub last_result: Option<String>,
-    /// Names in the annotation that have had their effect: each counts once (M10).
+    /// The names in the `forget` annotation that were already acted on. Each name triggers only one operation (M10).
     pub forgotten: Vec<String>,
-    /// Ordinals of members that have to be forgotten once more: others were down.
+    /// The ordinals of members for which the forget request must be repeated, because other members were down when it
+    /// was sent.
     pub unrepaired: Vec<u32>,
-    /// How many members last agreed, without one that is being removed: whoever is missing of these was not drained.
+    /// The member count when all member lists last agreed, not counting a member that the operator is removing. If one
+    /// of these members has no pod, it was removed without a drain.
     pub agreed: Option<Replicas>,
 }
 
 impl PastOperations {
-    /// As it is stored.
-    pub(crate) fn of(status: Option<&MembershipStatus>) -> Self {
+    /// Restores the state from `status.membership`.
+    pub(crate) fn from_status(status: Option<&MembershipStatus>) -> Self {
         let Some(status) = status else {
             return Self::default();
         };
@@ -52,7 +54,7 @@ impl PastOperations {
         }
     }
 
-    /// For the status; none if there is nothing to remember.
+    /// Returns the value of `status.membership`, or `None` if there is nothing to store.
     pub(crate) fn status(&self) -> Option<MembershipStatus> {
         if *self == Self::default() {
             return None;
@@ -71,56 +73,60 @@ impl PastOperations {
         })
     }
 
-    /// A name that is taken off the annotation counts again when it is put there anew.
-    pub(crate) fn let_forget(&mut self, requested: &[String]) {
+    /// Drops the names that the user has removed from the `forget` annotation, so that adding a name back triggers a
+    /// new operation.
+    pub(crate) fn prune_forgotten(&mut self, requested: &[String]) {
         self.forgotten.retain(|name| requested.contains(name));
     }
 
-    /// The names in the annotation that still count.
+    /// Returns the names in the `forget` annotation that have not been acted on yet.
     pub(crate) fn to_forget(&self, requested: &[String]) -> Vec<String> {
         let counts = |name: &&String| !self.forgotten.contains(name);
         requested.iter().filter(counts).cloned().collect()
     }
 
-    /// An edit of the spec, or the annotation with the id of the last operation, lets the next shrink begin (M6, M14a).
-    pub(crate) fn let_retry(&mut self, generation: i64, retry: Option<&str>) {
+    /// Resets the abort count if the spec was edited, or the `retry` annotation names the last operation (M6, M14a).
+    pub(crate) fn apply_retry(&mut self, generation: i64, retry: Option<&str>) {
         let is_edited = self.aborted_generation.is_some_and(|aborted| aborted != generation);
-        let is_asked = retry.is_some() && retry == self.last_id.as_deref();
-        if self.aborts != Aborts::default() && (is_edited || is_asked) {
+        let is_requested = retry.is_some() && retry == self.last_id.as_deref();
+        if self.aborts != Aborts::default() && (is_edited || is_requested) {
             self.aborts = Aborts::default();
             self.aborted_generation = None;
         }
     }
 
-    /// When the next shrink may begin: after the pause, and after the cooldown that each abort starts (M6).
+    /// Returns when the next scale-down may begin. An abort starts both a backoff and the cooldown, and both must have
+    /// ended (M6).
     pub(crate) fn retry(&self, cooldown: Seconds, now: Timestamp) -> Retry {
-        let rests = self
+        let cooled = self
             .aborts
             .last
             .and_then(|last| last.saturating_add(cooldown.duration()).ok());
-        match (self.aborts.retry(now), rests) {
+        match (self.aborts.retry(now), cooled) {
             (Retry::Held, _) => Retry::Held,
-            (Retry::After(at), rests) => Retry::After(rests.map_or(at, |rests| rests.max(at))),
-            (Retry::Now, Some(rests)) if now < rests => Retry::After(rests),
+            (Retry::After(at), cooled) => Retry::After(cooled.map_or(at, |cooled| cooled.max(at))),
+            (Retry::Now, Some(cooled)) if now < cooled => Retry::After(cooled),
             (Retry::Now, _) => Retry::Now,
         }
     }
 
-    /// An operation begins.
-    pub(crate) fn begins(&mut self, operation: &Operation) {
+    /// Records the goal of a new operation. If the operation removes a member, lowers the member count `agreed`
+    /// accordingly.
+    pub(crate) fn record_begin(&mut self, operation: &Operation) {
         self.goal = Some(operation.goal);
         if !matches!(operation.work, Work::Join(_)) {
             self.agreed = self.agreed.map(|agreed| agreed.min(operation.to));
         }
     }
 
-    /// An operation has ended.
-    pub(crate) fn ends(&mut self, operation: &Operation, ended: Ended, generation: i64, now: Timestamp) {
+    /// Records the result of an operation. Keeps the goal (the final replica count) only if another operation must
+    /// follow.
+    pub(crate) fn record_end(&mut self, operation: &Operation, ended: Ended, generation: i64, now: Timestamp) {
         self.last_id = Some(operation.id.clone());
         let result = format!("{}: {}", whole_seconds(now), explain::ended(operation, ended));
         self.last_result = Some(clip(result, MAX_DOING));
         if operation.work == Work::Forget {
-            self.has_forgotten(operation, ended);
+            self.record_forget(operation, ended);
         }
         let aborts = self.aborts.after(operation, ended, now);
         if aborts != self.aborts {
@@ -133,7 +139,7 @@ impl PastOperations {
         }
     }
 
-    fn has_forgotten(&mut self, operation: &Operation, ended: Ended) {
+    fn record_forget(&mut self, operation: &Operation, ended: Ended) {
         let member = &operation.member;
         self.unrepaired.retain(|ordinal| *ordinal != member.ordinal);
         if ended != Ended::Done {
@@ -149,7 +155,7 @@ impl PastOperations {
     }
 }
 
-/// Numbers of the API are signed.
+/// Converts between the API's signed integers and unsigned ones, and drops numbers that are out of range.
 fn converted<From: Copy, To: TryFrom<From>>(numbers: &[From]) -> Vec<To> {
     let converted = numbers.iter().map(|number| To::try_from(*number));
     converted.filter_map(Result::ok).collect()

@@ -1,4 +1,4 @@
-//! Whether anybody else writes the size of the target (R22).
+//! Checks that no other autoscaler, controller or tool writes the target's replica count (R22).
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::reason;
@@ -12,7 +12,8 @@ use crate::autoscaler::spec::CompiledSpec;
 use crate::workload::conflicts::Conflict;
 use crate::workload::scale_target::TargetView;
 
-/// Nobody else does.
+/// Fails if another writer controls the target's replicas. If an HPA only enforces its minimum and maximum, narrows the
+/// bounds in `spec` to fit within them.
 pub(super) async fn sole_writer(
     input: &Input<'_>,
     memory: &mut Memory,
@@ -20,12 +21,12 @@ pub(super) async fn sole_writer(
     target: &TargetView,
 ) -> Result<(), Obstacle> {
     let (me, reference) = (input.contender(), &input.parsed().scale_target_ref);
-    let conflict = input.context.conflicts.of(&input.snapshot.namespace, &me).await;
-    let alone = no_rival(conflict, reference).and_then(|kept| {
-        free(reference, target)?;
+    let conflict = input.context.conflicts.check(&input.snapshot.namespace, &me).await;
+    let checked = check_conflict(conflict, reference).and_then(|kept| {
+        check_unmanaged(reference, target)?;
         kept.map_or(Ok(()), |(hpa, bounds)| keep_within(&hpa, bounds, spec))
     });
-    alone.map_err(|obstacle| obstacle.with_minimum(spec.policy.bounds, target))?;
+    checked.map_err(|obstacle| obstacle.with_minimum(spec.policy.bounds, target))?;
     match contended(memory, input.has_members, &spec.policy, target, input.now) {
         Some((message, restoration)) => Err(Obstacle {
             restoration,
@@ -36,7 +37,7 @@ pub(super) async fn sole_writer(
 }
 
 impl Obstacle {
-    /// Says so where the other writer leaves fewer replicas than the minimum.
+    /// Adds a note to the message if the target has fewer replicas than `minReplicas`.
     fn with_minimum(mut self, bounds: Bounds, target: &TargetView) -> Self {
         if let Some(below) = target.replicas.and_then(|present| bounds.shortfall(present)) {
             self.message = format!("{}; {}", self.message, explain::corrected(below));
@@ -45,51 +46,53 @@ impl Obstacle {
     }
 }
 
-/// No other autoscaler has precedence; but an HPA may keep the count within these bounds.
-fn no_rival(
+/// Fails if another autoscaler has precedence, or if the operator cannot check that. If an HPA only enforces its
+/// minimum and maximum, returns its name and those bounds.
+fn check_conflict(
     conflict: Conflict,
     ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
 ) -> Result<Option<(String, Bounds)>, Obstacle> {
     let (reason, message) = match conflict {
         Conflict::None => return Ok(None),
         Conflict::KeptWithin(hpa, bounds) => return Ok(Some((hpa, bounds))),
-        Conflict::Writer(rival) => (
+        Conflict::Writer(other) => (
             reason::TARGET_CONFLICT,
             format!(
                 "{kind} {name} is scaled by {}: this MetricAutoscaler writes nothing until one of the two autoscalers is deleted",
-                rival.describe()
+                other.describe()
             ),
         ),
-        Conflict::Pending(conflicts, trouble) => (
+        Conflict::Pending(conflicts, error) => (
             reason::WAITING_FOR_CACHE,
             format!(
                 "waiting for the first list of {conflicts}, to learn whether another autoscaler scales {kind} {name}{}",
-                trouble.map_or(String::new(), |trouble| format!("; {trouble}"))
+                error.map_or(String::new(), |error| format!("; {error}"))
             ),
         ),
-        Conflict::Stale(conflicts, trouble) => (
+        Conflict::Stale(conflicts, error) => (
             reason::RIVALS_UNKNOWN,
             format!(
-                "it is not known any more whether another autoscaler scales {kind} {name}: the watch of {conflicts} is \
-                 broken; {trouble}"
+                "the operator cannot check whether another autoscaler scales {kind} {name}: the watch of {conflicts} is \
+                 broken; {error}"
             ),
         ),
-        Conflict::Forbidden(right) => (
+        Conflict::Forbidden(permission) => (
             reason::FORBIDDEN,
-            format!("it is not known whether another autoscaler scales {kind} {name}: {right}"),
+            format!("the operator cannot check whether another autoscaler scales {kind} {name}: {permission}"),
         ),
     };
     Err(Obstacle::new(reason, message))
 }
 
-/// An HPA that may scale in neither direction puts a count outside its bounds back: so we stay within them.
+/// Narrows the autoscaler's bounds to fit within those of an HPA that has scaling disabled in both directions. This is
+/// necessary because such an HPA still reverts a replica count outside its bounds.
 fn keep_within(hpa: &str, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(), Obstacle> {
     let ours = spec.policy.bounds;
     let (min, max) = (theirs.min(), theirs.max());
     let note = format!("HorizontalPodAutoscaler {hpa} keeps the replicas between {min} and {max}");
     let Ok(both) = Bounds::new(ours.min().max(min), ours.max().min(max)) else {
         let message = format!(
-            "{note}, outside minReplicas ({}) and maxReplicas ({})",
+            "{note}, which does not overlap the range from minReplicas ({}) to maxReplicas ({})",
             ours.min(),
             ours.max()
         );
@@ -102,12 +105,12 @@ fn keep_within(hpa: &str, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(),
     Ok(())
 }
 
-/// The target is nobody else's to size.
-fn free(ScaleTargetRef { kind, name, .. }: &ScaleTargetRef, target: &TargetView) -> Result<(), Obstacle> {
+/// Fails if a controller or a tool manages the target's replicas, or if the target is being deleted.
+fn check_unmanaged(ScaleTargetRef { kind, name, .. }: &ScaleTargetRef, target: &TargetView) -> Result<(), Obstacle> {
     let (reason, message) = if let Some(owner) = &target.owner {
         let message = format!(
-            "{kind} {name} is managed by {} {}, which sets its replicas: point scaleTargetRef at that one; or, if it \
-             leaves them to others, add one replica by hand",
+            "{kind} {name} is managed by {} {}, which sets its replicas: point scaleTargetRef at that owner; or, if the owner \
+             does not set the replicas, add one replica by hand",
             owner.kind, owner.name
         );
         (reason::TARGET_MANAGED, message)
@@ -115,8 +118,8 @@ fn free(ScaleTargetRef { kind, name, .. }: &ScaleTargetRef, target: &TargetView)
         (reason::TARGET_TERMINATING, format!("{kind} {name} is being deleted"))
     } else if let Some(manager) = &target.applied_by {
         let message = format!(
-            "{manager} applies spec.replicas of {kind} {name} and would put its number back: leave replicas out of what \
-             it applies; or, if it is told to ignore the field, add one replica by hand"
+            "{manager} applies spec.replicas of {kind} {name} and would revert any change: remove replicas from the manifest that \
+             it applies; or, if it is configured to ignore the field, add one replica by hand"
         );
         (reason::CONTENDED, message)
     } else {
@@ -125,8 +128,8 @@ fn free(ScaleTargetRef { kind, name, .. }: &ScaleTargetRef, target: &TargetView)
     Err(Obstacle::new(reason, message))
 }
 
-/// What is said of a fight over the size, if there is one, and when the minimum is restored all the same (R22): not where that takes a
-/// new member (M12).
+/// Returns a message if another writer keeps reverting the replica count (R22). Also returns when the operator will
+/// scale up to `minReplicas` anyway. It never does that with `spec.membership`, because that would add a member (M12).
 pub(in crate::evaluate) fn contended(
     memory: &mut Memory,
     has_members: bool,
@@ -159,10 +162,11 @@ mod tests {
 
     const HPAS: &str = "/apis/autoscaling/v2/horizontalpodautoscalers";
 
-    /// What stands in the way, with HPAs that cannot be watched, or not even listed.
+    /// Returns the condition reason and message after the watch of HPAs has failed for `seconds`. If `list` is set,
+    /// listing HPAs also fails, with that HTTP status.
     async fn obstacle(list: Option<u16>, seconds: u64) -> (&'static str, String) {
         let (server, stop) = (ScriptedServer::default(), CancellationToken::new());
-        server.let_watch(HPAS, Watch::Refused(500));
+        server.set_watch(HPAS, Watch::Refused(500));
         match list {
             Some(status) => server.refuse(HPAS, status),
             None => server.serve_list(HPAS, &[]),
@@ -174,30 +178,24 @@ mod tests {
         let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
         let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
         let me = Contender {
-            target: TargetKey::of(&reference),
+            target: TargetKey::from_reference(&reference),
             created: Timestamp::UNIX_EPOCH,
             uid: "u-1".to_owned(),
         };
-        let Err(obstacle) = no_rival(conflicts.of("default", &me).await, &reference) else {
-            panic!("nothing stands in the way");
+        let Err(obstacle) = check_conflict(conflicts.check("default", &me).await, &reference) else {
+            panic!("expected the conflict check to fail");
         };
         (obstacle.reason, obstacle.message)
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r22_rivals_that_are_not_known_are_told_with_what_keeps_them_from_us() {
-        let (reason, message) = obstacle(Some(500), 1).await;
-        assert_eq!(reason, "WaitingForCache");
-        let waiting = "waiting for the first list of HorizontalPodAutoscaler, to learn whether another autoscaler scales \
-                       Deployment web; it has been failing for ";
-        assert!(message.starts_with(waiting), "{message}");
-        assert!(message.ends_with(": HTTP 500: etcd is away"), "{message}");
-
-        let (reason, message) = obstacle(None, 120).await;
-        assert_eq!(reason, "RivalsUnknown");
-        let broken = "it is not known any more whether another autoscaler scales Deployment web: the watch of \
-                      HorizontalPodAutoscaler is broken; it has been failing for ";
-        assert!(message.starts_with(broken), "{message}");
-        assert!(message.ends_with(": HTTP 500: etcd is away"), "{message}");
+    async fn r22_failing_hpa_watch_is_reported_with_its_error() {
+        for (list, seconds, expected) in [(Some(500), 1, "WaitingForCache"), (None, 120, "RivalsUnknown")] {
+            let (reason, message) = obstacle(list, seconds).await;
+            assert_eq!(reason, expected);
+            for part in ["HorizontalPodAutoscaler", "Deployment web", "failing", "HTTP 500"] {
+                assert!(message.contains(part), "{message}");
+            }
+        }
     }
 }

@@ -7,9 +7,9 @@ use crate::workload::scale_target::Targets;
 
 const BROKER: &str = "/apis/example.com/v1/namespaces/default/brokers/web";
 
-/// E83 of the HPA's own tests: nothing is measured, and the condition says what could not be read.
+/// Case E83 of the HPA's tests: no metric is read, and the condition names the request that failed.
 #[tokio::test(start_paused = true)]
-async fn e83_a_scale_that_cannot_be_read_is_told_as_such() {
+async fn e83_unreadable_scale_is_reported_as_failed_get_scale() {
     let server = ScriptedServer::default();
     let broker = json!({
         "apiVersion": "example.com/v1", "kind": "Broker",
@@ -30,12 +30,8 @@ async fn e83_a_scale_that_cannot_be_read_is_told_as_such() {
         .await
         .unwrap_err()
         .into();
-    assert_eq!(
-        (obstacle.reason, obstacle.message.as_str()),
-        (
-            "FailedGetScale",
-            "failed to read the scale of the target: HTTP 500: etcd is away"
-        )
-    );
+    let Obstacle { reason, message, .. } = obstacle;
+    assert_eq!(reason, "FailedGetScale");
+    assert!(message.contains("scale") && message.contains("HTTP 500"), "{message}");
     stop.cancel();
 }

@@ -1,4 +1,4 @@
-//! An elector that a test holds in its hand, and what a test asks of the server.
+//! Test helpers: an elector that the test drives directly, and accessors for the Lease on the scripted server.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::clock::Clock;
 use crate::health::Checks;
 use crate::leader::{Elector, Term, record};
 
-/// An elector and what is around it.
+/// An elector with its simulated network, fence and health checks.
 pub(super) struct Candidate {
     pub(super) elector: Elector,
     pub(super) network: Network,
@@ -44,12 +44,12 @@ impl Candidate {
         self.elector
             .acquire(&CancellationToken::new())
             .await
-            .expect("nobody shuts it down")
+            .expect("the shutdown token is never cancelled")
     }
 }
 
-/// A server with the Lease as it is shipped.
-pub(super) fn shipped() -> ScriptedServer {
+/// Returns a server with the never-held Lease that the installation creates.
+pub(super) fn server_with_fresh_lease() -> ScriptedServer {
     let server = ScriptedServer::without_lease();
     server.create_lease(record::missing(NAMESPACE, NAME));
     server
@@ -74,7 +74,7 @@ pub(super) fn holder(server: &ScriptedServer) -> Option<String> {
     server.lease()?.spec?.holder_identity
 }
 
-/// So much virtual time goes by until that is so; 10 minutes at most.
+/// Advances virtual time until the condition holds, and returns the elapsed time. Panics after 10 minutes.
 pub(super) async fn until(condition: impl Fn() -> bool) -> Duration {
     let began = Instant::now();
     while !condition() {

@@ -1,4 +1,4 @@
-//! Whole processes: stopped and resumed, told to end, failing, cut off.
+//! Tests of whole operator processes that are suspended, shut down, panic or lose the network.
 
 use std::time::Duration;
 
@@ -6,15 +6,15 @@ use rstest::rstest;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::candidate::{epoch, holder, shipped, until};
+use super::candidate::{epoch, holder, server_with_fresh_lease, until};
 use super::replica::{Journal, LEASE, Replica};
 use crate::api_server::scripted::network::{FAST, Way};
 use crate::leader::Term;
 use crate::leader::terms::Stopped;
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_was_stopped_past_its_lease_writes_no_more_in_that_term() {
-    let (server, journal) = (shipped(), Journal::default());
+async fn leader_that_is_suspended_until_its_lease_expires_does_not_write_afterwards() {
+    let (server, journal) = (server_with_fresh_lease(), Journal::default());
     let leader = Replica::start(&server, &journal, "a", 0);
     until(|| holder(&server).as_deref() == Some("a")).await;
     let standby = Replica::start(&server, &journal, "b", 0);
@@ -36,8 +36,8 @@ async fn a_leader_that_was_stopped_past_its_lease_writes_no_more_in_that_term() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_told_to_end_finishes_its_write_and_gives_the_lease_up() {
-    let (server, journal) = (shipped(), Journal::default());
+async fn leader_finishes_its_write_and_releases_the_lease_on_shutdown() {
+    let (server, journal) = (server_with_fresh_lease(), Journal::default());
     let leader = Replica::start(&server, &journal, "a", 0);
     until(|| journal.writes().len() > 3).await;
     leader.terminate();
@@ -47,14 +47,11 @@ async fn a_replica_told_to_end_finishes_its_write_and_gives_the_lease_up() {
 }
 
 #[rstest]
-#[case::some_writes_had_no_answer(Duration::from_secs(1), false)]
-#[case::work_does_not_end(Duration::from_hours(1), true)]
+#[case::writes_still_in_flight(Duration::from_secs(1), false)]
+#[case::work_does_not_stop(Duration::from_hours(1), true)]
 #[tokio::test(start_paused = true)]
-async fn the_lease_is_left_to_expire_unless_all_work_is_known_to_be_done(
-    #[case] takes: Duration,
-    #[case] flushed: bool,
-) {
-    let server = shipped();
+async fn lease_is_not_released_if_work_is_unfinished_at_shutdown(#[case] takes: Duration, #[case] flushed: bool) {
+    let server = server_with_fresh_lease();
     let leader = Replica::start_with(&server, "a", 0, move |_, _, stop: CancellationToken| async move {
         stop.cancelled().await;
         sleep(takes).await;
@@ -62,15 +59,19 @@ async fn the_lease_is_left_to_expire_unless_all_work_is_known_to_be_done(
     });
     until(|| holder(&server).as_deref() == Some("a")).await;
     leader.terminate();
-    let told = Instant::now();
+    let signalled = Instant::now();
     leader.ended().await;
-    assert!(told.elapsed() <= Duration::from_secs(15), "{:?}", told.elapsed());
+    assert!(
+        signalled.elapsed() <= Duration::from_secs(15),
+        "{:?}",
+        signalled.elapsed()
+    );
     assert_eq!(holder(&server).as_deref(), Some("a"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_panic_ends_the_term_but_not_the_process() {
-    let server = shipped();
+async fn panic_ends_the_leadership_term_but_not_the_process() {
+    let server = server_with_fresh_lease();
     let _leader = Replica::start_with(&server, "a", 0, |_, term: Term, _| async move {
         assert!(term.epoch > 1, "the work of the first term fails");
         std::future::pending().await
@@ -84,15 +85,15 @@ async fn a_panic_ends_the_term_but_not_the_process() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_word_from_the_api_server_a_replica_is_first_unready_and_then_unwell() {
-    let (server, journal) = (shipped(), Journal::default());
+async fn unreachable_api_server_fails_readiness_first_and_liveness_later() {
+    let (server, journal) = (server_with_fresh_lease(), Journal::default());
     let leader = Replica::start(&server, &journal, "a", 0);
     until(|| holder(&server).as_deref() == Some("a")).await;
     leader.network.set(Way::Held, Way::Held);
     let unready = until(|| !leader.ready.failures().is_empty()).await;
     assert!(unready >= LEASE * 2 && unready < LEASE * 3, "{unready:?}");
-    let unwell = unready + until(|| !leader.health.failures().is_empty()).await;
-    assert!(unwell >= LEASE * 10 && unwell < LEASE * 11, "{unwell:?}");
+    let unhealthy = unready + until(|| !leader.health.failures().is_empty()).await;
+    assert!(unhealthy >= LEASE * 10 && unhealthy < LEASE * 11, "{unhealthy:?}");
     leader.network.set(FAST, FAST);
     until(|| leader.ready.failures().is_empty() && leader.health.failures().is_empty()).await;
 }

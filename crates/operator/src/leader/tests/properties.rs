@@ -1,5 +1,5 @@
-//! Whatever happens to the network, the processes and the lease: writes of two terms never interleave, and afterwards
-//! there is a leader again.
+//! A property test of leader election under random faults in the network, the processes and the Lease. Writes of two
+//! terms must never overlap, and there must be one leader after the faults end.
 
 use std::time::Duration;
 
@@ -15,19 +15,19 @@ use crate::api_server::scripted::network::{FAST, Way};
 
 const REPLICAS: usize = 3;
 
-/// One thing that goes wrong.
+/// One injected fault. The `usize` values are replica indices.
 #[derive(Debug, Clone)]
 enum Fault {
     Freeze(usize),
     Thaw(usize),
-    Network { of: usize, there: Way, back: Way },
+    Network { index: usize, there: Way, back: Way },
     Kill(usize),
     Terminate(usize),
     Edit(Edit),
     Delete,
 }
 
-/// What a person does to the lease.
+/// A manual edit of the Lease by a user.
 #[derive(Debug, Clone, Copy)]
 enum Edit {
     EraseHolder,
@@ -61,7 +61,7 @@ fn fault() -> impl Strategy<Value = Fault> {
     prop_oneof![
         3 => replica().prop_map(Fault::Freeze),
         3 => replica().prop_map(Fault::Thaw),
-        6 => (replica(), way(), way()).prop_map(|(of, there, back)| Fault::Network { of, there, back }),
+        6 => (replica(), way(), way()).prop_map(|(index, there, back)| Fault::Network { index, there, back }),
         1 => replica().prop_map(Fault::Kill),
         2 => replica().prop_map(Fault::Terminate),
         3 => edit().prop_map(Fault::Edit),
@@ -69,7 +69,7 @@ fn fault() -> impl Strategy<Value = Fault> {
     ]
 }
 
-/// Faults, each so long after the one before.
+/// Generates a sequence of faults, each with its delay after the previous one.
 fn script() -> impl Strategy<Value = Vec<(Duration, Fault)>> {
     vec(((0_u64..16_000).prop_map(Duration::from_millis), fault()), 1..24)
 }
@@ -102,20 +102,20 @@ impl World {
         Replica::start(&self.server, &self.journal, &identity, permille)
     }
 
-    /// Another process takes the place of one that ends: at once, as a Deployment would do it.
+    /// Starts a replacement immediately, as a Deployment would, and returns the old replica.
     fn replace(&mut self, index: usize) -> Replica {
         let successor = self.replica();
         std::mem::replace(&mut self.replicas[index], successor)
     }
 
-    fn suffer(&mut self, fault: &Fault) {
+    fn inject(&mut self, fault: &Fault) {
         match *fault {
-            Fault::Freeze(of) => self.replicas[of].freeze(),
-            Fault::Thaw(of) => self.replicas[of].thaw(),
-            Fault::Network { of, there, back } => self.replicas[of].network.set(there, back),
-            Fault::Kill(of) => self.replace(of).kill(),
-            Fault::Terminate(of) => {
-                let leaving = self.replace(of);
+            Fault::Freeze(index) => self.replicas[index].freeze(),
+            Fault::Thaw(index) => self.replicas[index].thaw(),
+            Fault::Network { index, there, back } => self.replicas[index].network.set(there, back),
+            Fault::Kill(index) => self.replace(index).kill(),
+            Fault::Terminate(index) => {
+                let leaving = self.replace(index);
                 leaving.thaw();
                 leaving.terminate();
                 tokio::spawn(leaving.ended());
@@ -140,7 +140,7 @@ fn apply(edit: Edit, lease: &mut Lease, names: &[String]) {
     let spec = lease.spec.get_or_insert_default();
     match edit {
         Edit::EraseHolder => spec.holder_identity = Some(String::new()),
-        Edit::NameStranger => spec.holder_identity = Some("somebody".to_owned()),
+        Edit::NameStranger => spec.holder_identity = Some("stranger".to_owned()),
         Edit::NameReplica(index) => spec.holder_identity = Some(names[index].clone()),
         Edit::Shorten => spec.lease_duration_seconds = Some(1),
         Edit::Label => lease
@@ -155,10 +155,11 @@ async fn play(script: Vec<(Duration, Fault)>) -> Result<(), TestCaseError> {
     let mut world = World::new();
     for (after, fault) in script {
         sleep(after).await;
-        world.suffer(&fault);
+        world.inject(&fault);
     }
     world.heal();
-    // What a stranger was given is waited for, a term that has begun is kept, and slow requests arrive at last.
+    // Wait long enough for a Lease with an unknown holder to expire, for a new term to start, and for delayed requests
+    // to arrive.
     sleep(LEASE * 6).await;
     let healed = Instant::now();
     sleep(LEASE).await;
@@ -175,7 +176,7 @@ async fn play(script: Vec<(Duration, Fault)>) -> Result<(), TestCaseError> {
     prop_assert_eq!(
         leaders.len(),
         1,
-        "exactly one leader once all is well: {:?}",
+        "expected exactly one leader after the faults ended: {:?}",
         world.server.lease()
     );
     Ok(())
@@ -185,7 +186,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn writes_of_two_terms_never_interleave(script in script()) {
+    fn writes_of_two_leadership_terms_never_overlap(script in script()) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         runtime.block_on(play(script))?;
     }

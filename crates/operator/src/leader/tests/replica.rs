@@ -1,4 +1,4 @@
-//! A replica of the operator that does nothing but write all the time while it may, and the journal of these writes.
+//! A simulated operator replica that writes continuously while its fence is open, and a journal of the writes.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
@@ -22,20 +22,20 @@ use crate::own_metrics::Metrics;
 pub(super) const LEASE: Duration = Duration::from_secs(30);
 pub(super) const LONGEST_WRITE: Duration = Duration::from_secs(5);
 
-/// Between two writes.
+/// The pause between two writes.
 const PAUSE: Duration = Duration::from_millis(40);
 
 pub(super) fn timing() -> Timing {
     Timing::new(LEASE, LONGEST_WRITE).unwrap()
 }
 
-/// From the start of a write to the last moment at which the API server may carry it out. The clocks may have drifted
-/// apart by 1 in 1,000 each way during a lease.
-fn worst() -> Duration {
+/// Returns the longest time from the start of a write until the API server can apply it. Subtracts an allowance for two
+/// clocks that each drift by 0.1% during one lease duration.
+fn worst_case_write_time() -> Duration {
     (LONGEST_WRITE + timing().lateness()).saturating_sub(LEASE * 2 / 1_000)
 }
 
-/// One write, from when it was sent until it can no longer have any effect.
+/// One write, with the time span during which it may take effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Write {
     pub(super) by: String,
@@ -53,7 +53,7 @@ impl Journal {
         self.0.lock().unwrap().clone()
     }
 
-    /// Writes of two terms never interleave. Says which do.
+    /// Returns two overlapping writes from different terms, if there are any.
     pub(super) fn overlap(&self) -> Option<(Write, Write)> {
         let mut writes = self.writes();
         writes.sort_by_key(|write| write.from);
@@ -78,19 +78,19 @@ impl Journal {
             by: by.to_owned(),
             term,
             from,
-            until: from + worst(),
+            until: from + worst_case_write_time(),
         });
         writes.len() - 1
     }
 
-    /// Its answer has come: no need to assume the worst.
+    /// Records that the write's response has arrived, so that the write can no longer take effect later.
     fn end(&self, index: usize) {
         let write = &mut self.0.lock().unwrap()[index];
         write.until = write.until.min(Instant::now());
     }
 }
 
-/// A process.
+/// A simulated operator process.
 pub(super) struct Replica {
     pub(super) identity: String,
     pub(super) network: Network,
@@ -102,7 +102,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// Starts a process whose clock is fast or slow by so many parts in a thousand.
+    /// Starts a replica whose clock drifts by `permille` parts per thousand.
     pub(super) fn start(server: &ScriptedServer, journal: &Journal, identity: &str, permille: i32) -> Self {
         Self::start_with(server, identity, permille, {
             let (journal, identity) = (journal.clone(), identity.to_owned());
@@ -110,7 +110,7 @@ impl Replica {
         })
     }
 
-    /// Starts a process that does that work while it leads.
+    /// Starts a replica that runs `lead` while it is the leader.
     pub(super) fn start_with<Leading>(
         server: &ScriptedServer,
         identity: &str,
@@ -127,9 +127,9 @@ impl Replica {
         let (client, shutdown) = (server.client_behind(&network), CancellationToken::new());
         let (metrics, _registry) = Metrics::new(&clock);
         let elector = Elector::new(client, clock, fence.clone(), settings, &health, &ready);
-        let told = shutdown.clone();
+        let signal = shutdown.clone();
         let process = async move {
-            terms::hold(elector, &metrics, &told, |term, stop| lead(fence.clone(), term, stop)).await;
+            terms::hold(elector, &metrics, &signal, |term, stop| lead(fence.clone(), term, stop)).await;
         };
         let freezer = Freezer::default();
         Self {
@@ -143,12 +143,12 @@ impl Replica {
         }
     }
 
-    /// SIGSTOP.
+    /// Suspends the replica, like SIGSTOP.
     pub(super) fn freeze(&self) {
         self.freezer.0.lock().unwrap().is_frozen = true;
     }
 
-    /// SIGCONT.
+    /// Resumes the replica, like SIGCONT.
     pub(super) fn thaw(&self) {
         let mut state = self.freezer.0.lock().unwrap();
         state.is_frozen = false;
@@ -157,12 +157,12 @@ impl Replica {
         }
     }
 
-    /// SIGKILL.
+    /// Aborts the replica, like SIGKILL.
     pub(super) fn kill(&self) {
         self.task.abort();
     }
 
-    /// SIGTERM.
+    /// Shuts the replica down gracefully, like SIGTERM.
     pub(super) fn terminate(&self) {
         self.shutdown.cancel();
     }
@@ -182,7 +182,7 @@ pub(super) fn settings(identity: &str) -> Settings {
     }
 }
 
-/// Writes one thing after another, each taking a different part of the longest time, and lets the last one finish.
+/// Simulates consecutive writes of varying duration until `stop` is cancelled, and lets the last write finish.
 async fn write_until(fence: Fence, journal: Journal, by: String, term: Term, stop: CancellationToken) -> Stopped {
     for count in 1_u32.. {
         if stop.is_cancelled() {
@@ -198,7 +198,7 @@ async fn write_until(fence: Fence, journal: Journal, by: String, term: Term, sto
     Stopped { flushed: true }
 }
 
-/// Keeps a future from being polled.
+/// A switch that suspends a future by not polling it.
 #[derive(Clone, Default)]
 struct Freezer(Arc<Mutex<Frozen>>);
 

@@ -1,4 +1,5 @@
-//! Members that leave in two steps, as VerneMQ's do: the first closes the door, the second makes the member leave and stop.
+//! Simulated members that leave in two steps, like VerneMQ. The first step closes the listeners, and the second makes
+//! the member leave and exit.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -6,7 +7,7 @@ use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
 use autoscaler_member_client::{
-    ActRequest, Acted, Cluster, Compiled, Found, LookRequest, MemberFacts, Members, Questions,
+    ActRequest, Acted, CheckRequest, Cluster, Compiled, Found, MemberFacts, Members, PromQlSource,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -15,7 +16,7 @@ use serde_json::Value;
 use crate::api_server::scripted::{ScriptedServer, stateful_set};
 use crate::member_client::{MaySend, MemberClient};
 
-/// See the module. Clones are the same members.
+/// A simulated cluster. Clones share its state.
 #[derive(Debug, Clone)]
 pub(super) struct Brokers {
     server: ScriptedServer,
@@ -25,21 +26,22 @@ pub(super) struct Brokers {
 #[derive(Debug, Default)]
 struct State {
     members: BTreeSet<u32>,
-    /// Whose door is closed; or, where the others keep that by name, who is on their list.
+    /// The members that have done the first drain step. Their listeners are closed or, if `keeps_names` is set, their
+    /// names are on the exclusion list.
     soft: BTreeSet<u32>,
     keeps_names: bool,
-    /// Pods are Ready although their door is closed.
+    /// Whether pods stay Ready after the first step.
     stays_ready: bool,
     stopped: BTreeSet<u32>,
-    looks: u32,
-    hesitates: Duration,
-    /// Pods that do not find the cluster.
+    checks: u32,
+    act_delay: Duration,
+    /// The pods that fail to join the cluster.
     lost: BTreeSet<u32>,
-    /// One of them finds it right after the next look.
-    finds_it: Option<u32>,
-    /// How long it takes until everybody has answered.
-    answers_after: Duration,
-    /// What the API server answers of a pod right after the next look.
+    /// A pod that joins right after the next check.
+    joins_next: Option<u32>,
+    /// The time that a check takes.
+    check_delay: Duration,
+    /// The API path and new content of a pod that changes right after the next check.
     changes: Option<(String, Value)>,
 }
 
@@ -59,37 +61,37 @@ impl Brokers {
         self.state.lock().unwrap().members.iter().copied().collect()
     }
 
-    /// How often they were asked.
-    pub(super) fn looks(&self) -> u32 {
-        self.state.lock().unwrap().looks
+    /// Returns the number of checks so far.
+    pub(super) fn checks(&self) -> u32 {
+        self.state.lock().unwrap().checks
     }
 
-    /// How long it takes until a request can be sent.
-    pub(super) fn hesitate(&self, time: Duration) {
-        self.state.lock().unwrap().hesitates = time;
+    /// Delays each drain, undo or forget request by `time` before it is sent.
+    pub(super) fn delay_acts(&self, time: Duration) {
+        self.state.lock().unwrap().act_delay = time;
     }
 
-    /// How long it takes until everybody has answered.
-    pub(super) fn answer_after(&self, time: Duration) {
-        self.state.lock().unwrap().answers_after = time;
+    /// Makes each check take `time`.
+    pub(super) fn delay_checks(&self, time: Duration) {
+        self.state.lock().unwrap().check_delay = time;
     }
 
-    /// The pod becomes this one right after the next look, before anything follows from that.
-    pub(super) fn change_after_the_next_look(&self, path: String, pod: Value) {
+    /// Replaces a pod right after the next check, before the operator acts on that check.
+    pub(super) fn change_after_next_check(&self, path: String, pod: Value) {
         self.state.lock().unwrap().changes = Some((path, pod));
     }
 
-    /// A pod that is still to come does not find the cluster.
-    pub(super) fn lose(&self, ordinal: u32) {
+    /// Makes the future pod with this ordinal fail to join the cluster.
+    pub(super) fn prevent_join(&self, ordinal: u32) {
         self.state.lock().unwrap().lost.insert(ordinal);
     }
 
-    /// It finds it right after the next look, before anything follows from that.
-    pub(super) fn find_after_the_next_look(&self, ordinal: u32) {
-        self.state.lock().unwrap().finds_it = Some(ordinal);
+    /// Lets the pod join right after the next check, before the operator acts on that check.
+    pub(super) fn join_after_next_check(&self, ordinal: u32) {
+        self.state.lock().unwrap().joins_next = Some(ordinal);
     }
 
-    /// A new pod joins; one whose pod is gone is stopped no more.
+    /// Tells a member whether its pod exists. A new pod joins the cluster, and a deleted pod loses its state.
     pub(super) fn pod(&self, ordinal: u32, is_there: bool) {
         let mut state = self.state.lock().unwrap();
         let is_well = !state.stopped.contains(&ordinal) && !state.soft.contains(&ordinal);
@@ -106,17 +108,17 @@ impl Brokers {
         }
     }
 
-    /// Names on the list of those that get no data.
-    pub(super) fn shut_out(&self) -> Vec<u32> {
+    /// Returns the ordinals on the exclusion list.
+    pub(super) fn excluded(&self) -> Vec<u32> {
         self.state.lock().unwrap().soft.iter().copied().collect()
     }
 
-    /// A person puts a name there.
-    pub(super) fn shut(&self, ordinal: u32) {
+    /// Adds a member to the exclusion list, as a user would.
+    pub(super) fn exclude(&self, ordinal: u32) {
         self.state.lock().unwrap().soft.insert(ordinal);
     }
 
-    /// The kubelet starts the process of a pod again; whoever has left finds nobody, and serves clients alone.
+    /// Restarts a member's process in the same pod. If the member has left, it then serves clients outside the cluster.
     pub(super) fn start_again(&self, ordinal: u32) {
         let mut state = self.state.lock().unwrap();
         state.stopped.remove(&ordinal);
@@ -131,7 +133,7 @@ impl Brokers {
 
     fn found(&self, profile: &Compiled, cluster: &Cluster, about: u32, steps: usize) -> Found {
         let mut state = self.state.lock().unwrap();
-        state.looks += 1;
+        state.checks += 1;
         state.stays_ready = profile.may_stay_ready();
         state.keeps_names = !profile.outliving().0.is_empty();
         let name = |ordinal: u32| Members::name(profile, cluster, ordinal);
@@ -185,10 +187,10 @@ impl Brokers {
         if let Some((path, pod)) = state.changes.take() {
             self.server.serve(&path, pod);
         }
-        if let Some(ordinal) = state.finds_it.take() {
+        if let Some(ordinal) = state.joins_next.take() {
             state.lost.remove(&ordinal);
             state.members.insert(ordinal);
-            // That its pod is Ready is a new version of the target.
+            // A pod that becomes Ready changes the target's resourceVersion.
             self.server.touch(&stateful_set("web"));
         }
         found
@@ -207,7 +209,7 @@ impl Brokers {
                 }
                 Effect::Undo(_) => drop(state.soft.remove(&ordinal)),
                 Effect::Forget => drop(state.members.remove(&ordinal)),
-                Effect::Lower { .. } | Effect::Raise { .. } => unreachable!("that is no act on a member"),
+                Effect::Lower { .. } | Effect::Raise { .. } => unreachable!("scale writes are not sent to members"),
             }
         }
         if answered { Reply::Expected } else { Reply::Unclear }
@@ -215,13 +217,13 @@ impl Brokers {
 }
 
 impl MemberClient for Brokers {
-    fn look<'a>(&'a self, request: LookRequest<'a>, _: &'a dyn Questions) -> BoxFuture<'a, Found> {
+    fn look<'a>(&'a self, request: CheckRequest<'a>, _: &'a dyn PromQlSource) -> BoxFuture<'a, Found> {
         let (profile, cluster, about) = (request.profile, request.cluster, request.about);
         let steps = profile.machine().drain.len();
         let found = self.found(profile, cluster, about.unwrap_or_default(), steps);
-        let answers_after = self.state.lock().unwrap().answers_after;
+        let check_delay = self.state.lock().unwrap().check_delay;
         async move {
-            tokio::time::sleep(answers_after).await;
+            tokio::time::sleep(check_delay).await;
             found
         }
         .boxed()
@@ -229,8 +231,8 @@ impl MemberClient for Brokers {
 
     fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted> {
         async move {
-            let hesitates = self.state.lock().unwrap().hesitates;
-            tokio::time::sleep(hesitates).await;
+            let act_delay = self.state.lock().unwrap().act_delay;
+            tokio::time::sleep(act_delay).await;
             if may_send(Duration::from_secs(10)) {
                 self.carry_out(request.operation, request.effect).into()
             } else {

@@ -1,5 +1,5 @@
-//! One autoscaler with members on the simulated server, a controller that makes and removes pods, and a leader that can be
-//! replaced.
+//! A test fixture with one autoscaler, a simulated API server, simulated members, a `StatefulSet` controller and a
+//! replaceable leader.
 
 pub(super) mod decisions;
 
@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::membership::{Leave, Work};
+use autoscaler_core::explain::membership as explain;
+use autoscaler_core::membership::{Leave, Wait, Work};
 use autoscaler_core::{Continuity, Seconds};
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
@@ -23,10 +24,10 @@ use crate::autoscaler::membership::CurrentOperation;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::profiles::Profiles;
-use crate::reconcile::{Turn, look_between, poll_members_while, take_turn};
+use crate::reconcile::{Turn, poll_members_while, run_membership_check, take_turn};
 use crate::report::report;
 
-/// See the module.
+/// The fixture for the tests of membership operations.
 pub(super) struct TestCluster {
     pub(super) server: ScriptedServer,
     pub(super) autoscaler: Autoscaler,
@@ -40,42 +41,42 @@ pub(super) struct TestCluster {
     pub(super) cooldown: Seconds,
 }
 
-/// The door of the member is shut, and next it would be made to leave for good.
+/// The phase just before the commit: the member's listeners are closed, and the next step cannot be undone.
 pub(super) const WOULD_COMMIT: Work = Work::Leave(Leave::Draining {
     step: 1,
     committed: false,
 });
 
-/// The member has left, and its pod is to go next.
+/// The phase in which the member has left, and the replicas are lowered next.
 pub(super) const HAS_LEFT: Work = Work::Leave(Leave::Drained { committed: true });
 
-/// Whether what is held is there.
-pub(super) fn works_at(work: Work) -> impl Fn(&CurrentOperation) -> bool {
+/// Returns a predicate for an operation in the phase `work`.
+pub(super) fn in_phase(work: Work) -> impl Fn(&CurrentOperation) -> bool {
     move |current| matches!(current, CurrentOperation::Operation(operation) if operation.work == work)
 }
 
-/// Whether anything of it was intended.
+/// Returns whether the operation has stored at least one member request or scale write as sent.
 pub(super) fn is_sent(current: &CurrentOperation) -> bool {
     matches!(current, CurrentOperation::Operation(operation) if operation.sent.is_some())
 }
 
-/// Whether a line of what was done is about a member or a size.
+/// Returns whether a line of the server's log is a request to a member or a scale write.
 pub(super) fn is_act(line: &str) -> bool {
     line.starts_with("act ") || line.starts_with("scale ")
 }
 
-/// What a stored operation does: the second word of its record.
+/// Returns the phase in a status line of the server's log, which is the second word of the operation's record.
 pub(super) fn work_of(line: &str) -> String {
     line.split(' ').nth(2).unwrap_or_default().to_owned()
 }
 
 impl TestCluster {
     pub(super) fn new(replicas: u32) -> Self {
-        Self::of("vernemq", replicas)
+        Self::with_profile("vernemq", replicas)
     }
 
-    /// One with members as in this profile.
-    pub(super) fn of(profile: &str, replicas: u32) -> Self {
+    /// Creates a cluster whose members use the named profile.
+    pub(super) fn with_profile(profile: &str, replicas: u32) -> Self {
         let server = ScriptedServer::default();
         let brokers = Brokers::new(&server, replicas);
         let context = context(&server, &brokers, 1);
@@ -83,7 +84,7 @@ impl TestCluster {
         server.serve(&stateful_set("web"), target(replicas));
         let none = json!({"metadata": {}, "items": []});
         server.serve("/apis/policy/v1/namespaces/default/poddisruptionbudgets", none);
-        let (autoscaler, newest) = server.take_up("web", 1, &context.clock);
+        let (autoscaler, newest) = server.resume("web", 1, &context.clock);
         let cluster = Self {
             server,
             autoscaler,
@@ -99,62 +100,67 @@ impl TestCluster {
         cluster
     }
 
-    /// One look, a decision every third time, and whatever the controller and the watch do meanwhile.
+    /// Simulates one second: runs the `StatefulSet` controller, the watch, and a membership check if one is due. On
+    /// every third call, `desired` counts as a new decision.
     pub(super) async fn turn(&mut self, desired: u32) {
         self.control();
         self.deliver();
         let is_decision = self.turns.is_multiple_of(3);
         self.turns += 1;
-        self.decide_at(self.replicas(), desired);
-        let membership = &mut self.autoscaler.membership;
-        membership.is_new |= is_decision;
-        membership.reference.clone_from(&self.autoscaler.snapshot.reference);
-        let retry = self.autoscaler.snapshot.requests.retry.clone();
-        let generation = self.autoscaler.snapshot.generation;
-        membership.past.let_retry(generation, retry.as_deref());
-        look_between(&self.context, &mut self.autoscaler).await;
+        let intent = self.intent_at(self.replicas(), desired);
+        let Autoscaler {
+            membership, snapshot, ..
+        } = &mut self.autoscaler;
+        if is_decision {
+            membership.record_evaluation(snapshot, intent);
+        } else {
+            membership.set_intent_and_target(snapshot, intent);
+        }
+        run_membership_check(&self.context, &mut self.autoscaler).await;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 
-    /// One look with the wish of the last evaluation.
-    pub(super) async fn look_between(&mut self) {
+    /// Simulates one second like `turn`, but keeps the last evaluation's decision.
+    pub(super) async fn run_membership_check(&mut self) {
         self.control();
         self.deliver();
-        look_between(&self.context, &mut self.autoscaler).await;
+        run_membership_check(&self.context, &mut self.autoscaler).await;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 
-    /// A second, with a look if one is due.
+    /// Simulates one second, and runs a check only if the driver has scheduled one.
     pub(super) async fn live(&mut self) {
         let due = self.autoscaler.membership.due();
         if due.is_some_and(|due| due <= self.context.clock.boot()) {
-            return self.look_between().await;
+            return self.run_membership_check().await;
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 
-    /// An evaluation that waits for this answer.
-    pub(super) async fn ask<T>(&mut self, answer: impl Future<Output = T>) -> T {
-        self.ask_until(&CancellationToken::new(), answer).await.unwrap()
+    /// Simulates an evaluation that waits for the result of a query, while checks continue.
+    pub(super) async fn wait_for_query<T>(&mut self, query: impl Future<Output = T>) -> T {
+        self.wait_for_query_until(&CancellationToken::new(), query)
+            .await
+            .unwrap()
     }
 
-    /// The same in a term that may end.
-    pub(super) async fn ask_until<T>(
+    /// Waits for a query like `wait_for_query`. Cancelling `stop` ends the leader's term.
+    pub(super) async fn wait_for_query_until<T>(
         &mut self,
         stop: &CancellationToken,
-        answer: impl Future<Output = T>,
+        query: impl Future<Output = T>,
     ) -> Option<T> {
-        let answered = poll_members_while(&self.context, &mut self.autoscaler, stop, answer).await;
-        answered.map(|(answer, _)| answer)
+        let polled = poll_members_while(&self.context, &mut self.autoscaler, stop, query).await;
+        polled.map(|(result, _)| result)
     }
 
-    /// A whole evaluation, of what the spec itself asks for.
+    /// Runs a full evaluation with the real spec, without an injected decision.
     pub(super) async fn evaluate(&mut self) {
         let (turn, stop) = (Turn::Evaluate, CancellationToken::new());
         take_turn(&self.context, &mut self.autoscaler, turn, &stop).await;
     }
 
-    /// Reports an evaluation that panicked before anybody was looked at.
+    /// Reports an evaluation that panicked before any membership check.
     pub(super) async fn report_early(&mut self) {
         let now = self.autoscaler.now(&self.context.clock);
         let blocked = Blocked::new(reason::INTERNAL_ERROR, "x".to_owned(), now);
@@ -162,72 +168,72 @@ impl TestCluster {
         report(&self.context, &mut self.autoscaler, acted).await;
     }
 
-    /// Until nothing is left to do for a while.
-    pub(super) async fn until_rest(&mut self, desired: u32) {
+    /// Runs until the target has had `desired` replicas and no operation for a few seconds.
+    pub(super) async fn until_steady(&mut self, desired: u32) {
         let mut quiet = 0;
         for _ in 0..3_000 {
             self.turn(desired).await;
-            let rests = !self.autoscaler.membership.is_busy() && self.replicas() == desired;
-            quiet = if rests { quiet + 1 } else { 0 };
+            let is_steady = !self.autoscaler.membership.is_busy() && self.replicas() == desired;
+            quiet = if is_steady { quiet + 1 } else { 0 };
             if quiet > 5 {
                 return;
             }
         }
-        panic!("no rest: {}", self.tells());
+        panic!("no steady state: {}", self.describe());
     }
 
-    /// Until what is held fits.
+    /// Runs until the current operation satisfies `fits`.
     pub(super) async fn until(&mut self, desired: u32, fits: impl Fn(&CurrentOperation) -> bool) {
         for _ in 0..3_000 {
-            if fits(&self.autoscaler.membership.current) {
+            if fits(self.autoscaler.membership.current()) {
                 return;
             }
             self.turn(desired).await;
         }
-        panic!("never: {}", self.tells());
+        panic!("the condition was never met: {}", self.describe());
     }
 
-    /// What is held, what was told, and what was done last.
-    fn tells(&self) -> String {
+    /// Describes the operation, the report and the last writes, for a failure message.
+    fn describe(&self) -> String {
         let membership = &self.autoscaler.membership;
         let done = self.server.done();
         let last = &done[done.len().saturating_sub(20)..];
-        format!("{:?}\n{:?}\n{last:#?}", membership.current, membership.report())
+        format!("{:?}\n{:?}\n{last:#?}", membership.current(), membership.report())
     }
 
-    /// What `MembershipStable` says.
+    /// Returns the message of `MembershipStable`.
     pub(super) fn stable(&self) -> &str {
         &self.autoscaler.membership.report().unwrap().stable.2
     }
 
-    /// Whether the next look is to come sooner than about a second after the last one.
-    pub(super) fn is_in_a_hurry(&self) -> bool {
-        let due = self.autoscaler.membership.due.unwrap();
+    /// Returns whether the last check scheduled the next one sooner than the normal interval of a second.
+    pub(super) fn is_next_check_early(&self) -> bool {
+        let due = self.autoscaler.membership.due().unwrap();
         self.context.clock.boot().since(due) > Duration::from_millis(500)
     }
 
-    /// The operator is gone, and another one leads.
+    /// Replaces the leader, without a gap in the history.
     pub(super) fn take_over(&mut self) {
         self.server.cut(None);
         self.epoch += 1;
         self.context = context(&self.server, &self.brokers, self.epoch);
-        (self.autoscaler, self.newest) = self.server.take_up("web", self.epoch, &self.context.clock);
+        (self.autoscaler, self.newest) = self.server.resume("web", self.epoch, &self.context.clock);
     }
 
-    /// The leader is killed: what it would have seen until another one leads nobody knows (R16).
+    /// Replaces the leader as after a crash, which leaves a gap in the history (R16).
     pub(super) fn kill(&mut self) {
         self.take_over();
         let clock = &self.context.clock;
-        (self.autoscaler, self.newest) = self.server.take_up_after(Continuity::Broken, "web", self.epoch, clock);
+        (self.autoscaler, self.newest) = self.server.resume_after(Continuity::Broken, "web", self.epoch, clock);
     }
 
-    /// The lease was made anew meanwhile, and its terms count from one again.
+    /// Replaces the leader after the Lease was recreated, so that terms count from one again.
     pub(super) fn take_over_with_a_new_lease(&mut self) {
         self.epoch = 0;
         self.take_over();
     }
 
-    /// Until the operator is cut off there, and another one leads.
+    /// Runs until the simulated crash at `cut`, and then replaces the leader.
     pub(super) async fn until_taken_over(&mut self, desired: u32, cut: Cut) {
         self.server.cut(Some(cut));
         for _ in 0..200 {
@@ -236,69 +242,69 @@ impl TestCluster {
                 return self.take_over();
             }
         }
-        panic!("{cut:?} is never reached: {}", self.tells());
+        panic!("{cut:?} is never reached: {}", self.describe());
     }
 
-    /// The kubelet starts the process of a pod again that has ended, if the pod is there.
+    /// Restarts the exited process of a pod, as the kubelet does.
     pub(super) fn start_again(&self, ordinal: u32) {
         self.brokers.start_again(ordinal);
     }
 
-    /// How long it takes until an act can be sent to a member.
-    pub(super) fn hesitate(&self, time: Duration) {
-        self.brokers.hesitate(time);
+    /// Delays each drain, undo or forget request by `time` before it is sent.
+    pub(super) fn delay_acts(&self, time: Duration) {
+        self.brokers.delay_acts(time);
     }
 
-    /// How long it takes until all members have answered.
-    pub(super) fn answer_after(&self, time: Duration) {
-        self.brokers.answer_after(time);
+    /// Makes each check take `time`.
+    pub(super) fn delay_checks(&self, time: Duration) {
+        self.brokers.delay_checks(time);
     }
 
-    /// The API server says something else of a pod right after the next look, before anything follows from that.
-    pub(super) fn change_after_the_next_look(&self, ordinal: u32, change: impl FnOnce(&mut Value)) {
+    /// Changes a pod right after the next check, before the operator acts on that check.
+    pub(super) fn change_after_next_check(&self, ordinal: u32, change: impl FnOnce(&mut Value)) {
         let mut pod = self.pod(ordinal);
         change(&mut pod);
         self.brokers
-            .change_after_the_next_look(format!("{}/web-{ordinal}", pods()), pod);
+            .change_after_next_check(format!("{}/web-{ordinal}", pods()), pod);
     }
 
-    /// A pod that is still to come does not find the cluster.
-    pub(super) fn lose(&self, ordinal: u32) {
-        self.brokers.lose(ordinal);
+    /// Makes the future pod with this ordinal fail to join the cluster.
+    pub(super) fn prevent_join(&self, ordinal: u32) {
+        self.brokers.prevent_join(ordinal);
     }
 
-    /// It finds it right after the next look, before anything follows from that.
-    pub(super) fn find_after_the_next_look(&self, ordinal: u32) {
-        self.brokers.find_after_the_next_look(ordinal);
+    /// Lets the pod join right after the next check, before the operator acts on that check.
+    pub(super) fn join_after_next_check(&self, ordinal: u32) {
+        self.brokers.join_after_next_check(ordinal);
     }
 
-    /// The watch says nothing for a while.
-    pub(super) fn silence_the_watch(&mut self) {
+    /// Stops the watch from delivering updates.
+    pub(super) fn pause_watch(&mut self) {
         self.is_watch_silent = true;
     }
 
-    /// And is heard again.
-    pub(super) fn hear_the_watch(&mut self) {
+    /// Lets the watch deliver updates again.
+    pub(super) fn resume_watch(&mut self) {
         self.is_watch_silent = false;
     }
 
-    /// The lease is lost.
+    /// Makes the operator lose its Lease.
     pub(super) fn depose(&mut self) {
         self.context = self.server.deposed(Arc::new(self.brokers.clone()));
     }
 
-    /// Names on the list of those that get no data.
-    pub(super) fn shut_out(&self) -> Vec<u32> {
-        self.brokers.shut_out()
+    /// Returns the ordinals on the exclusion list.
+    pub(super) fn excluded(&self) -> Vec<u32> {
+        self.brokers.excluded()
     }
 
-    /// A person puts a name there.
-    pub(super) fn shut(&self, ordinal: u32) {
-        self.brokers.shut(ordinal);
+    /// Adds a member to the exclusion list, as a user would.
+    pub(super) fn exclude(&self, ordinal: u32) {
+        self.brokers.exclude(ordinal);
     }
 
-    pub(super) fn looks(&self) -> u32 {
-        self.brokers.looks()
+    pub(super) fn checks(&self) -> u32 {
+        self.brokers.checks()
     }
 
     pub(super) fn members(&self) -> Vec<u32> {
@@ -320,22 +326,26 @@ impl TestCluster {
             .edit("web", |object| object["metadata"]["annotations"] = json!({name: value}));
     }
 
-    /// Somebody else sets the size.
+    /// Sets the target's replicas, as a user would.
     pub(super) fn scale_by_hand(&self, replicas: u32) {
         self.server.serve(&stateful_set("web"), target(replicas));
     }
 
-    /// What the status asks of a person, if a member has left and the replicas were raised before its pod went (M14).
+    /// Deletes a member's pod if the status advises the user to. That happens if the replicas were raised after the
+    /// member had left (M14).
     pub(super) fn delete_the_pod_that_stays(&self) {
-        let doing = self.object()["status"]["operation"]["doing"].to_string();
-        let stays = |ordinal: &u32| doing.contains("its pod stays") && doing.contains(&format!("web-{ordinal}"));
-        if let Some(ordinal) = (0..self.replicas()).find(stays) {
+        let membership = &self.autoscaler.membership;
+        let (Some(operation), Some(report)) = (membership.operation(), membership.report()) else {
+            return;
+        };
+        let (advice, ordinal) = (explain::wait(operation, &Wait::LeftAndStays), operation.member.ordinal);
+        if report.stable.2.contains(&advice) && ordinal < self.replicas() {
             self.brokers.pod(ordinal, false);
             self.control();
         }
     }
 
-    /// The controller of the target: as many pods as there are to be.
+    /// Simulates the `StatefulSet` controller: serves one pod per replica.
     fn control(&self) {
         let replicas = self.replicas();
         let items: Vec<Value> = (0..replicas).map(|ordinal| self.pod(ordinal)).collect();
@@ -369,18 +379,19 @@ impl TestCluster {
         })
     }
 
-    /// The watch delivers the newest version.
+    /// Delivers the autoscaler's newest version, as the watch would.
     fn deliver(&mut self) {
         if self.is_watch_silent {
             return;
         }
         let object: DynamicObject = serde_json::from_value(self.object()).unwrap();
-        self.newest.send_replace(Arc::new(Snapshot::of(&object).unwrap()));
+        self.newest
+            .send_replace(Arc::new(Snapshot::from_object(&object).unwrap()));
         self.autoscaler.catch_up();
     }
 }
 
-/// Of a replica that leads, with the profile `listing` of a system whose members keep a list of those that get no data.
+/// Returns a leader's context. It adds the profile `listing`, for a system whose members keep an exclusion list.
 fn context(server: &ScriptedServer, brokers: &Brokers, epoch: u64) -> Context {
     let http = json!({"path": "/"});
     let ask = json!({"of": "EachSurvivor", "http": http, "expr": "json.listed"});

@@ -1,4 +1,4 @@
-//! This version reads a status that the oldest supported operator stored (R16, M9).
+//! Tests that this version reads a status stored by the oldest supported operator (R16, M9).
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_core::History;
@@ -12,13 +12,13 @@ fn stored() -> MetricAutoscalerStatus {
 }
 
 #[test]
-fn r16_a_history_in_format_1_is_read_without_loss() {
+fn r16_history_in_format_1_is_read_without_loss() {
     let text = stored().history.unwrap();
     assert_eq!(History::decode(&text).unwrap().encode(), text);
 }
 
 #[test]
-fn m9_an_operation_in_format_1_is_read_with_the_steps_of_its_profile() {
+fn m9_operation_in_format_1_is_read_with_its_profile() {
     let stored = stored().operation.unwrap();
     let operation = Operation::decode(&stored.record).unwrap();
     let (step, committed) = (1, true);

@@ -1,22 +1,23 @@
-//! What changes between a look and what follows from it, and what a watch has not told yet (M2, M3, M8, M13, M14a).
+//! Tests changes that occur between a membership check and the resulting step, and changes that the watch has not
+//! delivered yet (M2, M3, M8, M13, M14a).
 
 use autoscaler_core::membership::{Join, Operation, Work};
 use rstest::rstest;
 use serde_json::json;
 
-use super::cluster::{HAS_LEFT, TestCluster, WOULD_COMMIT, is_sent, works_at};
+use super::cluster::{HAS_LEFT, TestCluster, WOULD_COMMIT, in_phase, is_sent};
 use crate::autoscaler::membership::CurrentOperation;
 
-/// A patch that tests the count alone would remove it undrained.
+/// If the scale write checked only the replica count, it would remove the new member without a drain.
 #[tokio::test(start_paused = true)]
-async fn m8_a_pod_that_joins_after_the_look_is_not_withdrawn() {
+async fn m8_pod_that_joins_just_after_the_check_is_drained_before_its_removal() {
     let mut cluster = TestCluster::new(3);
-    cluster.lose(3);
-    cluster.until(4, works_at(Work::Join(Join::Patched))).await;
+    cluster.prevent_join(3);
+    cluster.until(4, in_phase(Work::Join(Join::Patched))).await;
     cluster.turn(4).await;
-    cluster.until(3, works_at(Work::Join(Join::Withdrawing))).await;
-    cluster.find_after_the_next_look(3);
-    cluster.until_rest(3).await;
+    cluster.until(3, in_phase(Work::Join(Join::Withdrawing))).await;
+    cluster.join_after_next_check(3);
+    cluster.until_steady(3).await;
     let done = cluster.server.done();
     let at = |wanted: &str| done.iter().position(|line| line == wanted);
     assert!(
@@ -26,12 +27,12 @@ async fn m8_a_pod_that_joins_after_the_look_is_not_withdrawn() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m8_a_pod_that_never_joins_is_withdrawn() {
+async fn m8_pod_that_never_joins_is_removed_without_a_drain() {
     let mut cluster = TestCluster::new(3);
-    cluster.lose(3);
-    cluster.until(4, works_at(Work::Join(Join::Patched))).await;
+    cluster.prevent_join(3);
+    cluster.until(4, in_phase(Work::Join(Join::Patched))).await;
     cluster.turn(4).await;
-    cluster.until_rest(3).await;
+    cluster.until_steady(3).await;
     let done = cluster.server.done();
     assert!(
         done.contains(&"scale 4 > 3".to_owned()) && !done.iter().any(|line| line.starts_with("act ")),
@@ -39,14 +40,14 @@ async fn m8_a_pod_that_never_joins_is_withdrawn() {
     );
 }
 
-/// Between two members of one goal the finalizer is off for a moment, and a watch that is slow still shows it.
+/// The finalizer is briefly removed between two leaves, but a lagging watch still shows it.
 #[tokio::test(start_paused = true)]
-async fn m13_the_second_of_two_members_is_not_begun_on_the_finalizer_of_the_first() {
+async fn m13_second_leave_adds_the_finalizer_despite_a_stale_watch() {
     let mut cluster = TestCluster::new(4);
     cluster.until(2, is_sent).await;
     cluster.turn(2).await;
     assert!(cluster.autoscaler.snapshot.has_finalizer);
-    cluster.silence_the_watch();
+    cluster.pause_watch();
     let first = cluster
         .autoscaler
         .membership
@@ -61,37 +62,41 @@ async fn m13_the_second_of_two_members_is_not_begun_on_the_finalizer_of_the_firs
         .await;
     let done = cluster.server.done();
     let last = |start: &str| done.iter().rposition(|line| line.starts_with(start)).unwrap();
-    assert!(cluster.autoscaler.snapshot.has_finalizer, "the watch has told");
+    assert!(
+        cluster.autoscaler.snapshot.has_finalizer,
+        "the stale snapshot still shows the finalizer"
+    );
     assert!(last("finalizers [\"") > last("finalizers []"), "{done:#?}");
     assert!(last("act Drain(0)") > last("finalizers [\""), "{done:#?}");
 }
 
-/// What the API server has accepted counts from then on, and not from when a watch tells of it.
+/// The `abort` annotation takes effect when the API server accepts it, not when the watch delivers it.
 #[tokio::test(start_paused = true)]
-async fn m14a_an_abort_that_no_watch_has_told_yet_is_not_overridden() {
+async fn m14a_abort_annotation_prevents_the_commit_even_if_the_watch_lags() {
     let mut cluster = TestCluster::new(3);
-    cluster.until(2, works_at(WOULD_COMMIT)).await;
+    cluster.until(2, in_phase(WOULD_COMMIT)).await;
     let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
-    cluster.silence_the_watch();
+    cluster.pause_watch();
     cluster.annotate("abort", &id);
     for _ in 0..20 {
         cluster.turn(2).await;
     }
     let is_begun = |cluster: &TestCluster| cluster.server.done().contains(&"act Drain(1)".to_owned());
     assert!(!is_begun(&cluster), "{:#?}", cluster.server.done());
-    cluster.hear_the_watch();
+    cluster.resume_watch();
     cluster
         .until(2, |current| matches!(current, CurrentOperation::Nothing))
         .await;
     assert_eq!((is_begun(&cluster), cluster.members()), (false, vec![0, 1, 2]));
 }
 
-/// Whoever has left is started again within a minute, and serves alone.
+/// The pod must be removed quickly, because a member that has left is restarted within a minute and then serves clients
+/// outside the cluster.
 #[tokio::test(start_paused = true)]
-async fn m2_an_api_server_that_is_too_busy_once_keeps_nobody_who_has_left() {
+async fn m2_one_throttled_status_write_delays_removing_a_drained_pod_only_briefly() {
     let mut cluster = TestCluster::new(3);
-    cluster.until(2, works_at(HAS_LEFT)).await;
-    cluster.server.refuse_writes("/status", 429);
+    cluster.until(2, in_phase(HAS_LEFT)).await;
+    cluster.server.reject_writes("/status", 429);
     cluster.turn(2).await;
     assert_eq!(cluster.replicas(), 3);
     cluster.server.cut(None);
@@ -101,17 +106,18 @@ async fn m2_an_api_server_that_is_too_busy_once_keeps_nobody_who_has_left() {
     assert_eq!(cluster.replicas(), 2, "{:#?}", cluster.server.done());
 }
 
-/// The watch has told of it, and the next evaluation is still to come: what the last one wished for is wanted no more.
+/// The watch has delivered the edit that pauses the autoscaler, so the last decision is obsolete even before the next
+/// evaluation.
 #[tokio::test(start_paused = true)]
-async fn m9_a_pause_counts_before_the_next_evaluation() {
+async fn m9_pausing_prevents_the_commit_without_waiting_for_an_evaluation() {
     let mut cluster = TestCluster::new(3);
-    cluster.until(2, works_at(WOULD_COMMIT)).await;
+    cluster.until(2, in_phase(WOULD_COMMIT)).await;
     cluster.server.edit("web", |object| {
         object["spec"]["mode"] = json!("Paused");
         object["metadata"]["generation"] = json!(2);
     });
     for _ in 0..5 {
-        cluster.look_between().await;
+        cluster.run_membership_check().await;
     }
     assert!(
         !cluster.server.done().contains(&"act Drain(1)".to_owned()),
@@ -120,18 +126,18 @@ async fn m9_a_pause_counts_before_the_next_evaluation() {
     );
 }
 
-/// A cooldown, or a metric that could not be read, held the size that was, while a member was on its way to the next one. That is
-/// no wish to come back.
+/// During an operation, a cooldown or an unreadable metric led to a decision to keep 3 replicas. That decision must not
+/// scale the cluster back to 3 after the operation.
 #[rstest]
-#[case::growth(4, Work::Join(Join::Patched))]
-#[case::shrink(2, WOULD_COMMIT)]
+#[case::scale_up(4, Work::Join(Join::Patched))]
+#[case::scale_down(2, WOULD_COMMIT)]
 #[tokio::test(start_paused = true)]
-async fn m20_what_was_held_at_another_size_begins_nothing(#[case] wanted: u32, #[case] work: Work) {
+async fn m20_decision_to_keep_an_earlier_replica_count_begins_no_operation(#[case] wanted: u32, #[case] work: Work) {
     let mut cluster = TestCluster::new(3);
-    cluster.until(wanted, works_at(work)).await;
+    cluster.until(wanted, in_phase(work)).await;
     cluster.decide_at(3, 3);
     for _ in 0..600 {
-        cluster.look_between().await;
+        cluster.run_membership_check().await;
     }
     assert_eq!(cluster.replicas(), wanted, "{:#?}", cluster.server.done());
 }

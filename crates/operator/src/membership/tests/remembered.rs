@@ -1,14 +1,14 @@
-//! What a status remembers of an operation outlives whatever cannot be read: a spec, a field, a record (M9).
+//! Tests that a stored operation survives an unreadable spec, status field or record (M9).
 
 use autoscaler_api::annotations::FINALIZER;
 use autoscaler_api::conditions::reason;
 use serde_json::{Value, json};
 
-use super::cluster::{HAS_LEFT, TestCluster, is_act, works_at};
+use super::cluster::{HAS_LEFT, TestCluster, in_phase, is_act};
 use crate::autoscaler::membership::CurrentOperation;
 
 #[tokio::test(start_paused = true)]
-async fn m9_an_operation_that_a_later_version_has_stored_is_kept_as_it_is() {
+async fn m9_operation_stored_by_a_newer_version_is_left_unchanged() {
     let mut cluster = TestCluster::new(3);
     let record = "2 leave:pondering id=x";
     cluster.server.edit("web", |object| {
@@ -27,11 +27,11 @@ async fn m9_an_operation_that_a_later_version_has_stored_is_kept_as_it_is() {
     assert!(!cluster.server.done().iter().any(|line| is_act(line)));
 }
 
-/// As after the operator was rolled back, or the definition was replaced by a newer one.
+/// A spec can become unreadable after a rollback of the operator, or an upgrade of the CRD.
 #[tokio::test(start_paused = true)]
-async fn m9_a_spec_that_cannot_be_read_takes_nothing_of_an_operation_away() {
+async fn m9_operation_and_finalizer_survive_an_unreadable_spec() {
     let mut cluster = TestCluster::new(3);
-    cluster.until(2, works_at(HAS_LEFT)).await;
+    cluster.until(2, in_phase(HAS_LEFT)).await;
     cluster.server.edit("web", |object| {
         object["spec"]["mode"] = json!("Cautious");
         object["status"]["conditions"] = json!("of another shape");
@@ -48,7 +48,7 @@ async fn m9_a_spec_that_cannot_be_read_takes_nothing_of_an_operation_away() {
         );
     }
     assert_eq!(after["metadata"]["finalizers"], before["metadata"]["finalizers"]);
-    // Whoever has left is removed all the same.
+    // The pod of the member that has left is still removed.
     for _ in 0..200 {
         cluster.turn(2).await;
     }
@@ -56,7 +56,7 @@ async fn m9_a_spec_that_cannot_be_read_takes_nothing_of_an_operation_away() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m9_a_report_that_comes_before_any_look_keeps_the_profile_and_what_is_remembered() {
+async fn m9_status_written_before_the_first_check_keeps_the_stored_operation() {
     let mut cluster = TestCluster::new(3);
     cluster
         .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
@@ -75,9 +75,9 @@ async fn m9_a_report_that_comes_before_any_look_keeps_the_profile_and_what_is_re
     assert_eq!(after["membership"], before["membership"]);
 }
 
-/// An evaluation that panics after a look has one more report.
+/// If an evaluation panics after a membership check, its result is reported a second time.
 #[tokio::test(start_paused = true)]
-async fn what_has_happened_to_a_member_is_told_once() {
+async fn membership_event_is_sent_once_even_if_the_evaluation_is_reported_twice() {
     let mut cluster = TestCluster::new(3);
     cluster
         .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
@@ -88,8 +88,9 @@ async fn what_has_happened_to_a_member_is_told_once() {
     assert_eq!(begun.count(), 1, "{events:#?}");
 }
 
-/// How long a deleted autoscaler is held whose operation cannot be read, which may have this profile.
-async fn held_after_its_deletion(profile: Option<String>) -> u32 {
+/// Returns the seconds for which the finalizer blocks the deletion of an autoscaler with an unreadable operation.
+/// `profile` is the operation's stored profile.
+async fn seconds_until_finalizer_removal(profile: Option<String>) -> u32 {
     let mut cluster = TestCluster::new(3);
     cluster.server.edit("web", |object| {
         let record = "2 leave:pondering id=x";
@@ -106,20 +107,20 @@ async fn held_after_its_deletion(profile: Option<String>) -> u32 {
     while cluster.object()["metadata"]["finalizers"] == json!([FINALIZER]) {
         cluster.turn(2).await;
         held += 1;
-        assert!(held < 10_000, "it is held for ever");
+        assert!(held < 10_000, "the finalizer is never removed");
     }
     held
 }
 
-/// Whoever can read it may be about to lead again.
+/// The operator waits, because a version that can read the operation may become the leader again.
 #[tokio::test(start_paused = true)]
-async fn m13_an_operation_that_cannot_be_read_holds_a_deleted_autoscaler_for_an_hour() {
-    let held = Box::pin(held_after_its_deletion(None)).await;
+async fn m13_unreadable_operation_blocks_deletion_for_an_hour() {
+    let held = Box::pin(seconds_until_finalizer_removal(None)).await;
     assert!((3_500..3_700).contains(&held), "{held} s");
 }
 
 #[tokio::test(start_paused = true)]
-async fn m13_or_for_as_long_as_the_profile_that_it_began_with_allows() {
+async fn m13_unreadable_operation_blocks_deletion_until_the_deadline_in_its_profile() {
     let mut cluster = TestCluster::new(3);
     cluster
         .until(2, |held| matches!(held, CurrentOperation::Operation(_)))
@@ -128,6 +129,6 @@ async fn m13_or_for_as_long_as_the_profile_that_it_began_with_allows() {
     let profile = cluster.object()["status"]["operation"]["profile"].clone();
     let mut profile: Value = serde_json::from_str(profile.as_str().unwrap()).unwrap();
     profile["times"]["totalSeconds"] = json!(600);
-    let held = Box::pin(held_after_its_deletion(Some(profile.to_string()))).await;
+    let held = Box::pin(seconds_until_finalizer_removal(Some(profile.to_string()))).await;
     assert!((500..700).contains(&held), "{held} s");
 }

@@ -1,6 +1,7 @@
-//! Decisions and operations together, where a cluster may not rest at every size, and where a decision was held while a member was on
-//! its way: a hold is no wish, neither for more members nor for fewer.
+//! Tests decisions and operations together. Covers profiles that allow only some member counts, and decisions to keep
+//! the replica count that are made during an operation. Such a decision must scale the cluster neither up nor down.
 
+use autoscaler_api::conditions::reason;
 use autoscaler_core::Reading;
 use autoscaler_core::membership::{Leave, Work};
 use serde_json::{Value, json};
@@ -12,7 +13,7 @@ use crate::autoscaler::membership::CurrentOperation;
 const INTERVAL: u32 = 5;
 
 fn cluster(profile: &str, replicas: u32, behavior: &Value, cooldown: &Value) -> TestCluster {
-    let mut cluster = TestCluster::of(profile, replicas);
+    let mut cluster = TestCluster::with_profile(profile, replicas);
     cluster.server.edit("web", |object| {
         let spec = &mut object["spec"];
         spec["intervalSeconds"] = json!(INTERVAL);
@@ -22,7 +23,7 @@ fn cluster(profile: &str, replicas: u32, behavior: &Value, cooldown: &Value) -> 
     cluster
 }
 
-/// The sizes one after the other, while every evaluation reads this.
+/// Runs for `seconds`, with readings from `read`. Returns the sequence of replica counts.
 async fn sizes(
     cluster: &mut TestCluster,
     seconds: u32,
@@ -40,9 +41,9 @@ fn no_windows() -> Value {
     json!({"scaleDown": {"stabilizationWindowSeconds": 0}})
 }
 
-/// etcd rests at 3, 5, 7 and 9: one pod a minute must not keep it at 5 for ever.
+/// etcd allows 3, 5, 7 or 9 members. A limit of one pod per minute must not prevent the step from 5 to 3.
 #[tokio::test(start_paused = true)]
-async fn m20_a_limit_of_one_pod_at_a_time_does_not_keep_a_cluster_from_the_next_size() {
+async fn m20_rate_limit_of_one_pod_does_not_prevent_reaching_an_allowed_member_count() {
     let policy = json!({"type": "Pods", "value": 1, "periodSeconds": 60});
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 0, "policies": [policy]}});
     let mut cluster = cluster("etcd", 7, &behavior, &json!({}));
@@ -50,7 +51,7 @@ async fn m20_a_limit_of_one_pod_at_a_time_does_not_keep_a_cluster_from_the_next_
 }
 
 #[tokio::test(start_paused = true)]
-async fn m20_a_source_that_is_away_for_a_minute_on_the_way_does_not_turn_round() {
+async fn m20_source_outage_at_an_intermediate_member_count_does_not_reverse_a_scale_down() {
     let mut cluster = cluster("etcd", 5, &no_windows(), &json!({}));
     let mut failures = 0;
     let read = |cluster: &mut TestCluster, _| {
@@ -64,7 +65,7 @@ async fn m20_a_source_that_is_away_for_a_minute_on_the_way_does_not_turn_round()
 }
 
 #[tokio::test(start_paused = true)]
-async fn m20_a_leader_that_is_killed_on_the_way_does_not_turn_round() {
+async fn m20_leader_crash_at_an_intermediate_member_count_does_not_reverse_a_scale_down() {
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 300}});
     let mut cluster = cluster("etcd", 5, &behavior, &json!({}));
     let mut is_killed = false;
@@ -77,51 +78,53 @@ async fn m20_a_leader_that_is_killed_on_the_way_does_not_turn_round() {
     assert_eq!(sizes(&mut cluster, 3_600, read).await, [5, 4, 3]);
 }
 
-/// A load of 4 asks etcd for 5: a pod that takes two minutes to come in is waited for.
+/// A recommendation of 4 is rounded up to 5 for etcd. The operator must wait for the fifth pod, which joins late.
 #[tokio::test(start_paused = true)]
-async fn m5_who_comes_for_the_next_size_is_not_sent_away_again() {
+async fn m5_slowly_joining_pod_is_kept_if_an_allowed_member_count_needs_it() {
     let mut cluster = cluster("etcd", 3, &no_windows(), &json!({}));
-    cluster.lose(4);
+    cluster.prevent_join(4);
     let read = |cluster: &mut TestCluster, second| {
         if second == 300 {
-            cluster.find_after_the_next_look(4);
+            cluster.join_after_next_check(4);
         }
         load(4.0)
     };
     assert_eq!(sizes(&mut cluster, 900, read).await, [3, 4, 5]);
 }
 
-/// A load within the tolerance of a size that is no size to rest at.
+/// At 6 members, which etcd does not allow, the load is within the tolerance.
 #[tokio::test(start_paused = true)]
-async fn m20_a_load_that_is_within_the_tolerance_on_the_way_does_not_turn_round() {
+async fn m20_tolerance_at_an_intermediate_member_count_does_not_reverse_a_scale_down() {
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 0, "tolerance": "0.2"}});
     let mut cluster = cluster("etcd", 7, &behavior, &json!({}));
     assert_eq!(sizes(&mut cluster, 7_200, |_, _| load(5.0)).await, [7, 6, 5]);
 }
 
-/// Whatever fills the window with the present count while a member leaves: the metrics never asked for it.
+/// Asserts that a leave completes despite the disturbance `happens`, which fills the stabilization window with the
+/// current replica count. The metrics never recommended that count, so it must not abort the leave.
 async fn drains(mut happens: impl FnMut(&mut TestCluster, u32) -> Reading) {
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 300}});
     let mut cluster = cluster("vernemq", 3, &behavior, &json!({}));
     let mut began = None;
-    // Its clients take three minutes to go.
+    // The drain requests are delayed below, so that the leave spans several evaluations.
     let read = |cluster: &mut TestCluster, second| {
-        let is_leaving = matches!(&cluster.autoscaler.membership.current, CurrentOperation::Operation(current) if matches!(current.work, Work::Leave(Leave::Draining { .. })));
+        let is_leaving = matches!(cluster.autoscaler.membership.current(), CurrentOperation::Operation(current) if matches!(current.work, Work::Leave(Leave::Draining { .. })));
         if is_leaving && began.is_none() {
             began = Some(second);
         }
         began.map_or_else(|| load(2.0), |began| happens(cluster, second - began))
     };
-    cluster.hesitate(std::time::Duration::from_secs(28));
+    cluster.delay_acts(std::time::Duration::from_secs(28));
     let sizes = sizes(&mut cluster, 3_600, read).await;
     let events = cluster.server.events();
-    let notes = events.iter().map(|event| event["message"].to_string());
-    let aborted: Vec<String> = notes.filter(|note| note.contains("given up")).collect();
+    let is_abort =
+        |event: &&Value| event["reason"] == reason::OPERATION_ABORTING || event["reason"] == reason::OPERATION_ABORTED;
+    let aborted: Vec<&Value> = events.iter().filter(is_abort).collect();
     assert_eq!((sizes, aborted), (vec![3, 2], Vec::new()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn m5_a_leader_that_is_killed_is_no_load_that_comes_back() {
+async fn m5_leader_crash_does_not_abort_a_leave() {
     Box::pin(drains(|cluster, since| {
         if since == 0 {
             cluster.kill();
@@ -132,13 +135,13 @@ async fn m5_a_leader_that_is_killed_is_no_load_that_comes_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn m5_a_source_that_was_away_for_a_minute_is_no_load_that_comes_back() {
+async fn m5_source_outage_does_not_abort_a_leave() {
     Box::pin(drains(|_, since| if since < 20 { unread() } else { load(2.0) })).await;
 }
 
-/// Who pauses a shrink has stopped it: what follows later has a cooldown of its own.
+/// A pause ends the series of leaves, so a later scale-down must wait for its own cooldown.
 #[tokio::test(start_paused = true)]
-async fn m20_a_pause_forgets_the_goal() {
+async fn m20_pausing_cancels_the_remaining_leaves_of_a_scale_down() {
     let mut cluster = cluster("vernemq", 4, &no_windows(), &json!({"scaleDownSeconds": 600}));
     cluster
         .until(
@@ -153,18 +156,18 @@ async fn m20_a_pause_forgets_the_goal() {
             object["metadata"]["generation"] = json!(evaluations);
         });
         for _ in 0..evaluations {
-            cluster.look_between().await;
+            cluster.run_membership_check().await;
             cluster.evaluate().await;
         }
     }
     assert_eq!(sizes(&mut cluster, 400, |_, _| load(1.0)).await, [3]);
 }
 
-/// Load that comes back takes a drain back, whatever else is measured and has no series.
+/// Returning load aborts a drain even if another metric has no series.
 #[tokio::test(start_paused = true)]
-async fn m5_a_metric_that_may_be_missing_does_not_keep_load_from_coming_back() {
+async fn m5_returning_load_aborts_a_leave_even_if_an_optional_metric_is_missing() {
     for when_missing in ["Ignore", "Zero"] {
-        let mut cluster = TestCluster::of("vernemq", 3);
+        let mut cluster = TestCluster::with_profile("vernemq", 3);
         cluster.server.edit("web", |object| {
             let errors = json!({
                 "name": "errors", "prometheus": {"query": "sum(errors)"}, "target": {"averageValue": 100},
@@ -176,7 +179,7 @@ async fn m5_a_metric_that_may_be_missing_does_not_keep_load_from_coming_back() {
             spec["metrics"].as_array_mut().unwrap().push(errors);
         });
         cluster.take_over();
-        cluster.hesitate(std::time::Duration::from_secs(28));
+        cluster.delay_acts(std::time::Duration::from_secs(28));
         let read = |cluster: &mut TestCluster, _| {
             load(if cluster.autoscaler.membership.is_busy() {
                 3.0
@@ -188,14 +191,14 @@ async fn m5_a_metric_that_may_be_missing_does_not_keep_load_from_coming_back() {
     }
 }
 
-/// Whoever takes a growth back has changed the size: that is decided on anew, with the cooldown that it has started.
+/// Reverting a scale-up by hand is a change of the replica count. So it starts a cooldown and requires a new decision.
 #[tokio::test(start_paused = true)]
-async fn r20_a_growth_that_a_person_takes_back_is_not_repeated_at_once() {
+async fn r20_scale_up_reverted_by_the_user_is_not_repeated_at_once() {
     for after in [3, 20] {
         let mut cluster = cluster("vernemq", 3, &no_windows(), &json!({"scaleUpSeconds": 600}));
         cluster.decide(load(4.0));
         while cluster.replicas() == 3 {
-            cluster.look_between().await;
+            cluster.run_membership_check().await;
         }
         for _ in 0..after {
             cluster.live().await;
@@ -209,18 +212,18 @@ async fn r20_a_growth_that_a_person_takes_back_is_not_repeated_at_once() {
             assert_eq!(
                 cluster.replicas(),
                 3,
-                "{second} s after it was taken back, {after} s after it began"
+                "{second} s after the revert, which came {after} s after the scale-up"
             );
         }
     }
 }
 
-/// etcd stays at 5 where 4 would do: nobody is asked but every five minutes (M14b).
+/// etcd stays at 5 although the metrics recommend 4. That is a steady state, with a check every five minutes (M14b).
 #[tokio::test(start_paused = true)]
-async fn m14b_a_cluster_at_rest_above_what_is_asked_for_is_left_alone() {
+async fn m14b_members_are_checked_rarely_if_the_recommended_count_is_not_allowed() {
     let mut cluster = cluster("etcd", 5, &no_windows(), &json!({}));
     sizes(&mut cluster, 60, |_, _| load(4.0)).await;
-    let before = cluster.looks();
+    let before = cluster.checks();
     sizes(&mut cluster, 600, |_, _| load(4.0)).await;
-    assert!(cluster.looks() - before <= 3, "{}", cluster.looks() - before);
+    assert!(cluster.checks() - before <= 3, "{}", cluster.checks() - before);
 }

@@ -1,4 +1,5 @@
-//! The deadlines and the cache of requests, in virtual time. `tests/apiserver/hpa` sends them through a real API server.
+//! Tests of request deadlines and response caching, in virtual time. `tests/apiserver/hpa` covers the same requests
+//! through a real API server.
 
 use std::convert::Infallible;
 use std::sync::Mutex;
@@ -9,7 +10,7 @@ use tower::service_fn;
 use super::*;
 use crate::api_server::scripted::ScriptedServer;
 
-/// A reader of CPU, and the query string of each request that it has sent.
+/// A `MetricsApi` that reads CPU usage from a fake server, and a log of the query string of each request.
 struct Reader {
     api: MetricsApi,
     began: Instant,
@@ -17,8 +18,8 @@ struct Reader {
 }
 
 impl Reader {
-    /// `respond` gets whether a request has a selector. It returns the latency in seconds and the HTTP status. The sample
-    /// in each response is 20 s old.
+    /// Creates a reader. The fake server calls `respond` for each request, with true if the request has a label
+    /// selector. `respond` returns the latency in seconds and the HTTP status. The sample in each response is 20 s old.
     fn new(respond: fn(bool) -> (u64, u16)) -> Self {
         let (began, sent) = (Instant::now(), Arc::<Mutex<Vec<String>>>::default());
         let log = sent.clone();
@@ -39,8 +40,8 @@ impl Reader {
         Self { api, began, sent }
     }
 
-    /// Reads CPU for an autoscaler with an interval of five minutes. Both arguments are seconds.
-    async fn read(&self, max_sample_age: i64, timeout: u64) -> String {
+    /// Reads CPU for an autoscaler with an interval of five minutes. Both arguments are in seconds.
+    async fn read(&self, max_sample_age: i64, timeout: u64) -> Reading {
         let (name, container) = ("cpu".to_owned(), None);
         let metric = ApiMetric::Resource(Resource { name, container });
         let scope = Scope {
@@ -54,7 +55,7 @@ impl Reader {
             deadline: Instant::now() + Duration::from_secs(timeout),
         };
         let max_sample_age = SignedDuration::from_secs(max_sample_age);
-        explain::reading(&self.api.read(&metric, scope, max_sample_age, when).await.0)
+        self.api.read(&metric, scope, max_sample_age, when).await.0
     }
 
     fn sent(&self) -> Vec<String> {
@@ -67,45 +68,51 @@ fn now(began: Instant) -> Timestamp {
 }
 
 #[rstest]
-#[case::shared(13, 180, "3", 1)]
-#[case::at_most_for_15_seconds(16, 180, "3", 2)]
-#[case::whatever_the_interval(200, 180, "3", 2)]
-#[case::not_if_the_sample_expired_in_the_cache(12, 30, "3", 2)]
-#[case::also_if_the_sample_arrived_too_old(
-    2,
-    10,
-    "stale, its newest sample is 22 s old, more than the 10 s allowed",
-    1
-)]
+#[case::shared(13, 180, fresh("3"), 1)]
+#[case::shared_for_at_most_15_seconds(16, 180, fresh("3"), 2)]
+#[case::not_shared_longer_for_a_long_interval(200, 180, fresh("3"), 2)]
+#[case::not_shared_if_the_sample_expired_in_the_cache(12, 30, fresh("3"), 2)]
+#[case::shared_if_the_sample_was_already_stale(2, 10, stale(22, 10), 1)]
 #[tokio::test(start_paused = true)]
-async fn r26_sharing_a_response_does_not_make_its_samples_stale(
+async fn r26_cached_response_is_not_reused_if_its_samples_became_stale_in_the_cache(
     #[case] later: u64,
     #[case] max_sample_age: i64,
-    #[case] expected: &str,
+    #[case] expected: Reading,
     #[case] requests: usize,
 ) {
     let reader = Reader::new(|_| (1, 200));
-    assert_eq!(reader.read(180, 10).await, "3");
+    assert_eq!(reader.read(180, 10).await, fresh("3"));
     tokio::time::advance(Duration::from_secs(later)).await;
     assert_eq!(reader.read(max_sample_age, 10).await, expected);
     assert_eq!(reader.sent().len(), requests);
 }
 
 #[rstest]
-#[case::slower_than_the_api_timeout(|_| (6, 200), 10, "3", 6)]
-#[case::only_the_namespace_is_slow(|selected| (if selected { 1 } else { 60 }, 200), 10, "3", 6)]
-#[case::the_query_timeout(|_| (3_600, 200), 10, "cannot be read: no answer in time", 10)]
-#[case::the_limit_of_the_client(|_| (3_600, 200), 90, "cannot be read: no answer within 30 s, the limit for a metrics API", 60)]
+#[case::slower_than_the_api_timeout(|_| (6, 200))]
+#[case::only_the_namespace_request_is_slow(|selected| (if selected { 1 } else { 60 }, 200))]
 #[tokio::test(start_paused = true)]
-async fn r26_a_request_has_the_deadline_of_a_query(
+async fn r26_slow_metrics_api_is_usable_if_it_responds_before_the_query_deadline(
     #[case] respond: fn(bool) -> (u64, u16),
-    #[case] timeout: u64,
-    #[case] expected: &str,
-    #[case] waited: u64,
 ) {
     let reader = Reader::new(respond);
-    assert_eq!(reader.read(180, timeout).await, expected);
-    assert_eq!(reader.began.elapsed().as_secs(), waited);
+    assert_eq!(reader.read(180, 10).await, fresh("3"));
+    assert_eq!(reader.began.elapsed().as_secs(), 6);
+}
+
+#[tokio::test(start_paused = true)]
+async fn r26_hanging_request_ends_at_the_query_deadline_or_client_timeout() {
+    let hang = async |timeout| {
+        let reader = Reader::new(|_| (3_600, 200));
+        let Reading::Failed(failure) = reader.read(180, timeout).await else {
+            panic!("expected a failure");
+        };
+        assert_eq!((failure.class, failure.status), (FailureClass::Timeout, None));
+        (reader.began.elapsed().as_secs(), failure.detail)
+    };
+    assert_eq!(hang(10).await, (10, None));
+    let (waited, detail) = hang(90).await;
+    assert_eq!(waited, 60);
+    insta::assert_snapshot!(detail.unwrap());
 }
 
 #[rstest]
@@ -114,7 +121,10 @@ async fn r26_a_request_has_the_deadline_of_a_query(
 #[case::forbidden(|_| (0, 403), &["all"])]
 #[case::unavailable(|_| (0, 503), &["all"])]
 #[tokio::test(start_paused = true)]
-async fn r26_the_selector_is_sent_only_if_it_can_help(#[case] respond: fn(bool) -> (u64, u16), #[case] sent: &[&str]) {
+async fn r26_request_is_retried_with_a_pod_selector_only_if_that_can_fix_the_error(
+    #[case] respond: fn(bool) -> (u64, u16),
+    #[case] sent: &[&str],
+) {
     let reader = Reader::new(respond);
     reader.read(180, 10).await;
     assert_eq!(reader.sent(), sent);

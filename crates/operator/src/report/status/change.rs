@@ -1,26 +1,29 @@
-//! Whether a status is worth a write: a decision, a reading's class, a condition, memory. Or, once what is written is a
-//! minute old: a value that is off by more than a tenth of the one written, and other words about a trouble whose reason
-//! stays. At rest nothing is written (R24).
+//! Decides whether a status is worth a write. In a steady state nothing is written (R24).
+//!
+//! A change to a decision, a reading's quality, a condition or the history is written at once. Two kinds of change wait
+//! until the stored status is a minute old: a value that has moved by more than 10%, and a new message for a problem
+//! whose reason is unchanged.
 
-use autoscaler_api::conditions::ConditionType;
+use autoscaler_api::conditions::{ConditionType, reason};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::Quantity;
 use autoscaler_core::reading::ReadingClass;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-/// How old a written value must be before a newer one is worth a write.
+/// The minimum age of the stored status before a changed value or message is worth a write.
 const VALUE_AGE: SignedDuration = SignedDuration::from_secs(60);
 
-/// Whether `next` says something that `written` does not.
+/// Returns whether `next` differs enough from `stored` to be written.
 pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
-    essence(stored) != essence(next)
+    significant_fields(stored) != significant_fields(next)
         || (is_old(stored, now)
-            && (any_value_moved(&stored.current_metrics, &next.current_metrics) || any_trouble_reworded(stored, next)))
+            && (any_value_moved(&stored.current_metrics, &next.current_metrics) || any_problem_reworded(stored, next)))
 }
 
-/// A status without what moves by itself. Whoever adds a field decides here whether it is worth a write.
-fn essence(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
+/// Returns the status without the fields that change at every evaluation. The destructuring names every field, so that
+/// whoever adds a field must decide whether it triggers a write.
+fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
     let MetricAutoscalerStatus {
         asleep_since,
         conditions,
@@ -46,8 +49,8 @@ fn essence(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
     } = status;
     MetricAutoscalerStatus {
         asleep_since: asleep_since.clone(),
-        conditions: conditions.iter().map(essence_of_condition).collect(),
-        current_metrics: current_metrics.iter().map(essence_of_metric).collect(),
+        conditions: conditions.iter().map(significant_condition_fields).collect(),
+        current_metrics: current_metrics.iter().map(significant_metric_fields).collect(),
         current_replicas: *current_replicas,
         decisions: decisions.clone(),
         desired_replicas: *desired_replicas,
@@ -69,8 +72,8 @@ fn essence(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
     }
 }
 
-/// Messages carry numbers that move by themselves: they have a rule of their own.
-fn essence_of_condition(condition: &Condition) -> Condition {
+/// Returns the condition without its time and message. `any_problem_reworded` compares the messages.
+fn significant_condition_fields(condition: &Condition) -> Condition {
     let Condition {
         last_transition_time: _,
         message: _,
@@ -89,8 +92,8 @@ fn essence_of_condition(condition: &Condition) -> Condition {
     }
 }
 
-/// What a metric counts, and not how much: values and words have rules of their own.
-fn essence_of_metric(metric: &MetricStatus) -> MetricStatus {
+/// Returns the metric without its value, proposal and reason, which trigger a write only after `VALUE_AGE`.
+fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
     let MetricStatus {
         name,
         proposal: _,
@@ -106,7 +109,8 @@ fn essence_of_metric(metric: &MetricStatus) -> MetricStatus {
         proposal: None,
         reading: reading.clone(),
         reason: None,
-        // The next leader needs the start of an estimate (R2).
+        // Keep `since` for a Fresh metric, where it is the time at which some pods began to lack data. The next leader
+        // needs that time (R2).
         since: since.clone().filter(|_| reading == ReadingClass::Fresh.as_str()),
         target: target.clone(),
         target_type: target_type.clone(),
@@ -126,12 +130,12 @@ fn any_value_moved(stored: &[MetricStatus], next: &[MetricStatus]) -> bool {
         .iter()
         .zip(next)
         .any(|(stored, next)| match (quantity(stored), quantity(next)) {
-            (Some(before), Some(after)) => is_off(before, after),
+            (Some(before), Some(after)) => differs_by_a_tenth(before, after),
             (before, after) => before != after,
         })
 }
 
-fn is_off(before: Quantity, after: Quantity) -> bool {
+fn differs_by_a_tenth(before: Quantity, after: Quantity) -> bool {
     let off = after.nanos().saturating_sub(before.nanos()).saturating_abs();
     off.saturating_mul(10) > before.nanos().saturating_abs()
 }
@@ -140,29 +144,43 @@ fn quantity(metric: &MetricStatus) -> Option<Quantity> {
     metric.value.as_ref()?.parse().ok()
 }
 
-/// Whether something that is not well is told in other words than before: another rival, another right that lacks, what
-/// the API server says now. What is well is told with nothing but numbers.
-fn any_trouble_reworded(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus) -> bool {
+/// Returns whether the message of a problem has changed, for example to name a different conflicting autoscaler or a
+/// different missing RBAC permission. Messages of healthy conditions are ignored, because only their numbers change.
+fn any_problem_reworded(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus) -> bool {
     let conditions = stored.conditions.iter().zip(&next.conditions);
-    let mut troubles = conditions.filter(|(_, next)| is_trouble(next));
-    let metrics = stored.current_metrics.iter().zip(&next.current_metrics);
+    let mut problems = conditions.filter(|(_, next)| is_problem(next));
+    let mut metrics = stored.current_metrics.iter().zip(&next.current_metrics);
     let summary = |status: &MetricAutoscalerStatus| status.summary.clone().unwrap_or_default();
-    // It ends with why.
-    let is_short = next.not_ready_since.is_some();
     let reason = |metric: &MetricStatus| metric.reason.clone().unwrap_or_default();
-    troubles.any(|(stored, next)| is_reworded(&stored.message, &next.message))
-        || is_short && is_reworded(&summary(stored), &summary(next))
-        || metrics
-            .into_iter()
-            .any(|(stored, next)| is_reworded(&reason(stored), &reason(next)))
+    problems.any(|(stored, next)| is_reworded(&stored.message, &next.message))
+        || summary_has_problem_details(next) && is_reworded(&summary(stored), &summary(next))
+        || metrics.any(|(stored, next)| is_reworded(&reason(stored), &reason(next)))
 }
 
-fn is_trouble(condition: &Condition) -> bool {
+/// Returns whether the summary has details of a problem that the unhealthy conditions omit: why replicas are not Ready,
+/// why scaling is paused, or what the operator does without a usable metric.
+fn summary_has_problem_details(status: &MetricAutoscalerStatus) -> bool {
+    const BRIEF_CONDITIONS: [&str; 4] = [
+        reason::PAUSED,
+        reason::SCALING_DISABLED,
+        reason::NO_USABLE_METRIC,
+        reason::FALLBACK_ACTIVE,
+    ];
+    let has_decision = status.desired_replicas.is_some();
+    let is_brief = |condition: &Condition| {
+        let is_not_ready = condition.type_ == ConditionType::Ready.as_str() && is_problem(condition);
+        BRIEF_CONDITIONS.contains(&condition.reason.as_str()) || has_decision && is_not_ready
+    };
+    status.not_ready_since.is_some() || status.conditions.iter().any(is_brief)
+}
+
+fn is_problem(condition: &Condition) -> bool {
     let of = ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
     of.is_none_or(|of| of.good().as_str() != condition.status)
 }
 
-/// Numbers are compared like values: an age that grows by itself is told ever more seldom.
+/// Returns whether two messages differ, comparing them word by word. Numbers differ only if they are more than 10%
+/// apart, so a message with a growing age is written less and less often.
 fn is_reworded(stored: &str, next: &str) -> bool {
     let (mut before, mut after) = (stored.split_whitespace(), next.split_whitespace());
     loop {
@@ -170,7 +188,7 @@ fn is_reworded(stored: &str, next: &str) -> bool {
             (None, None) => return false,
             (Some(before), Some(after)) if before == after => {}
             (Some(before), Some(after)) => match (amount(before), amount(after)) {
-                (Some(before), Some(after)) if !is_off(before, after) => {}
+                (Some(before), Some(after)) if !differs_by_a_tenth(before, after) => {}
                 _ => return true,
             },
             (Some(_), None) | (None, Some(_)) => return true,

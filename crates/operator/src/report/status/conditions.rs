@@ -1,9 +1,19 @@
-//! The conditions. Reasons are those of the table in `autoscaler-api`; messages come from the core's renderer.
+//! Computes the conditions. The reasons come from the table in `autoscaler-api`.
+//!
+//! Each message has its own subject, so that `kubectl describe` is easy to scan:
+//! - `Ready`: whether the autoscaler works and, if not, the cause and the remedy. Events and GitOps tools show this
+//!   message alone.
+//! - `ScalingActive`: which metrics are usable.
+//! - `AbleToScale`: the stabilization window, or the result of the last scale write.
+//! - `ScalingLimited`: the limit that applies.
+//!
+//! The full explanation of a decision is in `status.summary`.
 
 use autoscaler_api::conditions::{
     ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
-use autoscaler_core::decision::{Asked, Rescale};
+use autoscaler_api::status::MAX_SUMMARY;
+use autoscaler_core::decision::{Asked, MetricStep, Rescale};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -19,23 +29,23 @@ use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
 use crate::workload::scale_target::TargetError;
 
-/// A condition that has another status or reason than before.
+/// A condition whose status or reason has changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConditionChange {
-    /// Its type.
+    /// The condition's type.
     pub condition: ConditionType,
-    /// The reason now.
+    /// The new reason.
     pub reason: String,
-    /// The message now.
+    /// The new message.
     pub message: String,
-    /// Whether that is as it should be.
+    /// Whether the new status is the healthy one for this type.
     pub good: bool,
-    /// Whether it is worth an event.
-    pub is_news: bool,
+    /// Whether the change causes an event.
+    pub causes_event: bool,
 }
 
 impl ConditionChange {
-    /// The conditions that differ in status or reason.
+    /// Returns the conditions in `after` whose status or reason differs from `before`.
     pub(crate) fn between(before: &[Condition], after: &[Condition]) -> Vec<Self> {
         let changed = |condition: &&Condition| {
             !before.iter().any(|old| {
@@ -54,19 +64,20 @@ impl ConditionChange {
                 reason: condition.reason.clone(),
                 message: condition.message.clone(),
                 good: good(condition, of),
-                is_news: is_news(of, condition, is_ready),
+                causes_event: causes_event(of, condition, is_ready),
             })
         };
         after.iter().filter(changed).filter_map(change).collect()
     }
 }
 
-/// Readiness either way, a failure to scale, and a metric that blocks shrinking, unless readiness tells that already.
-/// A change of size has an event of its own, and limits come and go with the load.
-fn is_news(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
+/// Returns whether a change to this condition causes an event. Events are sent for any change of `Ready`, for a failed
+/// scale write, and for a metric that blocks scaling down while `Ready` is True. A successful scale write has its own
+/// event. Other limits cause none, because they vary with the load.
+fn causes_event(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
     match of {
         ConditionType::Ready => true,
-        // That members could not be asked is over at the next look, as a rule.
+        // The reason `NotProbed` causes no event, because it usually ends at the next membership check.
         ConditionType::MembershipHealthy => condition.reason != reason::NOT_PROBED,
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
         ConditionType::ScalingLimited => {
@@ -77,30 +88,31 @@ fn is_news(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
             is_ready && by_metric.contains(&condition.reason.as_str())
         }
         ConditionType::ScalingActive => false,
-        // Phases have events of their own.
+        // The phases of an operation have their own events.
         ConditionType::MembershipStable => needs_attention(&condition.reason),
     }
 }
 
-/// Sets those of every autoscaler.
-pub(super) fn judge(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+/// Sets the four conditions that every autoscaler has.
+pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let findings = match acted {
         Acted::Blocked { blocked, .. } => blocked_findings(blocked),
-        Acted::Decided { decided, effect } => [
-            (ConditionType::Ready, ready(decided)),
-            (ConditionType::ScalingActive, scaling_active(decided)),
-            (
-                ConditionType::AbleToScale,
-                able_to_scale(&autoscaler.status, &autoscaler.membership, decided, effect),
-            ),
-            (ConditionType::ScalingLimited, scaling_limited(decided)),
-        ],
+        Acted::Decided { decided, effect } => {
+            let limited = scaling_limited(decided);
+            let able = able_to_scale(&autoscaler.status, &autoscaler.membership, decided, effect, &limited);
+            [
+                (ConditionType::Ready, ready(decided)),
+                (ConditionType::ScalingActive, scaling_active(decided)),
+                (ConditionType::AbleToScale, able),
+                (ConditionType::ScalingLimited, limited),
+            ]
+        }
     };
     set(conditions, findings, &autoscaler.snapshot, now);
 }
 
-/// Sets those of the members of a cluster, or takes them away where there are none.
-pub(super) fn judge_membership(
+/// Sets the two membership conditions, or removes them if there is no membership report.
+pub(super) fn update_membership(
     conditions: &mut Vec<Condition>,
     snapshot: &Snapshot,
     membership: &MembershipState,
@@ -136,59 +148,127 @@ fn set(
     }
 }
 
+/// The message of `ScalingLimited` when the autoscaler is blocked or paused.
+const NO_DECISION: &str = "no decision was made, so no limit applies";
+
+/// Returns the conditions of a blocked autoscaler. `Ready` has the cause, and the others state its consequence.
 fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
-    let stands = |condition, status| reason::is_documented(condition, status, blocked.reason);
-    let finding = |condition| {
-        let found = [Status::False, Status::True, Status::Unknown]
+    ConditionType::OF_ALL.map(|condition| {
+        let status = [Status::False, Status::True, Status::Unknown]
             .into_iter()
-            .find(|status| stands(condition, *status));
-        match found {
-            Some(status) => (condition, (status, blocked.reason, blocked.message.clone())),
-            None => (
-                condition,
-                (
-                    Status::Unknown,
-                    reason::NOT_EVALUATED,
-                    "see the condition Ready".to_owned(),
-                ),
-            ),
-        }
-    };
-    ConditionType::OF_ALL.map(finding)
+            .find(|status| reason::is_documented(condition, *status, blocked.reason));
+        let reason = status.map_or(reason::NOT_EVALUATED, |_| blocked.reason);
+        let status = status.unwrap_or(Status::Unknown);
+        let message = match (condition, status) {
+            (ConditionType::Ready, _) => blocked.message.as_str(),
+            (ConditionType::ScalingActive, _) => "the metrics are not used; see the Ready condition",
+            (ConditionType::AbleToScale, Status::False) => {
+                "the operator cannot scale the target; see the Ready condition"
+            }
+            (ConditionType::AbleToScale, _) => "the operator has not tried to scale the target",
+            _ => NO_DECISION,
+        };
+        (condition, (status, reason, message.to_owned()))
+    })
 }
 
 fn ready(decided: &Decided) -> Finding {
-    let message = summary(decided);
-    if decided.decision.is_disabled() {
-        return (Status::True, reason::SCALING_DISABLED, message);
-    }
-    match unreadable(&decided.decision) {
-        Some(reason) => (Status::False, reason, message),
-        None if decided.seen.mode == EffectiveMode::DryRun => (Status::True, reason::DRY_RUN, message),
-        None if decided.decision.stays_asleep() => (Status::True, reason::ASLEEP, message),
-        None => (Status::True, reason::VALID_METRIC_FOUND, message),
-    }
+    let decision = &decided.decision;
+    let working = |reason, message: &str| (Status::True, reason, message.to_owned());
+    let (status, reason, message) = match unreadable(decision) {
+        _ if decision.is_disabled() => working(
+            reason::SCALING_DISABLED,
+            "the autoscaler is paused; scale the target to 1 or more to resume",
+        ),
+        Some(reason) => (Status::False, reason, no_usable_metric(decided)),
+        None if decided.seen.mode == EffectiveMode::DryRun => working(
+            reason::DRY_RUN,
+            "the autoscaler works, but does not change the replicas in a dry run",
+        ),
+        None if decision.stays_asleep() => {
+            working(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
+        }
+        None => working(reason::VALID_METRIC_FOUND, "the autoscaler works"),
+    };
+    // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
+    let summary = summary(decided);
+    let is_clipped = summary.chars().count() > MAX_SUMMARY;
+    (status, reason, if is_clipped { summary } else { message })
+}
+
+/// Explains why each metric is unusable. Mistakes in the queries come first, because they are the likely cause.
+fn no_usable_metric(Decided { decision, seen, .. }: &Decided) -> String {
+    let consequence = if decision.stays_asleep() {
+        ", so the target cannot wake"
+    } else {
+        ""
+    };
+    let cause = format!("no metric is usable{consequence}: {}", explain::metrics(decision));
+    let parts: Vec<&str> = seen.spec.flaws.iter().chain([&cause]).map(String::as_str).collect();
+    parts.join("; ")
 }
 
 fn scaling_active(decided: &Decided) -> Finding {
     let decision = &decided.decision;
     if decision.is_disabled() {
-        return (Status::False, reason::SCALING_DISABLED, summary(decided));
+        let message = "the metrics are not used while the autoscaler is paused";
+        return (Status::False, reason::SCALING_DISABLED, message.to_owned());
     }
-    let message = explain::metrics(decision);
-    match unreadable(decision) {
-        Some(reason) => (Status::False, reason, message),
-        None if decided.seen.mode == EffectiveMode::DryRun => (Status::False, reason::DRY_RUN, message),
-        None if decision.stays_asleep() => (Status::True, reason::ASLEEP, message),
-        None => (Status::True, reason::VALID_METRIC_FOUND, message),
+    let usable = usable_metrics(decision);
+    if let Some(reason) = unreadable(decision) {
+        return (Status::False, reason, usable);
     }
+    if decided.seen.mode == EffectiveMode::DryRun {
+        // Include every metric's value. A dry run never scales, so only a change to this message causes its status to
+        // be written again (R24).
+        let message = format!("{usable}; {}", explain::metrics(decision));
+        return (Status::False, reason::DRY_RUN, message);
+    }
+    // Add the metrics that neither the summary nor `ScalingLimited` describes.
+    let summary = explain::summary(decision);
+    let message = decision
+        .metrics()
+        .filter(|step| step.blocks_since().is_none())
+        .map(|step| explain::metric_of(decision, step))
+        .filter(|description| !summary.contains(description))
+        .fold(usable, |message, description| message + "; " + &description);
+    let reason = if decision.stays_asleep() {
+        reason::ASLEEP
+    } else {
+        reason::VALID_METRIC_FOUND
+    };
+    (Status::True, reason, message)
 }
 
-/// The reason of the first metric, if none can be read.
+/// Lists the metrics by name, such as "usable metrics: load; unusable metrics: queue (Failed)".
+fn usable_metrics(decision: &Decision) -> String {
+    let is_unread = matches!(decision.trail.asked, Asked::Unread { .. });
+    let is_usable = |step: &MetricStep| !is_unread && step.proposal.is_some();
+    let label = |step: &MetricStep| match step.blocks_since() {
+        _ if !is_usable(step) => format!("{} ({})", step.metric, step.reading.class().as_str()),
+        Some(_) => format!("{} (scale-up only)", step.metric),
+        None => step.metric.clone(),
+    };
+    let list = |(title, usable): (&str, bool)| {
+        let labels: Vec<String> = decision
+            .metrics()
+            .filter(|step| is_usable(step) == usable)
+            .map(label)
+            .collect();
+        (!labels.is_empty()).then(|| format!("{title} metrics: {}", labels.join(", ")))
+    };
+    let lists: Vec<String> = [("usable", true), ("unusable", false)]
+        .into_iter()
+        .filter_map(list)
+        .collect();
+    lists.join("; ")
+}
+
+/// If no metric is usable, returns the condition reason for the first metric that blocks scaling.
 fn unreadable(decision: &Decision) -> Option<&'static str> {
     match decision.trail.asked {
         Asked::Unread { .. } => {
-            // A metric that the spec leaves out when it is missing is not what is wrong.
+            // A metric with `whenMissing: Ignore` is not the cause.
             let mut blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
             blocking.find_map(|step| reason_of_reading(&step.reading))
         }
@@ -196,9 +276,15 @@ fn unreadable(decision: &Decision) -> Option<&'static str> {
     }
 }
 
-fn able_to_scale(stored: &StoredStatus, membership: &MembershipState, decided: &Decided, effect: &Effect) -> Finding {
+fn able_to_scale(
+    stored: &StoredStatus,
+    membership: &MembershipState,
+    decided: &Decided,
+    effect: &Effect,
+    limited: &Finding,
+) -> Finding {
     let decision = &decided.decision;
-    // Of a cluster the size is written for an operation on a member.
+    // With `spec.membership`, a membership operation writes the replicas, so a failed write is in its report.
     if let Some(why) = membership.report().and_then(|report| report.refused.clone()) {
         return (Status::False, reason::FAILED_UPDATE_SCALE, why);
     }
@@ -215,7 +301,7 @@ fn able_to_scale(stored: &StoredStatus, membership: &MembershipState, decided: &
         }
         Effect::Failed(error) => return (Status::False, reason::FAILED_UPDATE_SCALE, error.to_string()),
         Effect::Superseded => {
-            let message = "the target kept changing while it was decided on; decided again at the next evaluation";
+            let message = "the target kept changing during the evaluation; the operator retries at the next evaluation";
             return (Status::False, reason::FAILED_UPDATE_SCALE, message.to_owned());
         }
         Effect::Held | Effect::Queued => {}
@@ -225,9 +311,17 @@ fn able_to_scale(stored: &StoredStatus, membership: &MembershipState, decided: &
         _ => None,
     });
     match window {
-        Some((Direction::Down, limit)) => (Status::True, reason::SCALE_DOWN_STABILIZED, explain::limit(limit)),
-        Some((Direction::Up, limit)) => (Status::True, reason::SCALE_UP_STABILIZED, explain::limit(limit)),
-        // What the last change was stays readable until there is something else to say.
+        Some((Direction::Down, limit)) => (
+            Status::True,
+            reason::SCALE_DOWN_STABILIZED,
+            window_message(limit, limited),
+        ),
+        Some((Direction::Up, limit)) => (
+            Status::True,
+            reason::SCALE_UP_STABILIZED,
+            window_message(limit, limited),
+        ),
+        // Keep the message of the last successful scale write until the condition gets another reason.
         None => match rescaled(stored) {
             Some(message) => (Status::True, reason::SUCCEEDED_RESCALE, message),
             None => (
@@ -239,6 +333,17 @@ fn able_to_scale(stored: &StoredStatus, membership: &MembershipState, decided: &
     }
 }
 
+/// Describes a stabilization window. Omits that the history is uncertain if `ScalingLimited` already reports that.
+fn window_message(window: &Limit, (_, _, limited): &Finding) -> String {
+    let mut window = window.clone();
+    let is_repeated = explain::limit(&window) == *limited;
+    if let LimitCause::Window { uncertain, .. } = &mut window.cause {
+        *uncertain &= !is_repeated;
+    }
+    explain::limit(&window)
+}
+
+/// Returns the stored message of `AbleToScale` if its reason is `SucceededRescale`.
 fn rescaled(stored: &StoredStatus) -> Option<String> {
     let conditions = &stored.newest().conditions;
     let last = conditions
@@ -250,26 +355,25 @@ fn rescaled(stored: &StoredStatus) -> Option<String> {
 fn scaling_limited(decided: &Decided) -> Finding {
     let decision = &decided.decision;
     if decision.is_disabled() {
-        return (
-            Status::Unknown,
-            reason::NOT_EVALUATED,
-            "the target is scaled to 0".to_owned(),
-        );
+        return (Status::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
     }
-    if decision.floor().is_some() {
-        return (Status::True, reason::FALLBACK_ACTIVE, explain::summary(decision));
+    if let Some(floor) = decision.floor() {
+        let message = format!("fallback.minReplicas ({floor}) applies, because no metric is usable");
+        return (Status::True, reason::FALLBACK_ACTIVE, message);
     }
     if let Asked::Unread { .. } = decision.trail.asked {
-        // A count outside the bounds is corrected all the same.
+        // A replica count outside the bounds is corrected even without a usable metric.
         let unread = || (Status::True, reason::NO_USABLE_METRIC, explain::unread(decision));
         return corrected(decision).unwrap_or_else(unread);
     }
-    // Beyond a bound that a window does not let the target come near, nothing is limited by the bound yet.
+    // Do not report `minReplicas` or `maxReplicas` while a stabilization window keeps the replica count from reaching
+    // that bound.
     let is_stabilized = decision.limits().any(|limit| limit.cause.is_stabilization());
-    let telling = |limit: &&Limit| !(is_stabilized && limit.cause.is_bound());
-    let mut limits = decision.limits().filter(telling).rev();
+    let applies = |limit: &&Limit| !(is_stabilized && limit.cause.is_bound());
+    let mut limits = decision.limits().filter(applies).rev();
     let limit = limits.find_map(|limit| Some((limit_reason(limit)?, explain::limit(limit))));
-    // A metric that blocks scaling down is never silent (R4). Of a target that is too small that is not the first thing to know.
+    // A metric that blocks scaling down is always reported (R4). `maxReplicas` comes first, because a shortage of
+    // replicas is more urgent.
     match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
             return (Status::True, reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
@@ -303,7 +407,8 @@ fn corrected(decision: &Decision) -> Option<Finding> {
     Some((Status::True, reason, explain::reason(decision).unwrap_or_default()))
 }
 
-/// The reason of a limit; a stabilization window is told by `AbleToScale`, unless it holds for lost memory.
+/// Returns the `ScalingLimited` reason for a limit. Returns `None` for a stabilization window, which `AbleToScale`
+/// reports, unless the window restarted because the history is uncertain.
 fn limit_reason(limit: &Limit) -> Option<&'static str> {
     match &limit.cause {
         LimitCause::MetricNotFresh { .. } => Some(reason::SCALE_DOWN_BLOCKED_BY_METRIC),

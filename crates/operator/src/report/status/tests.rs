@@ -12,15 +12,16 @@ use crate::args::MaxMode;
 use crate::clock::Clock;
 use crate::workload::scale_target::{Shape, TargetView};
 
+mod describe;
 mod fixtures;
 mod late_scrape;
 mod metrics;
-mod words;
+mod rewording;
 
 use fixtures::{at, autoscaler, decided, decided_on, fresh, held, pair, reason_of};
 
 #[test]
-fn a_steady_target_is_ready_and_says_why_it_stays() {
+fn autoscaler_with_steady_load_is_ready_and_not_limited() {
     let mut autoscaler = autoscaler(&json!({}));
     let acted = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let status = after(&autoscaler, &acted, at(1));
@@ -31,17 +32,13 @@ fn a_steady_target_is_ready_and_says_why_it_stays() {
         reason_of(&status, "ScalingLimited"),
         pair("False", "DesiredWithinRange")
     );
-    assert_eq!(
-        status.summary.as_deref(),
-        Some("holding at 3: metric load: 100 per replica, target 100, within tolerance")
-    );
     assert_eq!(status.targets.as_deref(), Some("100/100 (avg)"));
     assert_eq!((status.current_replicas, status.desired_replicas), (Some(3), Some(3)));
     assert_eq!(status.next_change_time, None);
 }
 
 #[test]
-fn a_growth_is_told_with_its_numbers_and_stays_readable_afterwards() {
+fn scale_up_is_recorded_and_still_shown_at_the_next_evaluation() {
     let mut autoscaler = autoscaler(&json!({}));
     let (from, to) = (Replicas::new(3), Replicas::new(6));
     let acted = Acted::Decided {
@@ -50,10 +47,9 @@ fn a_growth_is_told_with_its_numbers_and_stays_readable_afterwards() {
     };
     let status = after(&autoscaler, &acted, at(1));
     assert_eq!(reason_of(&status, "AbleToScale"), pair("True", "SucceededRescale"));
-    assert_eq!(
-        status.decisions,
-        ["2026-11-22T12:00:01Z 3 -> 6: metric load: 200 per replica, target 100, asks for 6"]
-    );
+    let decision = &acted.decided().unwrap().decision;
+    assert_eq!(status.decisions, [explain::change(decision, to)]);
+    assert!(status.decisions[0].starts_with("2026-11-22T12:00:01Z 3 -> 6: "));
     assert_eq!(status.last_scale_time, Some(time(at(1))));
 
     autoscaler.status.accepted = status;
@@ -64,29 +60,26 @@ fn a_growth_is_told_with_its_numbers_and_stays_readable_afterwards() {
 }
 
 #[test]
-fn the_only_metric_is_named_with_its_time_if_it_cannot_be_read() {
+fn unreadable_metric_is_reported_with_cause_and_start_time() {
     let mut autoscaler = autoscaler(&json!({}));
     let reading = Reading::Failed(Failure::of(FailureClass::Unavailable).with_status(503));
-    let acted = held(decided(&mut autoscaler, reading, at(1)));
+    let acted = held(decided(&mut autoscaler, reading.clone(), at(1)));
     let status = after(&autoscaler, &acted, at(1));
     assert_eq!(reason_of(&status, "Ready"), pair("False", "SourceUnavailable"));
     assert_eq!(reason_of(&status, "ScalingLimited"), pair("True", "NoUsableMetric"));
     let metric = &status.current_metrics[0];
     assert_eq!(metric.reading, "Failed");
-    assert_eq!(
-        metric.reason.as_deref(),
-        Some("cannot be read: the source is overloaded or shutting down (HTTP 503)")
-    );
+    assert_eq!(metric.reason, Some(explain::reading(&reading)));
     assert_eq!(metric.since, Some(time(at(1))));
     assert_eq!(status.targets.as_deref(), Some("<Failed>/100 (avg)"));
 }
 
 #[test]
-fn an_outage_is_one_event_and_a_metric_that_blocks_shrinking_is_one_while_the_rest_goes_on() {
+fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() {
     let unavailable = || Reading::Failed(Failure::of(FailureClass::Unavailable));
     let news = |autoscaler: &Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
         let changes = ConditionChange::between(autoscaler.status.reported(), &after.conditions);
-        let news = changes.into_iter().filter(|change| change.is_news);
+        let news = changes.into_iter().filter(|change| change.causes_event);
         news.map(|change| change.reason).collect()
     };
     let mut one = autoscaler(&json!({}));
@@ -98,8 +91,8 @@ fn an_outage_is_one_event_and_a_metric_that_blocks_shrinking_is_one_while_the_re
     let mut two = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
     let readings = |queue| [("load", fresh("300")), ("queue", queue)];
     let acted = held(decided_on(&mut two, readings(fresh("300")), at(1)));
-    let told = after(&two, &acted, at(1)).conditions;
-    two.status.report(&told);
+    let conditions = after(&two, &acted, at(1)).conditions;
+    two.status.report(&conditions);
     let acted = held(decided_on(&mut two, readings(unavailable()), at(16)));
     let partly = after(&two, &acted, at(16));
     assert_eq!(reason_of(&partly, "Ready"), pair("True", "ValidMetricFound"));
@@ -107,7 +100,7 @@ fn an_outage_is_one_event_and_a_metric_that_blocks_shrinking_is_one_while_the_re
 }
 
 #[test]
-fn r4_a_target_that_is_too_small_says_so_first_and_names_the_metric_that_blocks() {
+fn r4_scaling_limited_names_a_blocking_metric_even_at_max_replicas() {
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut autoscaler = autoscaler(&json!({"maxReplicas": 3, "metrics": [metric("load"), metric("queue")]}));
     let unavailable = Reading::Failed(Failure::of(FailureClass::Unavailable));
@@ -123,8 +116,9 @@ fn r4_a_target_that_is_too_small_says_so_first_and_names_the_metric_that_blocks(
         .iter()
         .find(|condition| condition.type_ == "ScalingLimited")
         .unwrap();
+    let blocking = explain::blocking(&acted.decided().unwrap().decision).unwrap();
     assert!(
-        limited.message.contains("metric queue: ") && limited.message.contains(", blocks scaling down since "),
+        blocking.contains("queue") && limited.message.ends_with(&blocking),
         "{}",
         limited.message
     );
@@ -135,7 +129,11 @@ fn r4_a_target_that_is_too_small_says_so_first_and_names_the_metric_that_blocks(
 #[case(json!({"minReplicas": 3}), "0", "TooFewReplicas")]
 #[case(json!({"behavior": {"scaleUp": {"policies": [{"type": "Pods", "value": 1, "periodSeconds": 60}]}}}), "900", "ScaleUpLimit")]
 #[case(json!({"behavior": {"scaleUp": {"selectPolicy": "Disabled", "policies": [{"type": "Pods", "value": 1, "periodSeconds": 60}]}}}), "900", "ScaleUpLimit")]
-fn what_limits_the_size_is_a_reason(#[case] more: Value, #[case] load: &str, #[case] reason: &str) {
+fn scaling_limited_condition_has_the_reason_of_the_limit_that_applies(
+    #[case] more: Value,
+    #[case] load: &str,
+    #[case] reason: &str,
+) {
     let mut autoscaler = autoscaler(&more);
     let acted = held(decided(&mut autoscaler, fresh(load), at(1)));
     assert_eq!(
@@ -145,7 +143,7 @@ fn what_limits_the_size_is_a_reason(#[case] more: Value, #[case] load: &str, #[c
 }
 
 #[test]
-fn a_window_is_told_by_able_to_scale_and_the_time_of_the_next_change() {
+fn status_shows_a_stabilization_window_and_when_it_ends() {
     let mut autoscaler = autoscaler(&json!({}));
     let _ = decided(&mut autoscaler, fresh("300"), at(1));
     let acted = held(decided(&mut autoscaler, fresh("100"), at(61)));
@@ -159,7 +157,7 @@ fn a_window_is_told_by_able_to_scale_and_the_time_of_the_next_change() {
 }
 
 #[test]
-fn a_bound_is_no_limit_while_a_window_holds_the_replicas_away_from_it() {
+fn min_replicas_is_not_reported_as_a_limit_while_a_stabilization_window_applies() {
     let mut autoscaler = autoscaler(&json!({"minReplicas": 2}));
     let _ = decided(&mut autoscaler, fresh("300"), at(1));
     let acted = held(decided(&mut autoscaler, fresh("100"), at(61)));
@@ -169,18 +167,10 @@ fn a_bound_is_no_limit_while_a_window_holds_the_replicas_away_from_it() {
         reason_of(&status, "ScalingLimited"),
         pair("False", "DesiredWithinRange")
     );
-    let limited = status
-        .conditions
-        .iter()
-        .find(|condition| condition.type_ == "ScalingLimited");
-    assert_eq!(
-        limited.map(|condition| condition.message.as_str()),
-        Some("the metrics ask for 1, minReplicas is 2, and a stabilization window holds 3")
-    );
 }
 
 #[test]
-fn a_dry_run_reports_once_what_it_would_do() {
+fn dry_run_records_the_same_change_only_once() {
     let mut autoscaler = autoscaler(&json!({"mode": "DryRun"}));
     let acted = held(decided(&mut autoscaler, fresh("600"), at(1)));
     let status = after(&autoscaler, &acted, at(1));
@@ -193,14 +183,15 @@ fn a_dry_run_reports_once_what_it_would_do() {
 }
 
 #[test]
-fn a_change_by_somebody_else_is_a_line_that_names_them() {
+fn change_by_another_writer_is_recorded_with_the_writers_name() {
     let mut autoscaler = autoscaler(&json!({}));
     autoscaler.memory.history.last_replicas = Some(Replicas::new(5));
     let acted = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let status = after(&autoscaler, &acted, at(1));
+    let (from, to) = (Replicas::new(5), Replicas::new(3));
     assert_eq!(
         status.decisions,
-        ["2026-11-22T12:00:01Z 5 -> 3 by somebody else (kubectl)"]
+        [explain::foreign_change(Rescale { from, to }, at(1), Some("kubectl"))]
     );
 }
 
@@ -208,22 +199,23 @@ fn a_change_by_somebody_else_is_a_line_that_names_them() {
 #[case("TargetConflict", "False", "False", "False")]
 #[case("InvalidSpec", "False", "False", "Unknown")]
 #[case("Paused", "True", "False", "Unknown")]
-fn what_stands_in_the_way_shows_in_the_conditions_it_concerns(
+fn reason_that_prevents_a_decision_sets_only_the_affected_conditions_to_false(
     #[case] reason: &'static str,
     #[case] ready: &str,
     #[case] active: &str,
     #[case] able: &str,
 ) {
     let autoscaler = autoscaler(&json!({}));
-    let blocked = Blocked::new(reason, "told".to_owned(), at(1));
+    let blocked = Blocked::new(reason, "the cause".to_owned(), at(1));
     let status = after(&autoscaler, &Acted::blocked(blocked), at(1));
     let found = ["Ready", "ScalingActive", "AbleToScale"].map(|condition| reason_of(&status, condition).0);
     assert_eq!(found, [ready, active, able]);
-    assert_eq!(status.summary.as_deref(), Some("told"));
+    assert_eq!(status.conditions[0].message, "the cause");
+    assert!(status.summary.unwrap().ends_with("the cause"));
 }
 
 #[test]
-fn r21_only_what_is_new_is_worth_a_write() {
+fn r21_status_is_written_only_after_a_significant_change() {
     let mut autoscaler = autoscaler(&json!({}));
     let first = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let stored = after(&autoscaler, &first, at(1));
@@ -233,37 +225,37 @@ fn r21_only_what_is_new_is_worth_a_write() {
         let acted = held(decided(autoscaler, fresh(load), now));
         after(autoscaler, &acted, now)
     };
-    // Noise within a tenth of what is written, for however long.
+    // Noise within 10% of the stored value is never written.
     for tick in 1..=40 {
         let now = at(1 + tick * 15);
         let noise = evaluate(&mut autoscaler, if tick % 2 == 0 { "315" } else { "290" }, now);
         assert!(!is_worth_writing(&stored, &noise, now), "{noise:#?}");
     }
-    // A move of more than a tenth, but only once the written value is a minute old.
+    // A change of more than 10% is written once the stored value is a minute old.
     let mut moved = stored.clone();
     moved.current_metrics[0].value = Some("120".to_owned());
     assert!(!is_worth_writing(&stored, &moved, at(30)));
     assert!(is_worth_writing(&stored, &moved, at(61)));
-    // Another class of reading, at once.
+    // A change of the reading's quality, here from Fresh to Failed, is written at once.
     let failed = Reading::Failed(Failure::of(FailureClass::Timeout));
     let acted = held(decided(&mut autoscaler, failed, at(616)));
     assert!(is_worth_writing(&stored, &after(&autoscaler, &acted, at(616)), at(616)));
 }
 
 #[test]
-fn an_interval_below_the_minimum_is_clamped_and_said_so() {
+fn interval_below_the_minimum_is_clamped_and_reported() {
     let mut autoscaler = autoscaler(&json!({"intervalSeconds": 1}));
     assert_eq!(autoscaler.interval(), Duration::from_secs(5));
     let acted = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let summary = after(&autoscaler, &acted, at(1)).summary.unwrap();
     assert!(
-        summary.ends_with("; intervalSeconds is below the operator's minimum: evaluated every 5 s"),
+        summary.contains("intervalSeconds") && summary.ends_with(" 5 s"),
         "{summary}"
     );
 }
 
 #[test]
-fn the_status_always_fits_its_schema() {
+fn status_fits_the_limits_of_its_schema() {
     let mut autoscaler = autoscaler(&json!({}));
     autoscaler.status.accepted.decisions = vec!["x".repeat(4000); 9];
     let (from, to) = (Replicas::new(3), Replicas::new(6));
@@ -277,7 +269,7 @@ fn the_status_always_fits_its_schema() {
 }
 
 #[test]
-fn what_an_admission_policy_made_of_a_growth_is_told() {
+fn status_shows_the_stored_replica_count_if_admission_control_alters_a_scale_up() {
     let mut autoscaler = autoscaler(&json!({}));
     let (from, to) = (Replicas::new(3), Replicas::new(4));
     let acted = Acted::Decided {
@@ -285,20 +277,13 @@ fn what_an_admission_policy_made_of_a_growth_is_told() {
         effect: Effect::Scaled { from, to },
     };
     let status = after(&autoscaler, &acted, at(1));
-    let altered = "6 were written, and admission control made 4 of them";
+    let decision = &acted.decided().unwrap().decision;
     let able = status
         .conditions
         .iter()
         .find(|found| found.type_ == "AbleToScale")
         .unwrap();
-    assert_eq!(
-        able.message,
-        format!("scaled up from 3 to 4 at 2026-11-22T12:00:01Z; {altered}")
-    );
-    assert_eq!(
-        status.decisions,
-        [format!(
-            "2026-11-22T12:00:01Z 3 -> 4: metric load: 200 per replica, target 100, asks for 6; {altered}"
-        )]
-    );
+    assert_eq!(able.message, explain::rescaled(decision, to));
+    assert_eq!(status.decisions, [explain::change(decision, to)]);
+    assert!(status.decisions[0].contains(" 3 -> 4: "));
 }

@@ -1,4 +1,4 @@
-//! What an HPA or a KEDA `ScaledObject` does with its target. Pure.
+//! Extracts from an HPA or a KEDA `ScaledObject` which target it scales, and how.
 
 use autoscaler_core::{Bounds, Replicas};
 use kube::core::DynamicObject;
@@ -6,20 +6,20 @@ use serde_json::Value;
 
 use super::TargetKey;
 
-/// What one of them claims.
+/// The target of an HPA or `ScaledObject`, and the ways in which that autoscaler changes its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Claim {
-    /// What it points at.
     pub target: TargetKey,
-    /// It may scale in neither direction, and only corrects a count outside these.
+    /// The replica bounds of an HPA that has scaling disabled in both directions. Such an HPA changes the replica count
+    /// only if it is outside these bounds.
     pub keeps_within: Option<Bounds>,
-    /// It takes the last replica while there is no work.
-    pub sleeps: bool,
+    /// Whether the autoscaler scales an idle target to zero.
+    pub scales_to_zero: bool,
 }
 
 impl Claim {
-    /// Of an HPA.
-    pub(super) fn of_hpa(hpa: &DynamicObject) -> Option<Self> {
+    /// Returns which target an HPA scales, and how.
+    pub(super) fn from_hpa(hpa: &DynamicObject) -> Option<Self> {
         let is_disabled = |direction: &str| {
             let policy = hpa.data.pointer(&format!("/spec/behavior/{direction}/selectPolicy"));
             policy.and_then(Value::as_str) == Some("Disabled")
@@ -32,17 +32,19 @@ impl Claim {
         Some(Self {
             target: target(hpa, "", None)?,
             keeps_within: bounds().filter(|_| is_disabled("scaleUp") && is_disabled("scaleDown")),
-            sleeps: count(hpa, "minReplicas") == Some(0),
+            scales_to_zero: count(hpa, "minReplicas") == Some(0),
         })
     }
 
-    /// Of a `ScaledObject`. One that is paused where it is writes nothing, and KEDA deletes its HPA; one that is paused at a number of its
-    /// own puts that back (`NeedToBePausedByAnnotation` in `apis/keda/v1alpha1/scaledobject_types.go`).
-    pub(super) fn of_scaled_object(scaled_object: &DynamicObject) -> Option<Self> {
+    /// Returns which target a `ScaledObject` scales, and how. Returns `None` if it is paused at its current replica
+    /// count, because KEDA then deletes its HPA. A `ScaledObject` with the `paused-replicas` annotation still controls
+    /// its target, because KEDA enforces that count (`NeedToBePausedByAnnotation` in
+    /// `apis/keda/v1alpha1/scaledobject_types.go`).
+    pub(super) fn from_scaled_object(scaled_object: &DynamicObject) -> Option<Self> {
         let annotations = scaled_object.metadata.annotations.as_ref();
         let annotation = |name: &str| annotations?.get(&format!("autoscaling.keda.sh/{name}"));
         let lowest = count(scaled_object, "idleReplicaCount").or(count(scaled_object, "minReplicaCount"));
-        // Every other text pauses too.
+        // KEDA treats any value that is not false as paused.
         let is_paused = annotation("paused").is_some_and(|paused| !is_false(paused));
         if is_paused && annotation("paused-replicas").is_none() {
             return None;
@@ -50,22 +52,22 @@ impl Claim {
         Some(Self {
             target: target(scaled_object, "apps/v1", Some("Deployment"))?,
             keeps_within: None,
-            sleeps: lowest.unwrap_or(0) == 0,
+            scales_to_zero: lowest.unwrap_or(0) == 0,
         })
     }
 }
 
-/// A number of replicas in the spec.
+/// Returns a replica count field of the object's spec.
 fn count(object: &DynamicObject, field: &str) -> Option<i64> {
     object.data["spec"][field].as_i64()
 }
 
-/// What `strconv.ParseBool` of Go takes for false.
+/// Returns whether Go's `strconv.ParseBool` parses the text as false.
 fn is_false(text: &str) -> bool {
     ["0", "f", "F", "false", "FALSE", "False"].contains(&text)
 }
 
-/// `spec.scaleTargetRef`, with what is meant where it is silent.
+/// Returns the target from `spec.scaleTargetRef`. `api_version` and `kind` are the defaults for omitted fields.
 fn target(object: &DynamicObject, api_version: &str, kind: Option<&str>) -> Option<TargetKey> {
     let reference = object.data.pointer("/spec/scaleTargetRef")?;
     let text = |field: &str| {
@@ -97,8 +99,11 @@ mod tests {
     #[case::in_another_version(json!({"apiVersion": "apps/v1beta2", "kind": "Deployment", "name": "web"}), "Deployment")]
     #[case::without_a_kind(json!({"name": "web"}), "Deployment")]
     #[case::without_a_version(json!({"kind": "StatefulSet", "name": "web"}), "StatefulSet")]
-    fn r22_the_target_of_a_scaled_object_is_known_in_every_spelling(#[case] reference: Value, #[case] kind: &str) {
-        let claim = Claim::of_scaled_object(&object(&json!({}), &json!({"scaleTargetRef": reference})));
+    fn r22_target_of_a_scaled_object_defaults_to_a_deployment_and_ignores_the_api_version(
+        #[case] reference: Value,
+        #[case] kind: &str,
+    ) {
+        let claim = Claim::from_scaled_object(&object(&json!({}), &json!({"scaleTargetRef": reference})));
         assert_eq!(
             claim.map(|claim| claim.target),
             Some(TargetKey::new("apps/v1", kind, "web"))
@@ -107,27 +112,30 @@ mod tests {
 
     #[rstest]
     #[case::not_paused(json!({}), true)]
-    #[case::where_it_is(json!({"autoscaling.keda.sh/paused": "true"}), false)]
-    #[case::in_other_words(json!({"autoscaling.keda.sh/paused": "yes"}), false)]
-    #[case::not_any_more(json!({"autoscaling.keda.sh/paused": "false"}), true)]
-    #[case::at_a_number(json!({"autoscaling.keda.sh/paused": "true", "autoscaling.keda.sh/paused-replicas": "2"}), true)]
+    #[case::paused(json!({"autoscaling.keda.sh/paused": "true"}), false)]
+    #[case::non_boolean_value(json!({"autoscaling.keda.sh/paused": "yes"}), false)]
+    #[case::paused_is_false(json!({"autoscaling.keda.sh/paused": "false"}), true)]
+    #[case::paused_replicas(json!({"autoscaling.keda.sh/paused": "true", "autoscaling.keda.sh/paused-replicas": "2"}), true)]
     #[case::in_one_direction(json!({"autoscaling.keda.sh/paused-scale-in": "true"}), true)]
-    fn r22_a_scaled_object_that_is_paused_where_it_is_writes_nothing(#[case] annotations: Value, #[case] writes: bool) {
+    fn r22_scaled_object_that_is_paused_at_its_current_replicas_is_not_a_conflict(
+        #[case] annotations: Value,
+        #[case] writes: bool,
+    ) {
         let scaled_object = object(&annotations, &json!({"scaleTargetRef": {"name": "web"}}));
-        assert_eq!(Claim::of_scaled_object(&scaled_object).is_some(), writes);
+        assert_eq!(Claim::from_scaled_object(&scaled_object).is_some(), writes);
     }
 
     #[rstest]
     #[case::neither(json!({"scaleUp": {"selectPolicy": "Disabled"}, "scaleDown": {"selectPolicy": "Disabled"}}), Some((1, 5)))]
     #[case::one(json!({"scaleDown": {"selectPolicy": "Disabled"}}), None)]
     #[case::both(json!({}), None)]
-    fn r22_an_hpa_that_may_scale_in_neither_direction_only_keeps_its_bounds(
+    fn r22_hpa_with_both_directions_disabled_only_enforces_its_bounds(
         #[case] behavior: Value,
         #[case] expected: Option<(u32, u32)>,
     ) {
         let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
         let spec = json!({"scaleTargetRef": reference, "maxReplicas": 5, "behavior": behavior});
-        let claim = Claim::of_hpa(&object(&json!({}), &spec)).unwrap();
+        let claim = Claim::from_hpa(&object(&json!({}), &spec)).unwrap();
         let expected = expected.map(|(min, max)| Bounds::new(Replicas::new(min), Replicas::new(max)).unwrap());
         assert_eq!(claim.keeps_within, expected);
     }
@@ -137,10 +145,13 @@ mod tests {
     #[case::from_zero(json!({"minReplicas": 0, "minReplicaCount": 0}), [true, true])]
     #[case::from_two(json!({"minReplicas": 2, "minReplicaCount": 2}), [false, false])]
     #[case::idle(json!({"minReplicaCount": 2, "idleReplicaCount": 0}), [false, true])]
-    fn r25_only_some_rivals_write_a_zero(#[case] mut spec: Value, #[case] expected: [bool; 2]) {
+    fn r25_hpa_or_scaled_object_can_scale_to_zero_only_if_its_minimum_is_zero(
+        #[case] mut spec: Value,
+        #[case] expected: [bool; 2],
+    ) {
         spec["scaleTargetRef"] = json!({"kind": "Deployment", "name": "web"});
-        let rival = object(&json!({}), &spec);
-        let claims = [Claim::of_hpa(&rival), Claim::of_scaled_object(&rival)];
-        assert_eq!(claims.map(|claim| claim.unwrap().sleeps), expected);
+        let autoscaler = object(&json!({}), &spec);
+        let claims = [Claim::from_hpa(&autoscaler), Claim::from_scaled_object(&autoscaler)];
+        assert_eq!(claims.map(|claim| claim.unwrap().scales_to_zero), expected);
     }
 }

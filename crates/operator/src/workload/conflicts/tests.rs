@@ -1,4 +1,4 @@
-//! Who has precedence, and what is known of it while a watch breaks.
+//! Tests of precedence between autoscalers, and of conflict detection while a watch fails.
 
 use serde_json::json;
 
@@ -17,7 +17,7 @@ fn me() -> Contender {
     }
 }
 
-/// A server with no HPA, and a `ScaledObject` for the target.
+/// Returns a server with no HPA, and a `ScaledObject` for the target.
 fn server() -> ScriptedServer {
     let server = ScriptedServer::default();
     server.serve_list(HPAS, &[]);
@@ -42,44 +42,44 @@ async fn pass(seconds: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r22_a_watch_of_rivals_that_keeps_failing_is_told_with_its_cause() {
+async fn r22_conflict_check_reports_stale_data_while_the_hpa_watch_keeps_failing() {
     let (server, stop) = (server(), CancellationToken::new());
-    server.let_watch(HPAS, Watch::Refused(500));
+    server.set_watch(HPAS, Watch::Refused(500));
     server.serve_list(SCALED_OBJECTS, &[]);
     let conflicts = watch(&server, &stop);
-    assert!(matches!(conflicts.of("default", &me()).await, Conflict::None));
+    assert!(matches!(conflicts.check("default", &me()).await, Conflict::None));
     pass(120).await;
-    match conflicts.of("default", &me()).await {
-        Conflict::Stale(kind, trouble) => {
+    match conflicts.check("default", &me()).await {
+        Conflict::Stale(kind, failure) => {
             assert_eq!(kind, "HorizontalPodAutoscaler");
-            let trouble = trouble.to_string();
-            assert!(trouble.ends_with(": HTTP 500: etcd is away"), "{trouble}");
+            let failure = failure.to_string();
+            assert!(failure.ends_with(": HTTP 500: etcd is away"), "{failure}");
         }
         other => panic!("{other:?}"),
     }
-    server.let_watch(HPAS, Watch::Silent);
-    // The longest back-off, and the time that the watch must stay open.
+    server.set_watch(HPAS, Watch::Silent);
+    // Wait for the longest back-off, plus the time that the watch must stay open to count as recovered.
     pass(33).await;
-    assert!(matches!(conflicts.of("default", &me()).await, Conflict::None));
+    assert!(matches!(conflicts.check("default", &me()).await, Conflict::None));
     stop.cancel();
 }
 
 #[tokio::test(start_paused = true)]
-async fn r22_a_watch_without_events_that_recovers_between_single_failures_is_trusted() {
+async fn r22_brief_watch_failures_do_not_make_the_hpa_cache_stale() {
     let (server, stop) = (server(), CancellationToken::new());
     server.serve_list(SCALED_OBJECTS, &[]);
     let conflicts = watch(&server, &stop);
-    let starts = || server.asked(&format!("watch {HPAS}"));
+    let starts = || server.request_count(&format!("watch {HPAS}"));
     for _ in 0..4 {
         // The API server restarts: it ends the watch, and rejects the next start while its cache fills.
         let before = starts();
-        server.let_watch(HPAS, Watch::Refused(429));
+        server.set_watch(HPAS, Watch::Refused(429));
         server.end_watches();
         tokio::time::sleep(Duration::from_millis(100)).await;
         assert_eq!(starts(), before + 1);
-        server.let_watch(HPAS, Watch::Silent);
+        server.set_watch(HPAS, Watch::Silent);
         for _ in 0..68 {
-            assert!(matches!(conflicts.of("default", &me()).await, Conflict::None));
+            assert!(matches!(conflicts.check("default", &me()).await, Conflict::None));
             pass(1).await;
         }
     }
@@ -87,18 +87,14 @@ async fn r22_a_watch_without_events_that_recovers_between_single_failures_is_tru
 }
 
 #[tokio::test(start_paused = true)]
-async fn r22_what_keeps_us_from_learning_of_keda_is_told() {
+async fn r22_failed_keda_discovery_is_reported_with_its_cause() {
     let (server, stop) = (server(), CancellationToken::new());
     server.refuse(KEDA, 500);
     let conflicts = watch(&server, &stop);
-    match conflicts.of("default", &me()).await {
-        Conflict::Pending(kind, Some(trouble)) => {
+    match conflicts.check("default", &me()).await {
+        Conflict::Pending(kind, Some(failure)) => {
             assert_eq!(kind, "ScaledObject");
-            let trouble = trouble.to_string();
-            assert!(
-                trouble.ends_with("failed to look for KEDA: HTTP 500: etcd is away"),
-                "{trouble}"
-            );
+            insta::assert_snapshot!(failure);
         }
         other => panic!("{other:?}"),
     }
@@ -106,44 +102,44 @@ async fn r22_what_keeps_us_from_learning_of_keda_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r22_keda_that_is_removed_has_precedence_no_more_and_may_come_back() {
+async fn r22_scaled_object_conflicts_only_while_keda_is_installed() {
     let (server, stop) = (server(), CancellationToken::new());
-    server.let_watch(SCALED_OBJECTS, Watch::Cut(Duration::from_secs(20)));
+    server.set_watch(SCALED_OBJECTS, Watch::Cut(Duration::from_secs(20)));
     let conflicts = watch(&server, &stop);
-    let is_theirs = async || match conflicts.of("default", &me()).await {
-        Conflict::Writer(rival) => {
-            assert_eq!(rival, Writer::ScaledObject("theirs".to_owned()));
+    let keda_has_precedence = async || match conflicts.check("default", &me()).await {
+        Conflict::Writer(writer) => {
+            assert_eq!(writer, Writer::ScaledObject("theirs".to_owned()));
             true
         }
         Conflict::None => false,
         other => panic!("{other:?}"),
     };
-    assert!(is_theirs().await);
-    // What was known holds until it is known better.
-    server.let_watch(SCALED_OBJECTS, Watch::Refused(404));
+    assert!(keda_has_precedence().await);
+    // While discovery fails, the last known `ScaledObject` still counts.
+    server.set_watch(SCALED_OBJECTS, Watch::Refused(404));
     server.refuse(KEDA, 500);
     pass(40).await;
-    assert!(is_theirs().await);
+    assert!(keda_has_precedence().await);
     server.refuse(KEDA, 404);
     pass(10).await;
-    assert!(!is_theirs().await);
+    assert!(!keda_has_precedence().await);
     pass(200).await;
-    assert!(!is_theirs().await);
+    assert!(!keda_has_precedence().await);
 
-    server.let_watch(SCALED_OBJECTS, Watch::Silent);
+    server.set_watch(SCALED_OBJECTS, Watch::Silent);
     server.serve_kinds("keda.sh/v1alpha1", &[("scaledobjects", "ScaledObject")]);
     pass(300).await;
-    assert!(is_theirs().await);
+    assert!(keda_has_precedence().await);
     stop.cancel();
 }
 
 #[tokio::test(start_paused = true)]
-async fn r22_nobody_acts_before_all_rivals_are_known() {
+async fn r22_conflict_check_is_pending_until_all_kinds_of_autoscalers_are_listed() {
     let conflicts = Conflicts {
         began: Instant::now(),
-        horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
-        scaled_objects: Cache::new(Claim::of_scaled_object),
-        ours: Cache::new(|_| None),
+        horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
+        scaled_objects: Cache::new(Claim::from_scaled_object),
+        metric_autoscalers: Cache::new(|_| None),
     };
     let me = me();
     let completions: [&dyn Fn(); 3] = [
@@ -152,39 +148,39 @@ async fn r22_nobody_acts_before_all_rivals_are_known() {
         &|| conflicts.scaled_objects.complete(),
     ];
     for complete in completions {
-        assert!(matches!(conflicts.of("ns", &me).await, Conflict::Pending(_, None)));
+        assert!(matches!(conflicts.check("ns", &me).await, Conflict::Pending(_, None)));
         complete();
     }
-    assert!(matches!(conflicts.of("ns", &me).await, Conflict::None));
+    assert!(matches!(conflicts.check("ns", &me).await, Conflict::None));
 }
 
-/// E78 of the HPA's own tests: another HPA, of another workload.
+/// Covers case E78 from the HPA's tests: another HPA that scales a different workload.
 #[tokio::test(start_paused = true)]
-async fn r22_e78_a_writer_of_another_target_is_no_rival() {
+async fn r22_e78_hpa_of_another_target_is_not_a_conflict() {
     let conflicts = Conflicts {
         began: Instant::now(),
-        horizontal_pod_autoscalers: Cache::new(Claim::of_hpa),
-        scaled_objects: Cache::new(Claim::of_scaled_object),
-        ours: Cache::new(|_| None),
+        horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
+        scaled_objects: Cache::new(Claim::from_scaled_object),
+        metric_autoscalers: Cache::new(|_| None),
     };
     let target = |name| Claim {
         target: TargetKey::new("apps/v1", "Deployment", name),
         keeps_within: None,
-        sleeps: false,
+        scales_to_zero: false,
     };
     let hpas = &conflicts.horizontal_pod_autoscalers;
     hpas.put("ns", "theirs", target("api"));
     hpas.complete();
     conflicts.scaled_objects.complete();
     conflicts.complete();
-    assert!(matches!(conflicts.of("ns", &me()).await, Conflict::None));
+    assert!(matches!(conflicts.check("ns", &me()).await, Conflict::None));
     hpas.put("ns", "theirs", target("web"));
-    assert!(matches!(conflicts.of("ns", &me()).await, Conflict::Writer(_)));
-    assert!(matches!(conflicts.of("other", &me()).await, Conflict::None));
+    assert!(matches!(conflicts.check("ns", &me()).await, Conflict::Writer(_)));
+    assert!(matches!(conflicts.check("other", &me()).await, Conflict::None));
 }
 
 #[test]
-fn r22_the_older_one_wins_and_then_the_smaller_uid() {
+fn r22_older_autoscaler_wins_and_the_smaller_uid_breaks_ties() {
     let contender = |second, uid: &str| Contender {
         target: TargetKey::new("apps/v1", "Deployment", "web"),
         created: Timestamp::from_second(second).unwrap(),
@@ -196,11 +192,11 @@ fn r22_the_older_one_wins_and_then_the_smaller_uid() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r31_a_list_of_ours_that_never_ends_is_waited_for_once() {
+async fn r31_only_the_first_evaluation_waits_for_an_autoscaler_list_that_never_arrives() {
     let (server, (_, guard)) = (server(), ScriptedServer::clock_and_guard());
     let conflicts = Conflicts::watch(&server.client(), &guard, None, &CancellationToken::new());
     for _ in 0..2 {
         conflicts.completed().await;
-        assert_eq!(conflicts.began.elapsed().as_secs(), FIRST_LIST.as_secs());
+        assert_eq!(conflicts.began.elapsed().as_secs(), INITIAL_LIST_TIMEOUT.as_secs());
     }
 }

@@ -1,10 +1,12 @@
-//! The pods of one namespace that targets there look for: one watch for all of them, which keeps no others.
+//! Shares one pod watch among all targets in a namespace. The watch caches only pods that match their selectors.
 //!
-//! A watch is made for a fixed set of selectors, so a newcomer's needs a new list. As in a group commit, newcomers wait
-//! until the watch before has its first list, and then one more begins for everybody: a thousand autoscalers make a few
-//! lists. Until it has its own, the others go on with the one before, so nobody is without pods because somebody else
-//! came. A watch that keeps the pods of somebody who has gone is replaced in the same way, but not at once: that is about
-//! memory alone. There are two watches at most, and they end with the last that looks for pods.
+//! A watch has a fixed set of selectors, so a new selector needs a new watch and a new list request. New selectors are
+//! batched: new targets wait until the previous watch has completed its list, and then one watch starts for all
+//! selectors. A thousand autoscalers thus cause only a few lists. Existing targets keep reading the previous watch
+//! until the new one is ready.
+//!
+//! A watch with selectors that are no longer used is replaced in the same way. That is less urgent, because such a
+//! watch only wastes memory. A namespace has at most two watches, and both stop when its last target is gone.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -17,19 +19,19 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::PodsError;
-use super::kept::Kept;
+use super::cached_pod::CachedPod;
 use super::watch::{PodWatch, Selectors};
 
-/// How long an evaluation waits for a first list before it goes on without.
-const FIRST_LIST: Duration = Duration::from_secs(5);
+/// How long an evaluation waits for the initial list of pods before it continues without pods.
+const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long after one watch the next may begin: newcomers rarely come alone.
-const GATHERING: Duration = Duration::from_secs(2);
+/// The minimum time between the starts of two watches, so that targets that appear together share one new watch.
+const BATCH_WINDOW: Duration = Duration::from_secs(2);
 
-/// How often it is looked whether the watch keeps what nobody looks for any more.
-const REVIEW: Duration = Duration::from_mins(1);
+/// The interval at which the watch is checked for selectors that are no longer used.
+const CLEANUP_INTERVAL: Duration = Duration::from_mins(1);
 
-/// See the module.
+/// The pod watches of one namespace, and the selectors that its targets use.
 pub(super) struct Namespace {
     name: String,
     client: Client,
@@ -39,33 +41,33 @@ pub(super) struct Namespace {
 
 #[derive(Debug)]
 struct State {
-    /// What is read.
+    /// The watch that targets read from.
     current: Option<Arc<PodWatch>>,
-    /// What will be read instead, once it has its first list.
+    /// The watch that replaces `current` as soon as it has completed its initial list.
     next: Option<Arc<PodWatch>>,
-    /// What is looked for, by the text of its selector.
-    sought: HashMap<String, Weak<Sought>>,
+    /// The selectors in use, keyed by their text.
+    subscriptions: HashMap<String, Weak<Subscription>>,
     reviewed: Instant,
 }
 
-/// What targets with the same selector look for.
+/// A selector in use, shared by all targets that have the same selector text.
 #[derive(Debug)]
-struct Sought {
+struct Subscription {
     text: String,
     selector: Selector,
 }
 
-/// One target that looks for pods.
+/// One target's handle to the pods that match its selector.
 #[derive(Debug)]
-pub(super) struct Follower {
+pub(super) struct Subscriber {
     namespace: Arc<Namespace>,
-    sought: Arc<Sought>,
+    subscription: Arc<Subscription>,
 }
 
-/// What a follower has to do.
-enum Turn {
+/// The next step of a target that wants to read its pods.
+enum Step {
     Read(Arc<PodWatch>),
-    /// Until another watch may begin after this one, which does not keep what is sought.
+    /// This watch does not cover the target's selector. Wait until the next watch may start.
     Wait(Arc<PodWatch>),
 }
 
@@ -79,7 +81,7 @@ impl fmt::Debug for Namespace {
 }
 
 impl Namespace {
-    /// No watches yet; none outlives `end`.
+    /// Creates the state without a watch. Watches start on demand, and stop when `end` is cancelled.
     pub(super) fn new(name: &str, client: Client, end: CancellationToken) -> Self {
         Self {
             name: name.to_owned(),
@@ -88,26 +90,28 @@ impl Namespace {
             state: Mutex::new(State {
                 current: None,
                 next: None,
-                sought: HashMap::new(),
+                subscriptions: HashMap::new(),
                 reviewed: Instant::now(),
             }),
         }
     }
 
-    /// One more that looks for pods.
-    pub(super) fn follow(self: Arc<Self>, text: &str, selector: Selector) -> Follower {
-        let sought = self.edit(|state| {
-            let same = state.sought.get(text).and_then(Weak::upgrade);
+    /// Registers a target's selector, and returns its handle.
+    pub(super) fn subscribe(self: Arc<Self>, text: &str, selector: Selector) -> Subscriber {
+        let subscription = self.edit(|state| {
+            let same = state.subscriptions.get(text).and_then(Weak::upgrade);
             same.unwrap_or_else(|| {
                 let text = text.to_owned();
-                let sought = Arc::new(Sought { text, selector });
-                state.sought.insert(sought.text.clone(), Arc::downgrade(&sought));
-                sought
+                let subscription = Arc::new(Subscription { text, selector });
+                state
+                    .subscriptions
+                    .insert(subscription.text.clone(), Arc::downgrade(&subscription));
+                subscription
             })
         });
-        Follower {
+        Subscriber {
             namespace: self,
-            sought,
+            subscription,
         }
     }
 
@@ -115,96 +119,104 @@ impl Namespace {
         edit(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// A watch for everything that is sought.
-    fn begin(&self, state: &mut State) -> Arc<PodWatch> {
-        state.sought.retain(|_, sought| sought.strong_count() > 0);
-        let sought = state.sought.values().filter_map(Weak::upgrade);
-        let selectors: Selectors = sought
-            .map(|sought| (sought.text.clone(), sought.selector.clone()))
+    /// Starts a watch that covers all selectors in use.
+    fn start_watch(&self, state: &mut State) -> Arc<PodWatch> {
+        state
+            .subscriptions
+            .retain(|_, subscription| subscription.strong_count() > 0);
+        let subscription = state.subscriptions.values().filter_map(Weak::upgrade);
+        let selectors: Selectors = subscription
+            .map(|subscription| (subscription.text.clone(), subscription.selector.clone()))
             .collect();
         state.reviewed = Instant::now();
         let end = self.end.child_token();
         Arc::new(PodWatch::begin(&self.client, &self.name, selectors, end))
     }
 
-    fn turn(&self, sought: &str) -> Turn {
+    fn next_step(&self, selector: &str) -> Step {
         self.edit(|state| {
-            state.move_on();
+            state.promote_next();
             let Some(current) = state.current.clone() else {
-                let first = self.begin(state);
-                return Turn::Read(state.current.insert(first).clone());
+                let first = self.start_watch(state);
+                return Step::Read(state.current.insert(first).clone());
             };
-            if current.covers(sought) {
-                if state.next.is_none() && state.is_wasteful(&current) {
-                    state.next = Some(self.begin(state));
+            if current.covers(selector) {
+                if state.next.is_none() && state.has_unused_selectors(&current) {
+                    state.next = Some(self.start_watch(state));
                 }
-                return Turn::Read(current);
+                return Step::Read(current);
             }
             match state.next.clone() {
-                Some(next) if next.covers(sought) => Turn::Read(next),
-                Some(next) => Turn::Wait(next),
-                None if current.may_be_followed() => {
-                    let next = self.begin(state);
-                    Turn::Read(state.next.insert(next).clone())
+                Some(next) if next.covers(selector) => Step::Read(next),
+                Some(next) => Step::Wait(next),
+                None if current.may_be_replaced() => {
+                    let next = self.start_watch(state);
+                    Step::Read(state.next.insert(next).clone())
                 }
-                None => Turn::Wait(current),
+                None => Step::Wait(current),
             }
         })
     }
 }
 
 impl State {
-    /// Ends the watch that is read, if the next one has its first list.
-    fn move_on(&mut self) {
+    /// Replaces the current watch with the next one, if that has completed its initial list.
+    fn promote_next(&mut self) {
         if let Some(next) = self.next.take_if(|next| next.has_listed()) {
             self.current = Some(next);
         }
     }
 
-    /// Whether a watch keeps what nobody looks for any more, if it is time to see to that.
-    fn is_wasteful(&mut self, watch: &PodWatch) -> bool {
+    /// Returns whether the watch has selectors that are no longer used. Checks at most once per [`CLEANUP_INTERVAL`].
+    fn has_unused_selectors(&mut self, watch: &PodWatch) -> bool {
         let now = Instant::now();
-        if now < self.reviewed + REVIEW || !watch.has_listed() {
+        if now < self.reviewed + CLEANUP_INTERVAL || !watch.has_listed() {
             return false;
         }
         self.reviewed = now;
-        let is_sought = |text: &str| self.sought.get(text).is_some_and(|sought| sought.strong_count() > 0);
-        watch.selectors().any(|text| !is_sought(text))
+        let is_used = |text: &str| {
+            self.subscriptions
+                .get(text)
+                .is_some_and(|subscription| subscription.strong_count() > 0)
+        };
+        watch.selectors().any(|text| !is_used(text))
     }
 }
 
 impl PodWatch {
-    /// Whether another watch may begin after this one.
-    fn may_be_followed(&self) -> bool {
-        self.has_listed() && Instant::now() >= self.begun() + GATHERING
+    /// Returns whether a replacement for this watch may start. This watch must have completed its initial list, and
+    /// [`BATCH_WINDOW`] must have passed since it started.
+    fn may_be_replaced(&self) -> bool {
+        self.has_listed() && Instant::now() >= self.started_at() + BATCH_WINDOW
     }
 }
 
-impl Follower {
-    /// The text of the selector.
+impl Subscriber {
+    /// Returns the selector as text.
     pub(super) fn selector(&self) -> &str {
-        &self.sought.text
+        &self.subscription.text
     }
 
-    /// Where the pods are.
+    /// Returns the name of the namespace.
     pub(super) fn namespace(&self) -> &str {
         &self.namespace.name
     }
 
-    /// The pods that the selector finds.
-    pub(super) async fn find(&self) -> Result<Vec<Kept>, PodsError> {
-        let deadline = Instant::now() + FIRST_LIST;
+    /// Returns the pods that match the selector.
+    pub(super) async fn find(&self) -> Result<Vec<CachedPod>, PodsError> {
+        let deadline = Instant::now() + INITIAL_LIST_TIMEOUT;
         loop {
-            match self.namespace.turn(self.selector()) {
-                Turn::Read(watch) => {
-                    let found = watch.find(&self.sought.selector, deadline).await;
-                    // The next evaluation of anybody may be an hour away.
-                    self.namespace.edit(State::move_on);
+            match self.namespace.next_step(self.selector()) {
+                Step::Read(watch) => {
+                    let found = watch.find(&self.subscription.selector, deadline).await;
+                    // Switch to the new watch and drop the old one now, because the next evaluation in this namespace
+                    // might be an hour away.
+                    self.namespace.edit(State::promote_next);
                     return found;
                 }
-                Turn::Wait(before) => {
+                Step::Wait(before) => {
                     before.listed(deadline).await?;
-                    tokio::time::sleep_until(before.begun() + GATHERING).await;
+                    tokio::time::sleep_until(before.started_at() + BATCH_WINDOW).await;
                 }
             }
         }

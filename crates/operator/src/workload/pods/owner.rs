@@ -1,4 +1,4 @@
-//! The owner references that lead from a pod to its workload. Pure.
+//! Classifies the owner references that lead from a pod to its workload.
 
 use autoscaler_api::autoscaler::split_api_version;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -7,15 +7,15 @@ use kube::core::{ApiResource, GroupVersionKind};
 /// The evidence that a selected pod belongs to the target, from the strongest to the weakest (R10).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Ownership {
-    /// The target controls the pod, directly or through `ReplicaSet`s, `StatefulSet`s and Deployments. Only this proves
-    /// ownership: a feature that writes to pods must leave all other pods alone.
+    /// The target controls the pod, directly or through `ReplicaSet`s, `StatefulSet`s and Deployments. Only this
+    /// variant guarantees that the pod is the target's, so code that writes to pods must ignore all other pods.
     Owned,
     /// The chain of owners ends at a kind that the operator cannot read, or one of its links is not a controller
-    /// reference. The pod counts unless the target has all its replicas without such pods.
+    /// reference. The pod's metrics are used, unless the target already has as many `Owned` pods as replicas.
     Unknown,
-    /// A Job or a `DaemonSet` owns the pod. The pod counts only if no pod has stronger evidence.
+    /// A Job or a `DaemonSet` owns the pod. The pod's metrics are used only if no selected pod is `Owned` or `Unknown`.
     Unlikely,
-    /// The pod belongs to another workload, or to none. It never counts.
+    /// The pod belongs to another workload, or to none. Its metrics are never used.
     Foreign,
 }
 
@@ -31,7 +31,8 @@ pub(super) struct Owner {
 }
 
 impl Owner {
-    /// Returns the controller of an object, or else its first owner: not every operator sets `controller: true`.
+    /// Returns the controller of an object. Falls back to the first owner, because some controllers do not set
+    /// `controller: true`.
     pub(super) fn from_metadata(metadata: &ObjectMeta) -> Option<Self> {
         let owners = metadata.owner_references.as_deref()?;
         let controller = owners.iter().find(|owner| owner.controller == Some(true));
@@ -56,8 +57,9 @@ impl Owner {
         Some(ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind)))
     }
 
-    /// Returns the ownership of the pods below an owner that the operator cannot read. Migrations, backups and node
-    /// agents often share the labels of an application without being its replicas.
+    /// Returns how likely the pods of this owner belong to the target, given that the operator cannot read the owner.
+    /// Pods of Jobs and `DaemonSet`s are unlikely to: migrations, backups and node agents often share an application's
+    /// labels without being its replicas.
     pub(super) fn unread_ownership(&self) -> Ownership {
         if self.is_of_kind("batch", "Job") || self.is_of_kind("apps", "DaemonSet") {
             Ownership::Unlikely

@@ -1,5 +1,5 @@
-//! The resource requests that a pod really has. During an in-place resize, the spec has the desired requests and the
-//! status has the actual ones, permanently if the node has no room. Pure.
+//! Computes a pod's actual resource requests. During an in-place resize, the spec has the desired requests and the
+//! status has the actual ones. They can differ permanently if the node has no room.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ pub(super) type Requests = BTreeMap<String, Quantity>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Container {
     pub(crate) name: String,
-    /// Its actual requests.
+    /// The container's actual requests, which may differ from its spec during a resize.
     pub(crate) requests: Requests,
 }
 
-/// Returns the containers and the sidecars of a pod, which are the init containers that keep running.
+/// Returns a pod's containers and sidecars. Sidecars are init containers that keep running.
 pub(super) fn containers(pod: &Value) -> Vec<Container> {
     let sidecars = list(&pod["spec"]["initContainers"]).filter(|container| is_sidecar(container));
     let all = list(&pod["spec"]["containers"]).chain(sidecars);
@@ -30,15 +30,15 @@ pub(super) fn containers(pod: &Value) -> Vec<Container> {
     .collect()
 }
 
-/// Returns the effective requests of a pod that has a pod-level request, and nothing for any other pod. This follows
-/// `calculatePodLevelRequests` of the HPA: the overhead counts, and containers without a request count as 0.
+/// Returns the effective requests of a pod that has pod-level requests, and an empty map for any other pod. As in the
+/// HPA's `calculatePodLevelRequests`, the overhead is included, and a container without a request counts as 0.
 pub(super) fn pod_level(pod: &Value) -> Requests {
     let desired = requests(&pod["spec"]);
     if desired.is_empty() {
         return desired;
     }
-    // The kubelet derives the pod's CPU request in the status from the pod's cgroup. That value is rounded, so it is used
-    // only during a resize. It includes the overhead.
+    // Use the pod-level requests from the status only during a resize. The kubelet derives the CPU value from the pod's
+    // cgroup, so it is rounded. It also already includes the pod overhead.
     let mut actual = requests(&pod["status"]);
     actual.retain(|name, _| is_resizing(pod) && desired.contains_key(name));
     let mut overhead = quantities(&pod["spec"]["overhead"]);
@@ -50,7 +50,8 @@ pub(super) fn pod_level(pod: &Value) -> Requests {
     effective
 }
 
-/// Returns the sum of containers and sidecars, or the peak during initialization where that is higher.
+/// Returns the summed resource requests of the containers and sidecars. If the pod needs more while its init containers
+/// run, returns that higher amount.
 fn aggregate(pod: &Value) -> Requests {
     let (mut running, mut peaks) = (Requests::new(), Vec::new());
     for container in list(&pod["spec"]["initContainers"]) {
@@ -135,7 +136,7 @@ mod tests {
         container
     }
 
-    fn shown(requests: &Requests) -> String {
+    fn cpu_text(requests: &Requests) -> String {
         requests.get("cpu").map_or("none".to_owned(), ToString::to_string)
     }
 
@@ -150,14 +151,14 @@ mod tests {
         json!({"containerStatuses": [{"name": "app", "allocatedResources": {"cpu": "4"}, "resources": {"requests": {"cpu": "1"}}}]}),
         ["1", "200m"]
     )]
-    fn r26_a_container_has_the_requests_of_its_status_or_else_of_its_spec(
+    fn r26_container_requests_in_the_pod_status_override_those_in_the_spec(
         #[case] status: Value,
         #[case] expected: [&str; 2],
     ) {
         let spec =
             json!({"containers": [cpu("app", "4")], "initContainers": [cpu("init", "2"), sidecar("proxy", "200m")]});
         let found = containers(&json!({"spec": spec, "status": status}));
-        let found: Vec<_> = found.iter().map(|container| shown(&container.requests)).collect();
+        let found: Vec<_> = found.iter().map(|container| cpu_text(&container.requests)).collect();
         assert_eq!(found, expected);
     }
 
@@ -166,7 +167,7 @@ mod tests {
     #[case::pod_level_cpu(json!({"cpu": "500m"}), json!([]), "750m")]
     #[case::only_pod_level_memory(json!({"memory": "1Gi"}), json!([sidecar("proxy", "50m")]), "400m")]
     #[case::a_larger_init_container(json!({"memory": "1Gi"}), json!([sidecar("a", "50m"), cpu("init", "600m"), sidecar("b", "50m")]), "900m")]
-    fn r26_pod_level_requests_are_computed_as_by_the_hpa(
+    fn r26_pod_level_requests_are_computed_like_the_hpa_does(
         #[case] requests: Value,
         #[case] init: Value,
         #[case] expected: &str,
@@ -175,7 +176,7 @@ mod tests {
             "resources": {"requests": requests}, "overhead": {"cpu": "250m"},
             "containers": [cpu("app", "100m"), {"name": "log"}], "initContainers": init,
         });
-        assert_eq!(shown(&pod_level(&json!({"spec": spec}))), expected);
+        assert_eq!(cpu_text(&pod_level(&json!({"spec": spec}))), expected);
     }
 
     #[rstest]
@@ -183,7 +184,7 @@ mod tests {
     #[case::in_progress("PodResizeInProgress", "True", "750m")]
     #[case::finished("PodResizeInProgress", "False", "2.25")]
     #[case::no_resize("Ready", "True", "2.25")]
-    fn r26_the_pod_level_status_counts_only_during_a_resize(
+    fn r26_pod_level_requests_in_the_status_are_used_only_during_a_resize(
         #[case] condition: &str,
         #[case] is: &str,
         #[case] expected: &str,
@@ -192,6 +193,6 @@ mod tests {
             "spec": {"resources": {"requests": {"cpu": "2"}}, "overhead": {"cpu": "250m"}},
             "status": {"resources": {"requests": {"cpu": "750m"}}, "conditions": [{"type": condition, "status": is}]},
         });
-        assert_eq!(shown(&pod_level(&pod)), expected);
+        assert_eq!(cpu_text(&pod_level(&pod)), expected);
     }
 }

@@ -1,34 +1,34 @@
-//! A label selector as a scale tells it, in the grammar of `labels.Parse` (`k8s.io/apimachinery/pkg/labels/selector.go`)
-//! but for `<` and `>`, which no selector of a workload can have. Pure.
+//! Parses the label selector of a scale subresource. The grammar is that of `labels.Parse`
+//! (`k8s.io/apimachinery/pkg/labels/selector.go`), without `<` and `>`, which workload selectors cannot use.
 
 use kube::core::{Expression, Selector};
 
-use crate::api_server::guard::shown;
+use crate::api_server::guard::truncated;
 
-/// Why a text is no selector.
+/// A syntax error in a label selector.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SelectorError {
-    /// Parentheses that do not match.
-    #[error("its parentheses do not match")]
+    /// The parentheses are unbalanced or nested.
+    #[error("the parentheses do not match")]
     Parentheses,
-    /// Neither a key, nor one with an operator that we know.
-    #[error("{0:?} is no requirement on a label")]
+    /// The requirement has an unknown operator.
+    #[error("{0:?} is not a valid label requirement")]
     Requirement(String),
-    /// What no key of a label looks like.
-    #[error("{0:?} is no key of a label")]
+    /// The label key is empty or has invalid characters.
+    #[error("{0:?} is not a valid label key")]
     Key(String),
-    /// What no value of a label looks like.
-    #[error("{0:?} is no value of a label")]
+    /// The label value has invalid characters.
+    #[error("{0:?} is not a valid label value")]
     Value(String),
 }
 
-/// Parses a selector.
+/// Parses a selector in its string form, such as `app=web,tier in (a,b)`.
 pub(super) fn parse(text: &str) -> Result<Selector, SelectorError> {
     let requirements = requirements(text)?;
     requirements.into_iter().map(requirement).collect()
 }
 
-/// The parts between commas that stand in no parentheses.
+/// Splits the selector at the commas outside parentheses.
 fn requirements(text: &str) -> Result<Vec<&str>, SelectorError> {
     let (mut parts, mut begin, mut is_inside) = (Vec::new(), 0, false);
     for (at, character) in text.char_indices() {
@@ -58,7 +58,7 @@ fn requirement(text: &str) -> Result<Expression, SelectorError> {
         return match words.as_slice() {
             [name, "in"] => Ok(Expression::In(key(name)?, values)),
             [name, "notin"] => Ok(Expression::NotIn(key(name)?, values)),
-            _ => Err(SelectorError::Requirement(shown(text))),
+            _ => Err(SelectorError::Requirement(truncated(text))),
         };
     }
     if let Some((before, after)) = text.split_once("!=") {
@@ -77,7 +77,7 @@ fn key(text: &str) -> Result<String, SelectorError> {
     let text = text.trim();
     let fits = |character: char| character.is_ascii_alphanumeric() || "-_./".contains(character);
     if text.is_empty() || !text.chars().all(fits) {
-        return Err(SelectorError::Key(shown(text)));
+        return Err(SelectorError::Key(truncated(text)));
     }
     Ok(text.to_owned())
 }
@@ -86,7 +86,7 @@ fn value(text: &str) -> Result<String, SelectorError> {
     let text = text.trim();
     let fits = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
     if !text.chars().all(fits) {
-        return Err(SelectorError::Value(shown(text)));
+        return Err(SelectorError::Value(truncated(text)));
     }
     Ok(text.to_owned())
 }
@@ -120,7 +120,7 @@ mod tests {
     #[case("! app", false)]
     #[case("empty=", true)]
     #[case("empty in (,x)", true)]
-    fn a_selector_finds_what_the_api_server_would_find(#[case] text: &str, #[case] found: bool) {
+    fn selector_matches_the_same_labels_as_the_api_server(#[case] text: &str, #[case] found: bool) {
         let labels = [
             ("app", "web"),
             ("tier", "front"),
@@ -134,17 +134,20 @@ mod tests {
         assert_eq!(parse(text).unwrap().matches(&labels), found);
     }
 
-    #[rstest]
-    #[case("app in (web", "its parentheses do not match")]
-    #[case("app in ((web))", "its parentheses do not match")]
-    #[case("app in (web) x", "its parentheses do not match")]
-    #[case("app is (web)", r#""app is (web)" is no requirement on a label"#)]
-    #[case("size>3", r#""size>3" is no key of a label"#)]
-    #[case("app=web,", r#""" is no key of a label"#)]
-    #[case("=web", r#""" is no key of a label"#)]
-    #[case("app=web front", r#""web front" is no value of a label"#)]
-    #[case("{app: web}", r#""{app: web}" is no key of a label"#)]
-    fn what_is_no_selector_says_why(#[case] text: &str, #[case] why: &str) {
-        assert_eq!(parse(text).unwrap_err().to_string(), why);
+    #[test]
+    fn invalid_selector_is_rejected_with_the_offending_part() {
+        let selectors = [
+            "app in (web",
+            "app in ((web))",
+            "app in (web) x",
+            "app is (web)",
+            "size>3",
+            "app=web,",
+            "=web",
+            "app=web front",
+            "{app: web}",
+        ];
+        let errors = selectors.map(|text| format!("{text} => {}", parse(text).unwrap_err()));
+        insta::assert_snapshot!(errors.join("\n"));
     }
 }

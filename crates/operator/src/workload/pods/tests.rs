@@ -1,4 +1,4 @@
-//! Whose pods are whose, and how long they are watched, on a server that says what a test lets it.
+//! Tests of pod ownership and of the lifetime of pod watches, against the scripted API server.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ fn pods(server: &ScriptedServer) -> Pods {
     Pods::new(server.client(), guard, clock, CancellationToken::new())
 }
 
-/// A pod with this label `app`, and its controller, if it has one.
+/// Returns a running pod with the given `app` label and optional controller `(kind, uid)`.
 fn pod(name: &str, app: &str, controller: Option<(&str, &str)>) -> Value {
     let owners: Vec<Value> = controller.map(reference).into_iter().collect();
     json!({
@@ -26,7 +26,7 @@ fn pod(name: &str, app: &str, controller: Option<(&str, &str)>) -> Value {
     })
 }
 
-/// A reference to an object that is called like its UID.
+/// Returns a controller reference to an object whose name equals its UID.
 fn reference((kind, uid): (&str, &str)) -> Value {
     json!({"apiVersion": api_version(kind), "kind": kind, "name": uid, "uid": uid, "controller": true})
 }
@@ -40,7 +40,7 @@ fn api_version(kind: &str) -> &str {
     }
 }
 
-/// A reference to a target of this kind.
+/// Returns a `scaleTargetRef` for a target of this kind.
 fn kind(kind: &str) -> ScaleTargetRef {
     serde_json::from_value(json!({"apiVersion": api_version(kind), "kind": kind, "name": "target"})).unwrap()
 }
@@ -49,7 +49,7 @@ fn path(kind: &str, name: &str) -> String {
     format!("/apis/apps/v1/namespaces/default/{}s/{name}", kind.to_lowercase())
 }
 
-/// Lets the server know an object, and who controls it.
+/// Serves the metadata of an owner object, with its optional controller.
 fn serve(server: &ScriptedServer, (kind, uid): (&str, &str), controller: Option<(&str, &str)>) {
     let owners: Vec<Value> = controller.map(reference).into_iter().collect();
     let object = json!({
@@ -68,12 +68,20 @@ fn names(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
+/// Returns the error's message with a placeholder instead of the watch failure, whose duration varies with jitter. Also
+/// checks that the failure quotes the API server.
+fn without_watch_failure(error: &PodsError, failure: &WatchFailure) -> String {
+    let failure = failure.to_string();
+    assert!(failure.ends_with(": HTTP 500: etcd is away"), "{failure}");
+    error.to_string().replace(&failure, "<watch failure>")
+}
+
 async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_the_targets_of_a_namespace_share_one_watch_which_ends_with_the_last() {
+async fn r24_targets_in_a_namespace_share_one_pod_watch_that_stops_with_the_last_target() {
     let server = ScriptedServer::default();
     server.serve_list(
         PODS,
@@ -84,15 +92,15 @@ async fn r24_the_targets_of_a_namespace_share_one_watch_which_ends_with_the_last
     );
     server.serve_list("/api/v1/namespaces/other/pods", &[]);
     let pods = pods(&server);
-    let mut one = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
-    let mut other = pods.of_target("default", &kind("Deployment"), "b", "app=b").unwrap();
+    let mut one = pods.track_target("default", &kind("Deployment"), "a", "app=a").unwrap();
+    let mut other = pods.track_target("default", &kind("Deployment"), "b", "app=b").unwrap();
     assert_eq!(owned(&pods, &mut one, 1).await.unwrap(), names(&["a-0"]));
     assert_eq!(owned(&pods, &mut other, 1).await.unwrap(), names(&["b-0"]));
-    let mut elsewhere = pods.of_target("other", &kind("Deployment"), "c", "app=c").unwrap();
+    let mut elsewhere = pods.track_target("other", &kind("Deployment"), "c", "app=c").unwrap();
     assert_eq!(owned(&pods, &mut elsewhere, 1).await.unwrap(), names(&[]));
     pass(1).await;
-    let lists = || server.asked(&format!("get {PODS}"));
-    let watches = || server.asked(&format!("watch {PODS}"));
+    let lists = || server.request_count(&format!("get {PODS}"));
+    let watches = || server.request_count(&format!("watch {PODS}"));
     assert_eq!((lists(), watches(), server.open_watches()), (1, 1, 2));
 
     drop(one);
@@ -103,19 +111,19 @@ async fn r24_the_targets_of_a_namespace_share_one_watch_which_ends_with_the_last
     pass(1).await;
     assert_eq!((lists(), watches(), server.open_watches()), (1, 1, 1));
 
-    let mut again = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
+    let mut again = pods.track_target("default", &kind("Deployment"), "a", "app=a").unwrap();
     assert_eq!(owned(&pods, &mut again, 1).await.unwrap(), names(&["a-0"]));
     assert_eq!(lists(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_watches_of_a_term_end_with_it() {
+async fn pod_watches_stop_when_the_leadership_term_ends() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[]);
     let (clock, guard) = ScriptedServer::clock_and_guard();
     let end = CancellationToken::new();
     let pods = Pods::new(server.client(), guard, clock, end.clone());
-    let mut target = pods.of_target("default", &kind("Deployment"), "a", "app=a").unwrap();
+    let mut target = pods.track_target("default", &kind("Deployment"), "a", "app=a").unwrap();
     owned(&pods, &mut target, 1).await.unwrap();
     pass(1).await;
     assert_eq!(server.open_watches(), 1);
@@ -125,7 +133,7 @@ async fn the_watches_of_a_term_end_with_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_a_pod_is_own_by_a_chain_of_controllers_whatever_its_labels() {
+async fn r10_pod_is_used_for_metrics_if_the_target_controls_it_directly_or_indirectly() {
     let server = ScriptedServer::default();
     server.serve_list(
         PODS,
@@ -135,8 +143,8 @@ async fn r10_a_pod_is_own_by_a_chain_of_controllers_whatever_its_labels() {
             pod("of-its-deployment", "web", Some(("ReplicaSet", "rs"))),
             pod("of-anothers-deployment", "web", Some(("ReplicaSet", "other-rs"))),
             pod("of-something-else", "web", Some(("ConfigMap", "map"))),
-            pod("of-nobody", "web", None),
-            pod("of-what-is-gone", "web", Some(("ReplicaSet", "gone"))),
+            pod("without-owner", "web", None),
+            pod("of-a-deleted-owner", "web", Some(("ReplicaSet", "gone"))),
             pod("with-other-labels", "db", Some(("StatefulSet", "set"))),
         ],
     );
@@ -146,14 +154,16 @@ async fn r10_a_pod_is_own_by_a_chain_of_controllers_whatever_its_labels() {
     serve(&server, ("ReplicaSet", "other-rs"), Some(("Deployment", "other")));
     serve(&server, ("Deployment", "other"), None);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", &kind("Broker"), "target", "app=web").unwrap();
+    let mut target = pods
+        .track_target("default", &kind("Broker"), "target", "app=web")
+        .unwrap();
     assert_eq!(
         owned(&pods, &mut target, 3).await.unwrap(),
         names(&["direct", "of-its-set", "of-its-deployment"])
     );
 }
 
-/// Each pod is named after its entry in the table of owners.
+/// The `owner` closure below derives each pod's owner from the pod's name.
 #[rstest]
 #[case::an_unreadable_owner("Broker", 2, "pod-set", "pod-set")]
 #[case::a_replication_controller("Broker", 2, "rc", "rc")]
@@ -165,7 +175,7 @@ async fn r10_a_pod_is_own_by_a_chain_of_controllers_whatever_its_labels() {
 #[case::only_jobs("Broker", 2, "job other-set", "job")]
 #[case::a_built_in_target("Deployment", 9, "own pod-set rc nested job", "own")]
 #[tokio::test(start_paused = true)]
-async fn r10_a_custom_resource_counts_selected_pods_unless_they_belong_to_another_workload(
+async fn r10_custom_resource_uses_the_pods_of_its_selector_unless_another_workload_owns_them(
     #[case] target: &str,
     #[case] replicas: u32,
     #[case] selected: &str,
@@ -191,19 +201,21 @@ async fn r10_a_custom_resource_counts_selected_pods_unless_they_belong_to_anothe
     loose["metadata"]["ownerReferences"][0]["controller"] = json!(false);
     server.serve(&path("StatefulSet", "loose"), loose);
     let pods = pods(&server);
-    let mut target = pods.of_target("default", &kind(target), "target", "app=web").unwrap();
+    let mut target = pods
+        .track_target("default", &kind(target), "target", "app=web")
+        .unwrap();
     let counted: Vec<_> = counted.split(' ').collect();
     assert_eq!(owned(&pods, &mut target, replicas).await.unwrap(), names(&counted));
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_what_a_target_adopts_is_its_own_within_a_minute() {
+async fn r10_pods_of_a_replica_set_are_used_a_minute_after_the_target_adopts_it() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("web-x", "web", Some(("ReplicaSet", "rs")))]);
     serve(&server, ("ReplicaSet", "rs"), None);
     let pods = pods(&server);
     let mut target = pods
-        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .track_target("default", &kind("Deployment"), "target", "app=web")
         .unwrap();
     assert!(owned(&pods, &mut target, 1).await.is_err());
     serve(&server, ("ReplicaSet", "rs"), Some(("Deployment", "target")));
@@ -212,46 +224,46 @@ async fn r10_what_a_target_adopts_is_its_own_within_a_minute() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_whose_a_strangers_pods_are_is_asked_again_only_while_the_target_lacks_some() {
+async fn r24_owner_of_another_workloads_pod_is_read_again_only_while_the_target_lacks_pods() {
     let server = ScriptedServer::default();
     server.serve_list(
         PODS,
         &[
             pod("own", "web", Some(("StatefulSet", "target"))),
-            pod("strange", "web", Some(("ReplicaSet", "rs"))),
+            pod("foreign", "web", Some(("ReplicaSet", "rs"))),
         ],
     );
     serve(&server, ("ReplicaSet", "rs"), None);
     let pods = pods(&server);
     let mut target = pods
-        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .track_target("default", &kind("Deployment"), "target", "app=web")
         .unwrap();
-    let asked = || server.asked(&format!("get {}", path("ReplicaSet", "rs")));
+    let lookups = || server.request_count(&format!("get {}", path("ReplicaSet", "rs")));
     for _ in 0..4 {
         assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["own"]));
-        assert_eq!(asked(), 1);
+        assert_eq!(lookups(), 1);
         pass(61).await;
     }
     owned(&pods, &mut target, 2).await.unwrap();
-    assert_eq!(asked(), 2);
+    assert_eq!(lookups(), 2);
     pass(30).await;
     owned(&pods, &mut target, 2).await.unwrap();
-    assert_eq!(asked(), 2);
+    assert_eq!(lookups(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_what_a_target_releases_is_not_its_own_once_something_else_takes_its_place() {
+async fn r10_pods_of_a_released_replica_set_are_ignored_once_a_new_replica_set_appears() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("old-x", "web", Some(("ReplicaSet", "old")))]);
     serve(&server, ("ReplicaSet", "old"), Some(("Deployment", "target")));
     let pods = pods(&server);
     let mut target = pods
-        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .track_target("default", &kind("Deployment"), "target", "app=web")
         .unwrap();
-    let asked = || server.asked(&format!("get {}", path("ReplicaSet", "old")));
+    let lookups = || server.request_count(&format!("get {}", path("ReplicaSet", "old")));
     for _ in 0..4 {
         assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["old-x"]));
-        assert_eq!(asked(), 1);
+        assert_eq!(lookups(), 1);
         pass(61).await;
     }
     serve(&server, ("ReplicaSet", "old"), None);
@@ -259,11 +271,11 @@ async fn r10_what_a_target_releases_is_not_its_own_once_something_else_takes_its
     server.tell(PODS, "ADDED", &pod("new-x", "web", Some(("ReplicaSet", "new"))));
     pass(1).await;
     assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["new-x"]));
-    assert_eq!(asked(), 2);
+    assert_eq!(lookups(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn pods_that_are_found_but_not_owned_are_told_with_an_example() {
+async fn only_foreign_pods_cause_an_error_that_names_one_of_them() {
     let server = ScriptedServer::default();
     server.serve_list(
         PODS,
@@ -274,63 +286,67 @@ async fn pods_that_are_found_but_not_owned_are_told_with_an_example() {
     );
     let pods = pods(&server);
     let mut target = pods
-        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .track_target("default", &kind("Deployment"), "target", "app=web")
         .unwrap();
     let error = owned(&pods, &mut target, 2).await.unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "2 pods match the selector, but none belongs to the target: web-a has no owner"
-    );
+    assert!(matches!(error, PodsError::NoneOwned { found: 2, .. }), "{error}");
+    insta::assert_snapshot!(error);
     let mut none = pods
-        .of_target("default", &kind("Deployment"), "target", "app=absent")
+        .track_target("default", &kind("Deployment"), "target", "app=absent")
         .unwrap();
     assert_eq!(owned(&pods, &mut none, 2).await.unwrap(), names(&[]));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_of_pods_that_keeps_failing_is_told_with_its_cause() {
+async fn failing_pod_watch_is_reported_with_its_cause() {
     let server = ScriptedServer::default();
     server.refuse(PODS, 500);
     let pods = pods(&server);
     let mut target = pods
-        .of_target("default", &kind("Deployment"), "target", "app=web")
+        .track_target("default", &kind("Deployment"), "target", "app=web")
         .unwrap();
-    let error = owned(&pods, &mut target, 1).await.unwrap_err().to_string();
-    assert!(
-        error.starts_with("waiting for the first list of pods; it has been failing for "),
-        "{error}"
-    );
-    assert!(error.ends_with(": HTTP 500: etcd is away"), "{error}");
+    let not_listed = owned(&pods, &mut target, 1).await.unwrap_err();
+    let PodsError::NotListed(Some(failure)) = &not_listed else {
+        panic!("{not_listed}")
+    };
+    let not_listed = without_watch_failure(&not_listed, failure);
 
-    server.let_watch(PODS, Watch::Refused(500));
+    server.set_watch(PODS, Watch::Refused(500));
     server.serve_list(PODS, &[pod("web-0", "web", Some(("StatefulSet", "target")))]);
     pass(40).await;
     assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["web-0"]));
     pass(120).await;
-    let error = owned(&pods, &mut target, 1).await.unwrap_err().to_string();
-    assert!(
-        error.starts_with("it is not known any more which pods there are: the watch of them is broken; it has been"),
-        "{error}"
-    );
+    let stale = owned(&pods, &mut target, 1).await.unwrap_err();
+    let PodsError::Stale(failure) = &stale else {
+        panic!("{stale}")
+    };
+    insta::assert_snapshot!([not_listed, without_watch_failure(&stale, failure)].join("\n"));
 
-    server.let_watch(PODS, Watch::Silent);
+    server.set_watch(PODS, Watch::Silent);
     pass(130).await;
     assert_eq!(owned(&pods, &mut target, 1).await.unwrap(), names(&["web-0"]));
 }
 
 #[tokio::test]
-async fn a_selector_that_cannot_be_read_is_told_with_its_cause() {
+async fn invalid_selector_is_reported_with_its_cause() {
     let error = pods(&ScriptedServer::default())
-        .of_target("default", &kind("Deployment"), "target", "app in (web")
+        .track_target("default", &kind("Deployment"), "target", "app in (web")
         .unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        r#""app in (web", the selector in the scale of the target, cannot be read: its parentheses do not match"#
+    assert!(
+        matches!(
+            error,
+            PodsError::BadSelector {
+                error: SelectorError::Parentheses,
+                ..
+            }
+        ),
+        "{error}"
     );
+    insta::assert_snapshot!(error);
 }
 
 #[tokio::test]
-async fn a_selector_of_any_length_is_told_briefly() {
+async fn very_long_selector_is_truncated_in_the_error() {
     let pods = pods(&ScriptedServer::default());
     let long = "x".repeat(40_000);
     for selector in [
@@ -339,7 +355,7 @@ async fn a_selector_of_any_length_is_told_briefly() {
         format!("{long} {long}"),
     ] {
         let error = pods
-            .of_target("default", &kind("Deployment"), "target", &selector)
+            .track_target("default", &kind("Deployment"), "target", &selector)
             .unwrap_err()
             .to_string();
         assert!(error.len() < 1_000, "{error}");

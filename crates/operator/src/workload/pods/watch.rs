@@ -1,8 +1,8 @@
-//! One watch of those pods of a namespace that some selectors match. The selectors are fixed when it begins: what it did
-//! not keep, only a new list can tell.
+//! One watch of the pods in a namespace, which caches those that match a fixed set of selectors. Adding a selector
+//! requires a new watch, because only a new list can deliver the pods that were skipped.
 //!
-//! The API server has no selector that is one of several, so it tells of all pods of the namespace that have not ended,
-//! and what is kept of them is chosen here: at a list as at each event, for labels may change.
+//! The API server cannot combine selectors with OR, so the watch receives all pods in the namespace that have not
+//! terminated. They are filtered here on every list and event, because labels can change.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,33 +14,34 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::PodsError;
-use super::kept::Kept;
+use super::cached_pod::CachedPod;
 use crate::api_server::cache::{Cache, Listing};
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 
-/// Pods that have ended count for nothing (R10), and what Jobs leave behind may be many.
+/// The field selector that excludes terminated pods. Their metrics are never used (R10), and Jobs can leave many of
+/// them behind.
 const NOT_ENDED: &str = "status.phase!=Succeeded,status.phase!=Failed";
 
-/// Selectors by their text.
+/// Parsed selectors, keyed by their text.
 pub(super) type Selectors = HashMap<String, Selector>;
 
-/// See the module. Ends when it is dropped.
+/// A running watch of the pods in one namespace. Dropping it stops the watch.
 #[derive(Debug)]
 pub(super) struct PodWatch {
     namespace: String,
     selectors: Arc<Selectors>,
-    begun: Instant,
-    pods: Arc<Cache<Kept>>,
+    started_at: Instant,
+    pods: Arc<Cache<CachedPod>>,
     _end: DropGuard,
 }
 
 impl PodWatch {
-    /// Begins to watch, until it is dropped or `end`.
+    /// Starts a watch, which runs until it is dropped or `end` is cancelled.
     pub(super) fn begin(client: &Client, namespace: &str, selectors: Selectors, end: CancellationToken) -> Self {
         let selectors = Arc::new(selectors);
-        let sought = selectors.clone();
-        let pods = Arc::new(Cache::new(move |pod| kept(pod, &sought)));
+        let filter = selectors.clone();
+        let pods = Arc::new(Cache::new(move |pod| project(pod, &filter)));
         let api = dynamic(client, &resource(), Some(namespace));
         let config = watcher::Config::default().fields(NOT_ENDED);
         let (watched, ended) = (pods.clone(), end.clone());
@@ -52,28 +53,28 @@ impl PodWatch {
         Self {
             namespace: namespace.to_owned(),
             selectors,
-            begun: Instant::now(),
+            started_at: Instant::now(),
             pods,
             _end: end.drop_guard(),
         }
     }
 
-    /// When it began.
-    pub(super) fn begun(&self) -> Instant {
-        self.begun
+    /// Returns the time at which the watch started.
+    pub(super) fn started_at(&self) -> Instant {
+        self.started_at
     }
 
-    /// The texts of the selectors whose pods it keeps.
+    /// Returns the text of each selector that the watch covers.
     pub(super) fn selectors(&self) -> impl Iterator<Item = &str> {
         self.selectors.keys().map(String::as_str)
     }
 
-    /// Whether it keeps the pods of a selector.
+    /// Returns whether the watch caches the pods of this selector.
     pub(super) fn covers(&self, selector: &str) -> bool {
         self.selectors.contains_key(selector)
     }
 
-    /// Whether its first list has arrived.
+    /// Returns whether the initial list has arrived.
     pub(super) fn has_listed(&self) -> bool {
         match self.pods.listing() {
             Listing::Done | Listing::Stale(_) => true,
@@ -81,21 +82,23 @@ impl PodWatch {
         }
     }
 
-    /// Waits for the first list, but not beyond `deadline`.
+    /// Waits for the initial list until `deadline`.
     pub(super) async fn listed(&self, deadline: Instant) -> Result<(), PodsError> {
         match self.settled(deadline).await {
             Listing::Done | Listing::Stale(_) => Ok(()),
-            Listing::Pending(trouble) => Err(PodsError::NotListed(trouble)),
+            Listing::Pending(failure) => Err(PodsError::NotListed(failure)),
             Listing::Forbidden => Err(forbidden()),
         }
     }
 
-    /// The pods that a selector finds, of those it keeps.
-    pub(super) async fn find(&self, selector: &Selector, deadline: Instant) -> Result<Vec<Kept>, PodsError> {
+    /// Returns the cached pods that match the selector. Waits for the initial list until `deadline`.
+    pub(super) async fn find(&self, selector: &Selector, deadline: Instant) -> Result<Vec<CachedPod>, PodsError> {
         match self.settled(deadline).await {
-            Listing::Done => Ok(self.pods.select(&self.namespace, |kept| selector.matches(&kept.labels))),
-            Listing::Pending(trouble) => Err(PodsError::NotListed(trouble)),
-            Listing::Stale(trouble) => Err(PodsError::Stale(trouble)),
+            Listing::Done => Ok(self
+                .pods
+                .select(&self.namespace, |cached| selector.matches(&cached.labels))),
+            Listing::Pending(failure) => Err(PodsError::NotListed(failure)),
+            Listing::Stale(failure) => Err(PodsError::Stale(failure)),
             Listing::Forbidden => Err(forbidden()),
         }
     }
@@ -105,24 +108,24 @@ impl PodWatch {
         self.pods.settled(limit).await
     }
 
-    /// How many pods are kept.
+    /// Returns the number of cached pods.
     #[cfg(test)]
     pub(super) fn size(&self) -> usize {
         self.pods.select(&self.namespace, |_| true).len()
     }
 }
 
-/// What is kept of a pod, if any of the selectors matches it.
-fn kept(pod: &DynamicObject, selectors: &Selectors) -> Option<Kept> {
-    let kept = Kept::of(pod)?;
+/// Returns the cached form of a pod, or `None` if no selector matches it.
+fn project(pod: &DynamicObject, selectors: &Selectors) -> Option<CachedPod> {
+    let cached = CachedPod::from_object(pod)?;
     selectors
         .values()
-        .any(|selector| selector.matches(&kept.labels))
-        .then_some(kept)
+        .any(|selector| selector.matches(&cached.labels))
+        .then_some(cached)
 }
 
 fn forbidden() -> PodsError {
-    PodsError::Forbidden(MissingRight::to_read(&resource()))
+    PodsError::Forbidden(MissingPermission::to_read(&resource()))
 }
 
 fn resource() -> ApiResource {

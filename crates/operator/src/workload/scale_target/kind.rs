@@ -1,4 +1,4 @@
-//! One kind of target: discovered once, watched once, kept as views.
+//! Discovers and watches one kind of scale target, and caches a `TargetView` of each object.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,70 +13,70 @@ use super::TargetError;
 use super::view::{Shape, TargetView};
 use crate::api_server::cache::{Cache, Listing};
 use crate::api_server::guard::ApiGuard;
-use crate::api_server::rbac::MissingRight;
+use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
 
-/// How long an evaluation waits for the first list of a kind before it goes on without.
-const FIRST_LIST: Duration = Duration::from_secs(10);
+/// How long an evaluation waits for the initial list of a kind before it reports an error.
+const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Why a kind cannot be used.
+/// The reason why a kind cannot be used as a scale target.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum KindError {
-    /// The API server serves no such kind.
+    /// The API server does not serve the kind.
     #[error("the API server serves no kind {kind} in {api_version}{}", successor(api_version))]
     Unknown {
-        /// As given.
+        /// The `apiVersion` from `scaleTargetRef`.
         api_version: String,
-        /// As given.
+        /// The `kind` from `scaleTargetRef`.
         kind: String,
     },
-    /// It has no scale subresource.
+    /// The kind has no scale subresource.
     #[error("{kind} in {api_version} has no scale subresource")]
     NoScale {
-        /// As given.
+        /// The `apiVersion` from `scaleTargetRef`.
         api_version: String,
-        /// As given.
+        /// The `kind` from `scaleTargetRef`.
         kind: String,
     },
-    /// Objects of it are in no namespace.
-    #[error("{kind} in {api_version} is not namespaced, so no MetricAutoscaler can point at one")]
+    /// The kind is cluster-scoped.
+    #[error("{kind} in {api_version} is not namespaced, so no MetricAutoscaler can scale it")]
     NotNamespaced {
-        /// As given.
+        /// The `apiVersion` from `scaleTargetRef`.
         api_version: String,
-        /// As given.
+        /// The `kind` from `scaleTargetRef`.
         kind: String,
     },
-    /// The API server did not say what it is.
-    #[error("failed to learn what kind {kind} is: {category}")]
+    /// The discovery request failed.
+    #[error("failed to discover the kind {kind}: {category}")]
     Undiscovered {
-        /// As given.
+        /// The `kind` from `scaleTargetRef`.
         kind: String,
-        /// What went wrong.
+        /// The category of the API error, such as `timeout`.
         category: &'static str,
     },
 }
 
-/// What to write for a group that Kubernetes has removed.
+/// Returns migration advice if `api_version` is in the removed `extensions` group, and otherwise an empty string.
 fn successor(api_version: &str) -> &'static str {
     if api_version.starts_with("extensions/") {
-        ": create the autoscaler anew with apps/v1 in scaleTargetRef"
+        ": recreate the autoscaler with apps/v1 in scaleTargetRef"
     } else {
         ""
     }
 }
 
-/// A kind under watch.
+/// A discovered kind of scale target, with the cache of its objects.
 #[derive(Debug)]
 pub(crate) struct Kind {
     pub(super) resource: ApiResource,
-    /// The one namespace that the operator looks after.
+    /// The only namespace to watch, or `None` for all namespaces.
     namespace: Option<String>,
     pub(super) shape: Shape,
     pub(super) views: Cache<TargetView>,
 }
 
 impl Kind {
-    /// Asks the API server for the kind: one request.
+    /// Discovers the kind with one request, and checks that it is namespaced and has a scale subresource.
     pub(crate) async fn discover(
         client: &Client,
         guard: &ApiGuard,
@@ -99,24 +99,24 @@ impl Kind {
                 {
                     return Err(KindError::NoScale { api_version, kind });
                 }
-                let shape = Shape::of(&resource.group, &resource.kind);
+                let shape = Shape::from_kind(&resource.group, &resource.kind);
                 Ok(Self {
                     resource,
                     namespace: namespace.map(str::to_owned),
                     shape,
-                    views: Cache::new(move |object| TargetView::of(object, shape)),
+                    views: Cache::new(move |object| TargetView::from_object(object, shape)),
                 })
             }
             Err(error) if error.is_unknown_kind() => Err(KindError::Unknown { api_version, kind }),
             Err(error) => {
                 let category = error.category();
-                tracing::warn!(%api_version, %kind, category, "failed to discover a kind of target");
+                tracing::warn!(%api_version, %kind, category, "failed to discover the target's kind");
                 Err(KindError::Undiscovered { kind, category })
             }
         }
     }
 
-    /// Watches the kind until `stop`, keeping views.
+    /// Starts a task that keeps the cache up to date until `stop` is cancelled.
     pub(crate) fn watch(self: Arc<Self>, client: &Client, stop: CancellationToken) {
         let api = dynamic(client, &self.resource, self.namespace.as_deref());
         tokio::spawn(async move {
@@ -125,26 +125,26 @@ impl Kind {
         });
     }
 
-    /// The right to do this with it, or with this of it, which the operator lacks.
-    pub(super) fn missing_right(&self, verb: &'static str, subresource: &'static str) -> MissingRight {
-        MissingRight::new(verb, &self.resource, subresource, self.namespace.as_deref())
+    /// Describes the missing RBAC permission for `verb` on this kind or its subresource.
+    pub(super) fn missing_permission(&self, verb: &'static str, subresource: &'static str) -> MissingPermission {
+        MissingPermission::new(verb, &self.resource, subresource, self.namespace.as_deref())
     }
 
-    /// Keeps an answer, unless the watch has said something newer.
-    pub(super) fn keep(&self, namespace: &str, name: &str, view: &TargetView) {
+    /// Caches a target's state from a direct read or write, unless the watch has already delivered a newer state.
+    pub(super) fn update_cache(&self, namespace: &str, name: &str, view: &TargetView) {
         self.views.update(namespace, name, view, |known| view.supersedes(known));
     }
 
-    /// Waits for the first list of views.
+    /// Waits for the initial list, and returns an error if it does not arrive in time or is denied.
     pub(super) async fn usable(&self) -> Result<(), TargetError> {
-        match self.views.settled(FIRST_LIST).await {
-            // What is stale is asked for.
+        match self.views.settled(INITIAL_LIST_TIMEOUT).await {
+            // A stale cache is acceptable, because callers then read the target directly.
             Listing::Done | Listing::Stale(_) => Ok(()),
-            Listing::Pending(trouble) => Err(TargetError::NotSynced {
+            Listing::Pending(failure) => Err(TargetError::NotSynced {
                 kind: self.resource.kind.clone(),
-                trouble,
+                failure,
             }),
-            Listing::Forbidden => Err(TargetError::Forbidden(self.missing_right("list", ""))),
+            Listing::Forbidden => Err(TargetError::Forbidden(self.missing_permission("list", ""))),
         }
     }
 }

@@ -1,33 +1,34 @@
-//! Answers: does a StatefulSet roll?
+//! Detects whether a StatefulSet is in a rolling update.
 
 use serde_json::Value;
 
-/// See [`Revisions::roll`].
+/// Returns whether the StatefulSet controller is still replacing outdated pods.
 pub(crate) fn rolls(set: &Value) -> bool {
     let (strategy, status) = (&set["spec"]["updateStrategy"], &set["status"]);
     let revisions = Revisions {
         differ: status["currentRevision"] != status["updateRevision"],
         on_delete: strategy["type"] == "OnDelete",
         partition: strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0),
-        wanted: set["spec"]["replicas"].as_i64().unwrap_or(1),
+        desired: set["spec"]["replicas"].as_i64().unwrap_or(1),
         present: status["replicas"].as_i64().unwrap_or(0),
         updated: status["updatedReplicas"].as_i64().unwrap_or(0),
     };
-    revisions.roll()
+    revisions.is_rolling()
 }
 
-/// What of a `StatefulSet` decides it.
+/// The fields of a `StatefulSet` that determine whether it is in a rolling update.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Revisions {
-    /// Its two revisions differ. They go on to differ when a `partition` has been reached, and with `OnDelete`
+    /// Whether `currentRevision` and `updateRevision` differ. This alone does not mean that a rollout is running: they
+    /// still differ after a rollout has reached its `partition`, and with the `OnDelete` strategy
     /// (kubernetes/kubernetes issue 73492).
     differ: bool,
-    /// Pods are replaced when somebody deletes them, and not by the controller.
+    /// Whether the update strategy is `OnDelete`, with which the controller does not replace pods itself.
     on_delete: bool,
-    /// Pods below this ordinal keep the old revision.
+    /// The ordinal below which pods keep the old revision.
     partition: i64,
     /// `spec.replicas`.
-    wanted: i64,
+    desired: i64,
     /// `status.replicas`.
     present: i64,
     /// `status.updatedReplicas`.
@@ -35,10 +36,11 @@ struct Revisions {
 }
 
 impl Revisions {
-    /// Whether the controller still replaces pods: more are outdated than are meant to be. Missing pods are not outdated.
-    fn roll(self) -> bool {
-        let meant = self.partition.min(self.wanted);
-        self.differ && !self.on_delete && self.present - self.updated > meant
+    /// Returns whether the controller still has outdated pods to replace, beyond those that the `partition` field keeps
+    /// on the old revision. Missing pods do not count as outdated.
+    fn is_rolling(self) -> bool {
+        let kept_outdated = self.partition.min(self.desired);
+        self.differ && !self.on_delete && self.present - self.updated > kept_outdated
     }
 }
 
@@ -52,24 +54,24 @@ mod tests {
         differ: true,
         on_delete: false,
         partition: 4,
-        wanted: 5,
+        desired: 5,
         present: 5,
         updated: 1,
     };
 
     #[rstest]
-    #[case::a_partition_that_has_been_reached(CANARY, false)]
-    #[case::one_that_has_not(Revisions { updated: 0, ..CANARY }, true)]
-    #[case::none(Revisions { partition: 0, ..CANARY }, true)]
+    #[case::partition_reached(CANARY, false)]
+    #[case::partition_not_reached(Revisions { updated: 0, ..CANARY }, true)]
+    #[case::no_partition(Revisions { partition: 0, ..CANARY }, true)]
     #[case::all_are_updated(Revisions { partition: 0, updated: 5, ..CANARY }, false)]
-    #[case::one_beyond_the_last_pod(Revisions { partition: 9, updated: 0, ..CANARY }, false)]
-    #[case::pods_that_are_missing(Revisions { present: 4, updated: 0, ..CANARY }, false)]
-    #[case::whoever_deletes_them_decides(Revisions { on_delete: true, partition: 0, ..CANARY }, false)]
+    #[case::partition_beyond_the_last_pod(Revisions { partition: 9, updated: 0, ..CANARY }, false)]
+    #[case::missing_pods(Revisions { present: 4, updated: 0, ..CANARY }, false)]
+    #[case::on_delete_strategy(Revisions { on_delete: true, partition: 0, ..CANARY }, false)]
     #[case::one_revision(Revisions { differ: false, updated: 0, partition: 0, ..CANARY }, false)]
-    fn r18_a_stateful_set_rolls_while_more_pods_are_outdated_than_are_meant_to_be(
+    fn r18_stateful_set_is_in_a_rollout_while_pods_above_its_partition_are_outdated(
         #[case] revisions: Revisions,
         #[case] rolls: bool,
     ) {
-        assert_eq!(revisions.roll(), rolls);
+        assert_eq!(revisions.is_rolling(), rolls);
     }
 }

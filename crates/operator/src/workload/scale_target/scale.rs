@@ -1,4 +1,4 @@
-//! The scale subresource: read with the object it belongs to, and written as a compare-and-swap (R20).
+//! Reads a target together with its scale subresource, and writes the scale as a compare-and-swap (R20).
 
 use std::sync::Arc;
 
@@ -16,21 +16,21 @@ use crate::api_server::as_field_manager;
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::clock::BootTime;
 
-/// What became of a write.
+/// The result of a write to the scale subresource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ScaleOutcome {
-    /// A count was stored: that asked for, or what admission control made of it.
+    /// The write was applied.
     Written {
-        /// The count that was stored.
+        /// The stored replica count. Admission control may have changed it from the requested one.
         replicas: Replicas,
-        /// The version of the object after it.
+        /// The object's `resourceVersion` after the write.
         resource_version: String,
     },
-    /// The object is no longer what was decided on: read again, decide again.
+    /// The target has changed since the decision. The caller must read it and decide again.
     Superseded,
 }
 
-/// One target on the API server.
+/// A handle for reading and scaling one target through the API server.
 pub(crate) struct TargetApi<'a> {
     pub(super) api: Api<DynamicObject>,
     pub(super) guard: &'a ApiGuard,
@@ -40,18 +40,19 @@ pub(crate) struct TargetApi<'a> {
 }
 
 impl TargetApi<'_> {
-    /// The object as it is now.
+    /// Reads the target from the API server, and updates the cache.
     pub(super) async fn read(&self) -> Result<TargetView, TargetError> {
         let view = read_live(self).await?.ok_or_else(|| TargetError::NotFound {
             kind: self.kind.resource.kind.clone(),
             name: self.name.to_owned(),
             similar: None,
         })?;
-        self.kind.keep(self.namespace, self.name, &view);
+        self.kind.update_cache(self.namespace, self.name, &view);
         Ok(view)
     }
 
-    /// The object, if it is still what was decided on. That takes no request, unless the watch is in trouble or says otherwise.
+    /// Returns the target's current state, or `None` if it no longer matches `seen`, the state on which the decision
+    /// was based. Sends a request only if the watch is failing or shows a difference.
     pub(crate) async fn unchanged(&self, seen: &TargetView) -> Result<Option<TargetView>, TargetError> {
         let is_same = |view: &TargetView| {
             (&view.uid, view.replicas) == (&seen.uid, seen.replicas)
@@ -60,12 +61,12 @@ impl TargetApi<'_> {
         };
         let views = &self.kind.views;
         match views.get(self.namespace, self.name).filter(is_same) {
-            Some(watched) if views.trouble().is_none() => Ok(Some(watched)),
+            Some(watched) if views.failure().is_none() => Ok(Some(watched)),
             Some(_) | None => Ok(Some(self.read().await?).filter(is_same)),
         }
     }
 
-    /// Writes the count, if the object is still the one decided on.
+    /// Sets the replicas to `to`, unless the target has changed since `decided_on` was read.
     pub(crate) async fn scale(&self, decided_on: &TargetView, to: Replicas) -> Result<ScaleOutcome, TargetError> {
         let outcome = write_scale(self, decided_on, to).await?;
         if let ScaleOutcome::Written {
@@ -78,14 +79,14 @@ impl TargetApi<'_> {
                 resource_version: resource_version.clone(),
                 ..decided_on.clone()
             };
-            self.kind.keep(self.namespace, self.name, &view);
+            self.kind.update_cache(self.namespace, self.name, &view);
         }
         Ok(outcome)
     }
 }
 
-/// The object as it is now. Built-in kinds answer everything at once; a custom resource is asked for its scale too, until
-/// both answers are of the same version.
+/// Reads the target from the API server. A built-in kind needs one request. For a custom resource the scale is read
+/// too, and both reads are retried until their `resourceVersion`s match.
 async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetError> {
     const TRIES: usize = 3;
     let TargetApi {
@@ -96,9 +97,9 @@ async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetE
         let object = match guard.read("read the target", api.get_opt(name)).await {
             Ok(Some(object)) => object,
             Ok(None) => return Ok(None),
-            Err(error) => return Err(refused(error, "get", kind, "")),
+            Err(error) => return Err(to_target_error(error, "get", kind, "")),
         };
-        let Some(view) = TargetView::of(&object, kind.shape) else {
+        let Some(view) = TargetView::from_object(&object, kind.shape) else {
             return Ok(None);
         };
         if kind.shape != Shape::Custom {
@@ -106,12 +107,12 @@ async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetE
         }
         let scale = match guard.read("read the scale of the target", api.get_scale(name)).await {
             Ok(scale) => scale,
-            // Deleted meanwhile, or its definition has lost the scale.
+            // The object was just deleted, or its CRD no longer has the scale subresource.
             Err(error) if error.is_not_found() => {
                 has_scale = false;
                 continue;
             }
-            Err(error) => return Err(refused(error, "get", kind, "/scale")),
+            Err(error) => return Err(to_target_error(error, "get", kind, "/scale")),
         };
         has_scale = true;
         if scale.metadata.resource_version.as_deref() == Some(view.resource_version.as_str()) {
@@ -133,10 +134,12 @@ async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetE
     })
 }
 
-/// Writes the count if UID and count are still those decided on. A `kubectl scale` in between survives.
+/// Writes the replica count if the UID and replicas still match `decided_on`, so that a concurrent `kubectl scale` is
+/// not overwritten.
 ///
-/// Built-in kinds: JSON patch with tests, no resourceVersion, which every pod that turns Ready bumps. Custom resources:
-/// the UID is not enforced in a patch of the scale, so the resourceVersion guards it.
+/// Built-in kinds use a JSON patch with `test` operations, because their `resourceVersion` changes whenever a pod
+/// becomes Ready. Custom resources use the `resourceVersion`, because the API server does not enforce the UID in a
+/// patch of their scale.
 async fn write_scale(
     target: &TargetApi<'_>,
     decided_on: &TargetView,
@@ -156,9 +159,10 @@ async fn write_scale(
             replicas: replicas_of(&scale),
             resource_version: scale.metadata.resource_version.unwrap_or_default(),
         }),
-        // 409: the version has moved on.
+        // The target was deleted (404), or its `resourceVersion` has changed (409).
         Err(error) if matches!(error.code(), Some(404 | 409)) => Ok(ScaleOutcome::Superseded),
-        // 422: a test of the JSON patch failed, or an admission policy denies the write. Only the target can tell.
+        // A 422 means that a `test` operation failed, or that an admission policy denied the write. Read the target to
+        // find out which.
         Err(error) if error.code() == Some(422) => {
             let live = read_live(target).await?;
             let same = |live: &TargetView| live.uid == decided_on.uid && live.replicas == decided_on.replicas;
@@ -167,12 +171,13 @@ async fn write_scale(
             }
             Ok(ScaleOutcome::Superseded)
         }
-        Err(error) if error.is_unknown() => Err(TargetError::Unanswered(error)),
-        Err(error) => Err(refused(error, "patch", kind, "/scale")),
+        Err(error) if error.is_unknown() => Err(TargetError::OutcomeUnknown(error)),
+        Err(error) => Err(to_target_error(error, "patch", kind, "/scale")),
     }
 }
 
-/// The only write on a workload. It is not sent after `last`.
+/// Patches the scale subresource, which is the operator's only write to a workload. The patch is not sent after the
+/// deadline `last`.
 pub(crate) async fn patch_scale<K: Clone + DeserializeOwned>(
     guard: &ApiGuard,
     api: &Api<K>,
@@ -188,9 +193,9 @@ pub(crate) async fn patch_scale<K: Clone + DeserializeOwned>(
     }
 }
 
-/// Another size, if the object is the same and has had this one until now.
+/// Returns a patch that sets the replicas to `to` only if the UID matches and the replicas equal `from`.
 pub(crate) fn compare_and_swap(uid: &str, from: Replicas, to: Replicas) -> Patch<Value> {
-    // A scale leaves a count of 0 out.
+    // A Scale object omits `spec.replicas` when it is 0, so the patch checks for an empty spec in that case.
     let (path, value) = match from {
         Replicas::ZERO => ("/spec", json!({})),
         _ => ("/spec/replicas", json!(from.get())),
@@ -203,20 +208,20 @@ pub(crate) fn compare_and_swap(uid: &str, from: Replicas, to: Replicas) -> Patch
     Patch::Json(serde_json::from_value(operations).expect("the three operations above are a JSON patch"))
 }
 
-/// Another size, if nothing of the object has changed.
+/// Returns a patch that sets the replicas to `to` only if the object still has this `resourceVersion`.
 pub(crate) fn only_at_version(version: &str, to: Replicas) -> Patch<Value> {
     Patch::Merge(json!({"metadata": {"resourceVersion": version}, "spec": {"replicas": to.get()}}))
 }
 
-/// `spec.replicas` of a scale is left out when it is 0.
+/// Returns a scale's `spec.replicas`, which the API server omits when it is 0.
 pub(crate) fn replicas_of(scale: &Scale) -> Replicas {
     Replicas::from(scale.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(0))
 }
 
-fn refused(error: CallError, verb: &'static str, kind: &Kind, subresource: &'static str) -> TargetError {
-    if error.lacks_right(verb) {
-        let right = kind.missing_right(verb, subresource);
-        return TargetError::Forbidden(right.of(error.service_account()));
+fn to_target_error(error: CallError, verb: &'static str, kind: &Kind, subresource: &'static str) -> TargetError {
+    if error.lacks_permission(verb) {
+        let permission = kind.missing_permission(verb, subresource);
+        return TargetError::Forbidden(permission.with_service_account(error.service_account()));
     }
     TargetError::Call(error)
 }

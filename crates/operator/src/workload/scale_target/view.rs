@@ -1,4 +1,4 @@
-//! The few facts that are kept of a target. Pure.
+//! Extracts the fields of a scale target that the operator caches.
 
 use std::collections::BTreeMap;
 
@@ -11,62 +11,63 @@ use serde_json::Value;
 use super::rollout::rolls;
 use super::writers::{Owner, applied_by, last_set_by};
 
-/// `progressDeadlineSeconds` of a Deployment that gives none, and what stands in for it on a StatefulSet.
+/// The default `progressDeadlineSeconds` of a Deployment. It is also used for StatefulSets, which have no such field.
 const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
 
-/// The longest deadline that is believed: 2147483647 means none, and a rollout that is stuck must not hold the size for
-/// ever (R18).
+/// The upper limit for `progressDeadlineSeconds`. The value 2147483647 means no deadline, but a stuck rollout must not
+/// block scaling forever (R18).
 const LONGEST_DEADLINE: SignedDuration = SignedDuration::from_hours(1);
 
-/// What a target looks like.
+/// The cached fields of a scale target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TargetView {
-    /// Which facts its kind offers.
+    /// The category of the target's kind, which determines the fields that are available.
     pub shape: Shape,
-    /// Identity: a recreated object is another one.
+    /// The UID, which distinguishes the target from a recreated object with the same name.
     pub uid: String,
-    /// The version these facts are of.
+    /// The `resourceVersion` that this view was taken from.
     pub resource_version: String,
-    /// `spec.replicas` of its scale; none for a custom resource whose scale has not been read yet.
+    /// The scale's `spec.replicas`. `None` for a custom resource whose scale has not been read yet.
     pub replicas: Option<Replicas>,
-    /// What finds its pods, in the form of a query; none for a custom resource whose scale tells none.
+    /// The pod selector in string form. `None` for a custom resource whose scale has no selector.
     pub selector: Option<String>,
-    /// Replicas that are Ready, if the kind tells.
+    /// The number of Ready replicas, if the kind reports it.
     pub ready: Option<Replicas>,
-    /// What its pod template is known by, if the kind tells.
+    /// An identifier of the pod template's revision, if the kind has one.
     pub template: Option<String>,
-    /// A rollout under way.
+    /// The rollout in progress, if any.
     pub rollout: Option<Rollout>,
-    /// The controller that owns it and sets its size.
+    /// The controller that owns the target and sets its replicas.
     pub owner: Option<Owner>,
-    /// The only one that `spec.replicas` belongs to, if it applies it (GitOps): it would put its number back.
+    /// The field manager that sets `spec.replicas` with server-side apply, if it is the field's only owner. This is
+    /// typically a GitOps tool, which would revert any scaling.
     pub applied_by: Option<String>,
-    /// Whoever else last set `spec.replicas`.
+    /// The last field manager other than the operator that set `spec.replicas`.
     pub last_set_by: Option<String>,
-    /// Why its controller cannot make pods, in its own words.
+    /// The message of the `ReplicaFailure` condition, which explains why pods cannot be created.
     pub failure: Option<String>,
-    /// That a rollout has not got on within its deadline, likewise.
+    /// The message of the `Progressing` condition if a rollout has exceeded its deadline.
     pub timed_out: Option<String>,
-    /// It is being deleted.
+    /// Whether the target is being deleted.
     pub terminating: bool,
 }
 
-/// Which facts a kind offers beyond its scale.
+/// The category of a target's kind, which determines the fields that are available besides its scale.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shape {
-    /// `apps` Deployment.
+    /// A Deployment.
     Deployment,
-    /// `apps` StatefulSet.
+    /// A StatefulSet.
     StatefulSet,
-    /// `apps` `ReplicaSet`, and `ReplicationController`.
+    /// A `ReplicaSet` or a `ReplicationController`.
     ReplicaSet,
-    /// Anything else: only the scale is known, and no rollout is assumed (R18).
+    /// Any other kind. Only its scale is known, and it is never considered to be in a rollout (R18).
     Custom,
 }
 
 impl Shape {
-    /// The shape of a kind.
-    pub(crate) fn of(group: &str, kind: &str) -> Self {
+    /// Returns the shape of the given API group and kind.
+    pub(crate) fn from_kind(group: &str, kind: &str) -> Self {
         match (group, kind) {
             ("apps", "Deployment") => Self::Deployment,
             ("apps", "StatefulSet") => Self::StatefulSet,
@@ -77,19 +78,21 @@ impl Shape {
 }
 
 impl TargetView {
-    /// Whether these facts are to take the place of others: those of an older version, or of the same one without a count.
+    /// Returns whether this view should replace the cached view `known`. It should if it is newer. It also should if
+    /// both have the same version and `known` lacks the replica count.
     ///
-    /// Versions are compared as numbers (KEP-5504); where a server has others, whoever asked last is believed.
+    /// `resourceVersion`s are compared as numbers (KEP-5504). If they are not numeric, the latest read wins.
     pub(crate) fn supersedes(&self, known: &Self) -> bool {
         let number = |view: &Self| view.resource_version.parse::<u128>().ok();
         match (number(self), number(known)) {
-            (Some(ours), Some(theirs)) => ours > theirs || (ours == theirs && known.replicas.is_none()),
+            (Some(new), Some(old)) => new > old || (new == old && known.replicas.is_none()),
             (None, _) | (_, None) => true,
         }
     }
 
-    /// The facts of an object. None if it has no UID, which no object of an API server lacks.
-    pub(crate) fn of(object: &DynamicObject, shape: Shape) -> Option<Self> {
+    /// Extracts the view from an object. Returns `None` only if the UID or `resourceVersion` is missing, which does not
+    /// happen with a real API server.
+    pub(crate) fn from_object(object: &DynamicObject, shape: Shape) -> Option<Self> {
         let metadata = &object.metadata;
         let managers = metadata.managed_fields.as_deref().unwrap_or_default();
         Some(Self {
@@ -97,7 +100,7 @@ impl TargetView {
             uid: metadata.uid.clone()?,
             resource_version: metadata.resource_version.clone()?,
             replicas: match shape {
-                // An absent count of a built-in kind means 1; the API server fills it in.
+                // For built-in kinds, the API server defaults a missing `spec.replicas` to 1.
                 Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => {
                     Some(count(&object.data, "/spec/replicas").unwrap_or(Replicas::new(1)))
                 }
@@ -107,7 +110,7 @@ impl TargetView {
             ready: ready(&object.data, shape),
             template: template(object, shape),
             rollout: rollout(object, shape),
-            owner: Owner::of(metadata),
+            owner: Owner::from_metadata(metadata),
             applied_by: applied_by(managers),
             last_set_by: last_set_by(managers),
             failure: message(condition(&object.data, "ReplicaFailure", "True")),
@@ -132,7 +135,7 @@ fn selector(data: &Value, shape: Shape) -> Option<String> {
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet => {
             let labels = serde_json::from_value::<BTreeMap<String, String>>(selector.clone());
             let selector = match labels {
-                // A ReplicationController's.
+                // A ReplicationController's selector is a plain map of labels.
                 Ok(labels) => labels.into_iter().collect(),
                 Err(_) => Selector::try_from(serde_json::from_value::<LabelSelector>(selector.clone()).ok()?).ok()?,
             };
@@ -142,8 +145,8 @@ fn selector(data: &Value, shape: Shape) -> Option<String> {
     }
 }
 
-/// `status.readyReplicas` is left out when it is 0, so on a built-in kind its absence is a fact; on a custom resource it
-/// is one only if the status says so itself.
+/// Returns the number of Ready replicas. Built-in kinds omit `status.readyReplicas` when it is 0. For a custom
+/// resource, a missing field means that the number is unknown.
 fn ready(data: &Value, shape: Shape) -> Option<Replicas> {
     let ready = count(data, "/status/readyReplicas");
     match shape {
@@ -159,7 +162,7 @@ fn template(object: &DynamicObject, shape: Shape) -> Option<String> {
             annotations.get("deployment.kubernetes.io/revision").cloned()
         }
         Shape::StatefulSet => text(&object.data, "/status/updateRevision").map(str::to_owned),
-        // Its template may be edited, but its pods stay as they are.
+        // Editing a ReplicaSet's template does not replace its pods, so its revision is a constant.
         Shape::ReplicaSet => Some("its".to_owned()),
         Shape::Custom => None,
     }
@@ -194,13 +197,13 @@ fn updating(data: &Value, until: Option<Timestamp>) -> Option<Rollout> {
     })
 }
 
-/// The Deployment controller tells that the deadline has passed, with a time of its own
-/// (`pkg/controller/deployment/progress.go`): what is stuck is no rollout any more.
+/// Returns whether the Deployment controller reports that the progress deadline has passed
+/// (`pkg/controller/deployment/progress.go`). A stuck rollout no longer counts as a rollout.
 fn is_stuck(data: &Value) -> bool {
     progressing(data).is_some_and(|condition| text(condition, "/reason") == Some("ProgressDeadlineExceeded"))
 }
 
-/// The deadline counts from the last progress, which the condition `Progressing` carries.
+/// Returns the time at which a rollout counts as stuck, measured from the last update of the `Progressing` condition.
 fn progress_deadline(data: &Value) -> Option<Timestamp> {
     let last: Timestamp = text(progressing(data)?, "/lastUpdateTime")?.parse().ok()?;
     let seconds = data.pointer("/spec/progressDeadlineSeconds").and_then(Value::as_i64);
@@ -212,8 +215,10 @@ fn progressing(data: &Value) -> Option<&Value> {
     conditions(data).find(|condition| text(condition, "/type") == Some("Progressing"))
 }
 
-fn condition<'a>(data: &'a Value, of: &str, status: &str) -> Option<&'a Value> {
-    let is_it = |condition: &&Value| text(condition, "/type") == Some(of) && text(condition, "/status") == Some(status);
+fn condition<'a>(data: &'a Value, condition_type: &str, status: &str) -> Option<&'a Value> {
+    let is_it = |condition: &&Value| {
+        text(condition, "/type") == Some(condition_type) && text(condition, "/status") == Some(status)
+    };
     conditions(data).find(is_it)
 }
 
@@ -226,7 +231,8 @@ fn message(condition: Option<&Value>) -> Option<String> {
     text(condition?, "/message").map(str::to_owned)
 }
 
-/// When a rollout last went on, as far as we saw, and how many replicas were updated then.
+/// Returns the time at which the operator last saw the rollout make progress, and the number of updated replicas at
+/// that time. `known` is the result of the previous call.
 pub(crate) fn last_progress(
     rollout: Rollout,
     known: Option<(Timestamp, Replicas)>,
@@ -239,8 +245,9 @@ pub(crate) fn last_progress(
     known.filter(|(_, known)| *known == updated).unwrap_or((now, updated))
 }
 
-/// Without a progress deadline a rollout counts for as long as the default one, from its last progress.
-pub(crate) fn deadline_of(rollout: Rollout, went_on: Timestamp) -> Rollout {
+/// Adds the default progress deadline to a rollout that has none. The deadline is measured from the rollout's last
+/// progress.
+pub(crate) fn with_default_deadline(rollout: Rollout, last_progress_at: Timestamp) -> Rollout {
     match rollout {
         Rollout::Updating {
             updated,
@@ -249,7 +256,7 @@ pub(crate) fn deadline_of(rollout: Rollout, went_on: Timestamp) -> Rollout {
         } => Rollout::Updating {
             updated,
             replicas,
-            until: went_on.checked_add(PROGRESS_DEADLINE).ok(),
+            until: last_progress_at.checked_add(PROGRESS_DEADLINE).ok(),
         },
         Rollout::Updating { .. } | Rollout::GenerationLags => rollout,
     }

@@ -1,27 +1,27 @@
-//! Who else writes the size of a target, by what its metadata tells (R22). Pure.
+//! Detects other writers of a target's replicas from its owner references and `managedFields` (R22).
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 
 use crate::api_server::FIELD_MANAGER;
 
-/// `serving.kserve.io/autoscalerClass` of `KServe`, which copies it to its Deployments, and the same of others that come from it.
+/// The suffix of the annotation `serving.kserve.io/autoscalerClass`, which `KServe` copies to its Deployments. Only the
+/// suffix is matched, because projects derived from `KServe` use their own prefix.
 const AUTOSCALER_CLASS: &str = "/autoscalerClass";
 
-/// A controller that owns a target and sets its size.
+/// A controller that owns a target and sets its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Owner {
-    /// Its kind.
     pub kind: String,
-    /// Its name.
     pub name: String,
 }
 
 impl Owner {
-    /// The owner with `controller: true`, unless the target says that its size is left to others, or shows it.
-    pub(super) fn of(metadata: &ObjectMeta) -> Option<Self> {
+    /// Returns the target's controller, unless an annotation or `managedFields` show that the controller leaves the
+    /// replicas to an external autoscaler.
+    pub(super) fn from_metadata(metadata: &ObjectMeta) -> Option<Self> {
         let mut annotations = metadata.annotations.iter().flatten();
-        let is_told = annotations.any(|(name, class)| name.ends_with(AUTOSCALER_CLASS) && class == "external");
-        if is_told || is_left_to_others(metadata.managed_fields.as_deref().unwrap_or_default()) {
+        let is_external = annotations.any(|(name, class)| name.ends_with(AUTOSCALER_CLASS) && class == "external");
+        if is_external || is_left_to_others(metadata.managed_fields.as_deref().unwrap_or_default()) {
             return None;
         }
         let mut owners = metadata.owner_references.iter().flatten();
@@ -33,9 +33,12 @@ impl Owner {
     }
 }
 
-/// Whether the count was last set through the scale subresource, as people and autoscalers do. Whoever puts a number of its own back
-/// with the whole object takes the field away from them. A workload that is applied without a count has no owner of it, and
-/// gets none by being scaled.
+/// Returns whether `managedFields` show that the target's controller does not manage `spec.replicas`. There are two
+/// such cases:
+///
+/// - All managers of the field set it through the scale subresource, as users and autoscalers do. A controller that
+///   resets the replicas by writing the whole object would have become a manager of the field.
+/// - The workload is applied without `spec.replicas`. The field then has no manager, and scaling does not add one.
 fn is_left_to_others(managers: &[ManagedFieldsEntry]) -> bool {
     let mut owners = managers.iter().filter(|entry| owns_replicas(entry)).peekable();
     let applies_pods =
@@ -44,8 +47,9 @@ fn is_left_to_others(managers: &[ManagedFieldsEntry]) -> bool {
     is_known && owners.all(|entry| entry.subresource.as_deref() == Some("scale"))
 }
 
-/// Who applies the count, if it is nobody else's. A tool that leaves the field to others applies the number that it finds, as Flux does
-/// with `spec.ignore`: then it belongs to both.
+/// Returns the field manager that sets `spec.replicas` with server-side apply, if it is the field's only owner. Shared
+/// ownership is not a conflict: a tool that ignores the field, like Flux with `spec.ignore`, applies the current value
+/// and so becomes a co-owner.
 pub(super) fn applied_by(managers: &[ManagedFieldsEntry]) -> Option<String> {
     let mut owners = managers.iter().filter(|entry| owns_replicas(entry));
     let only = owners.next().filter(|_| owners.next().is_none())?;
@@ -55,7 +59,7 @@ pub(super) fn applied_by(managers: &[ManagedFieldsEntry]) -> Option<String> {
         .filter(|manager| applies && manager != FIELD_MANAGER)
 }
 
-/// Who else set the count last.
+/// Returns the last manager other than the operator that set `spec.replicas`.
 pub(super) fn last_set_by(managers: &[ManagedFieldsEntry]) -> Option<String> {
     managers
         .iter()
@@ -96,15 +100,15 @@ mod tests {
     }
 
     #[rstest]
-    #[case::a_tool_that_puts_its_number_back(&[manager("argocd", "Apply", "f:replicas", 0)], Some("argocd"))]
-    #[case::a_tool_that_applies_the_number_it_finds(
+    #[case::sole_owner(&[manager("argocd", "Apply", "f:replicas", 0)], Some("argocd"))]
+    #[case::shared_ownership(
         &[manager("kustomize-controller", "Apply", "f:replicas", 1), manager(FIELD_MANAGER, "Update", "f:replicas", 0)],
         None
     )]
     #[case::other_fields(&[manager("argocd", "Apply", "f:template", 0)], None)]
     #[case::no_apply(&[manager("kubectl-edit", "Update", "f:replicas", 0)], None)]
-    #[case::ourselves(&[manager(FIELD_MANAGER, "Apply", "f:replicas", 0)], None)]
-    fn r22_whoever_applies_the_count_is_a_rival_while_it_is_nobody_elses(
+    #[case::the_operator(&[manager(FIELD_MANAGER, "Apply", "f:replicas", 0)], None)]
+    fn r22_server_side_apply_of_replicas_conflicts_only_if_no_other_manager_owns_the_field(
         #[case] found: &[Value],
         #[case] expected: Option<&str>,
     ) {
@@ -112,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn r22_the_last_other_manager_of_the_count_is_known() {
+    fn r22_operator_is_never_reported_as_the_last_writer_of_replicas() {
         let found = [
             manager("kubectl-create", "Update", "f:replicas", 0),
             manager("kubectl", "Update", "f:replicas", 5),
@@ -123,10 +127,10 @@ mod tests {
 
     #[rstest]
     #[case::a_controller(true, json!({}), true)]
-    #[case::a_mere_owner(false, json!({}), false)]
+    #[case::owner_but_not_controller(false, json!({}), false)]
     #[case::kserve_with_its_own_autoscaler(true, json!({"serving.kserve.io/autoscalerClass": "hpa"}), true)]
-    #[case::kserve_without_one(true, json!({"serving.kserve.io/autoscalerClass": "external"}), false)]
-    fn r22_a_controller_that_owns_the_target_sets_its_size_unless_it_says_otherwise(
+    #[case::kserve_with_an_external_autoscaler(true, json!({"serving.kserve.io/autoscalerClass": "external"}), false)]
+    fn r22_controller_of_the_target_conflicts_unless_an_annotation_allows_external_scaling(
         #[case] controls: bool,
         #[case] annotations: Value,
         #[case] expected: bool,
@@ -140,11 +144,11 @@ mod tests {
             kind: "InferenceService".to_owned(),
             name: "web".to_owned(),
         };
-        assert_eq!(Owner::of(&metadata), expected.then_some(found));
+        assert_eq!(Owner::from_metadata(&metadata), expected.then_some(found));
     }
 
     #[test]
-    fn r22_a_controller_that_applies_the_workload_without_a_count_does_not_set_it() {
+    fn r22_controller_that_applies_the_workload_without_replicas_does_not_conflict() {
         let applied = |field| manager("app", "Apply", field, 0);
         assert!(is_left_to_others(&managers(&[applied("f:template")])));
         assert!(!is_left_to_others(&managers(&[
@@ -154,13 +158,14 @@ mod tests {
         assert!(!is_left_to_others(&managers(&[applied("f:size")])));
     }
 
-    /// As that of AWX does with `web_manage_replicas: false`.
+    /// The AWX operator, with `web_manage_replicas: false`, is an example of a controller that tolerates external
+    /// scaling.
     #[rstest]
     #[case::never_scaled(&[("awx-operator", None)], true)]
     #[case::scaled_by_hand(&[("kubectl", Some("scale"))], false)]
-    #[case::put_back_by_the_owner(&[("awx-operator", None), ("kubectl", Some("scale"))], true)]
+    #[case::reset_by_the_owner(&[("awx-operator", None), ("kubectl", Some("scale"))], true)]
     #[case::unknown(&[], true)]
-    fn r22_a_controller_that_leaves_the_count_as_others_have_scaled_it_does_not_set_it(
+    fn r22_controller_that_tolerates_external_scaling_does_not_conflict(
         #[case] found: &[(&str, Option<&str>)],
         #[case] expected: bool,
     ) {
@@ -173,6 +178,6 @@ mod tests {
         let entries: Vec<Value> = entries.collect();
         let metadata: ObjectMeta =
             serde_json::from_value(json!({"managedFields": entries, "ownerReferences": [owner]})).unwrap();
-        assert_eq!(Owner::of(&metadata).is_some(), expected);
+        assert_eq!(Owner::from_metadata(&metadata).is_some(), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! An `at`: the sentence that tells the cluster. It is compared as a text, so every word of it must be one that may come.
+//! Parses an `at` statement. The runner compares it as text, so the parser checks that every word is in the vocabulary.
 
 use autoscaler_core::membership::AbortCause;
 use scenario::ParseError;
@@ -11,7 +11,7 @@ const KINDS: [&str; 3] = ["leave", "join", "forget"];
 const STEPS: [&str; 2] = ["soft", "hard"];
 const ACTS: [&str; 6] = ["soft", "hard", "undo", "raise", "lower", "forget"];
 
-/// The words read so far.
+/// The remaining and the already parsed words of an `at`.
 struct Sentence<'a, 'b> {
     words: &'b mut Words<'a>,
     read: Vec<&'a str>,
@@ -62,16 +62,16 @@ impl<'a> Sentence<'a, '_> {
         let expected = "an ordinal, unready, shut-out, ended, idle, down, leave, join or forget";
         let state = ["idle", "down", "leave", "join", "forget"];
         match self.next(expected, |word| state.contains(&word).then_some(word))? {
-            "idle" => self.next("why nothing begins, of src/script/words.rs", |word| known(&IDLES, word)),
+            "idle" => self.next("an idle reason from src/script/words.rs", |word| known(&IDLES, word)),
             "down" => Ok("down"),
-            _ => self.under_way(),
+            _ => self.in_progress(),
         }?;
         Ok(())
     }
 
-    fn under_way(&mut self) -> Result<&'a str, ParseError> {
+    fn in_progress(&mut self) -> Result<&'a str, ParseError> {
         self.ordinal()?;
-        match self.next("a phase of src/script/words.rs", |word| known(&PHASES, word))? {
+        match self.next("a phase from src/script/words.rs", |word| known(&PHASES, word))? {
             "Draining" => drop(self.one_of(&STEPS)?),
             "Aborting" => self.cause()?,
             _ => {}
@@ -79,7 +79,7 @@ impl<'a> Sentence<'a, '_> {
         if self.one_of(&["waits", "sends"])? == "sends" {
             return self.one_of(&ACTS);
         }
-        self.next("what is waited for, of src/script/words.rs", |word| known(&WAITS, word))
+        self.next("a wait from src/script/words.rs", |word| known(&WAITS, word))
     }
 
     fn cause(&mut self) -> Result<(), ParseError> {
@@ -94,7 +94,7 @@ impl<'a> Sentence<'a, '_> {
         Ok(())
     }
 
-    /// As many as there are.
+    /// Parses zero or more ordinals.
     fn ordinals(&mut self) -> Result<(), ParseError> {
         let is_number = |word: &str| word.starts_with(|first: char| first.is_ascii_digit());
         while self.words.peek().is_some_and(is_number) {
@@ -114,14 +114,14 @@ impl<'a> Sentence<'a, '_> {
         self.next(&expected, |word| choices.contains(&word).then_some(word))
     }
 
-    fn next(&mut self, expected: &str, sense: impl FnOnce(&'a str) -> Option<&'a str>) -> Result<&'a str, ParseError> {
-        let word = self.words.read(expected, sense)?;
+    fn next(&mut self, expected: &str, parse: impl FnOnce(&'a str) -> Option<&'a str>) -> Result<&'a str, ParseError> {
+        let word = self.words.read(expected, parse)?;
         self.read.push(word);
         Ok(word)
     }
 }
 
-/// The lines that may stand below an `at`, in this order: what a user reads of the operation, and of the one that ended last.
+/// Parses the optional `summary` and `result` lines below an `at`, in that order.
 fn texts(block: &[Line<'_>]) -> Result<[Option<String>; 2], ParseError> {
     let mut lines = block.iter().peekable();
     let mut text = |verb: &str| {
@@ -136,7 +136,7 @@ fn texts(block: &[Line<'_>]) -> Result<[Option<String>; 2], ParseError> {
     };
     let texts = [text("summary")?, text("result")?];
     match lines.next() {
-        Some(line) => Err(line.words().refuse("a summary, then a result, each at most once")),
+        Some(line) => Err(line.words().unexpected("a summary, then a result, each at most once")),
         None => Ok(texts),
     }
 }

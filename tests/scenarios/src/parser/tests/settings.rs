@@ -70,8 +70,8 @@ use super::*;
 )]
 #[case(3, "    cooldown 30s", "line 3: expected up or down, found \"30s\"")]
 #[case(3, "    fallback 30s", "line 3: expected \"after\", found \"30s\"")]
-fn what_is_no_setting_is_refused(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
-    refused(line, text, error);
+fn invalid_setting_is_rejected(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
+    assert_rejected(line, text, error);
 }
 
 #[rstest]
@@ -114,8 +114,8 @@ fn what_is_no_setting_is_refused(#[case] line: usize, #[case] text: &str, #[case
     "load averageValue 1 of load perPod lookBack 1m",
     "line 4: expected whenMissing, whenNaN, lookBack, maxSampleAge, perPod, dataChecks, in this order, found \"lookBack\""
 )]
-fn what_is_no_metric_is_refused(#[case] rest: &str, #[case] error: &str) {
-    refused(4, &format!("    metric {rest}"), error);
+fn invalid_metric_is_rejected(#[case] rest: &str, #[case] error: &str) {
+    assert_rejected(4, &format!("    metric {rest}"), error);
 }
 
 #[rstest]
@@ -132,10 +132,10 @@ fn what_is_no_metric_is_refused(#[case] rest: &str, #[case] error: &str) {
 #[case("load{pod=\"a\",pod=\"b\"}")]
 #[case("load{__name__=\"a\"}")]
 #[case("{}")]
-fn what_is_no_query_is_refused(#[case] text: &str) {
+fn invalid_query_is_rejected(#[case] text: &str) {
     let query = "a query such as load, sum(load{pod=\"web-0\"}) or sum(rate(requests[1m]))";
     let error = format!("line 4: expected {query}, found {text:?}");
-    refused(4, &format!("    metric load value 1 of {text}"), &error);
+    assert_rejected(4, &format!("    metric load value 1 of {text}"), &error);
 }
 
 #[rstest]
@@ -155,8 +155,8 @@ fn what_is_no_query_is_refused(#[case] text: &str) {
     "    load 1 0x100000",
     "line 6: expected at most 100000 samples in a series, found \"0x100000\""
 )]
-fn what_is_no_load_is_refused(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
-    refused(line, text, error);
+fn invalid_load_is_rejected(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
+    assert_rejected(line, text, error);
 }
 
 #[rstest]
@@ -173,20 +173,20 @@ fn what_is_no_load_is_refused(#[case] line: usize, #[case] text: &str, #[case] e
 #[case("1e999")]
 #[case("0+Infx2")]
 #[case("1_0")]
-fn what_is_no_value_is_refused(#[case] text: &str) {
+fn invalid_sample_value_is_rejected(#[case] text: &str) {
     let error = format!("line 6: expected a value such as 5, 5x3, 0+10x3, _, _x3 or stale, found {text:?}");
-    refused(6, &format!("    load {text}"), &error);
+    assert_rejected(6, &format!("    load {text}"), &error);
 }
 
 #[test]
-fn a_series_without_values_is_refused() {
+fn series_without_values_is_rejected() {
     let error = "line 6: expected a value such as 5, 5x3, 0+10x3, _, _x3 or stale, found the end of the line";
-    refused(6, "    load", error);
+    assert_rejected(6, "    load", error);
 }
 
 #[test]
-fn a_series_that_is_there_twice_is_refused() {
-    let twice = WHOLE.replace("    load 300x20\n", "    load 1\n    load 2\n");
+fn duplicate_series_is_rejected() {
+    let twice = MINIMAL.replace("    load 300x20\n", "    load 1\n    load 2\n");
     let found = parse(&twice).unwrap_err().to_string();
     assert_eq!(found, "line 7: expected a series that is not there yet, found \"load\"");
 }

@@ -63,8 +63,8 @@ use super::*;
     "event 2m replicas 3",
     "line 9: expected a time not before 2m, the event above, found \"1m\""
 )]
-fn what_is_no_event_is_refused(#[case] event: &str, #[case] error: &str) {
-    let text = WHOLE.replace("at 0s", &format!("{event}\nat 1m"));
+fn invalid_event_is_rejected(#[case] event: &str, #[case] error: &str) {
+    let text = MINIMAL.replace("at 0s", &format!("{event}\nat 1m"));
     assert_eq!(parse(&text).expect_err(event).to_string(), error);
 }
 
@@ -79,8 +79,8 @@ fn what_is_no_event_is_refused(#[case] event: &str, #[case] error: &str) {
     "event 0s mode DryRun",
     "line 7: expected \"event 0s replicas <count>\" first, found \"something at 0s\""
 )]
-fn the_count_is_told_first(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
-    refused(line, text, error);
+fn first_event_must_set_the_replicas_at_time_zero(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
+    assert_rejected(line, text, error);
 }
 
 #[rstest]
@@ -130,6 +130,6 @@ fn the_count_is_told_first(#[case] line: usize, #[case] text: &str, #[case] erro
     "at 0s 3 because missing\nevent 0s replicas 4",
     "line 9: expected a time after 0s, the at above, found \"0s\""
 )]
-fn what_asserts_nothing_is_refused(#[case] at: &str, #[case] error: &str) {
-    refused(8, at, error);
+fn invalid_at_statement_is_rejected(#[case] at: &str, #[case] error: &str) {
+    assert_rejected(8, at, error);
 }

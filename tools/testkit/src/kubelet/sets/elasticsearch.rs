@@ -12,7 +12,8 @@ use crate::elasticsearch::{Installed, Server};
 
 /// Returns the example's set, with its API recorded on port 9200.
 ///
-/// The file `bootstrap` in `directory` stands for the example's optional `ConfigMap`: a test deletes it once the cluster has formed.
+/// The file `bootstrap` in `directory` stands in for the example's optional `ConfigMap`. A test deletes it once the
+/// cluster has formed.
 pub fn elasticsearch(options: &SetOptions<'_>, directory: &Path, installed: &Installed) -> io::Result<Value> {
     let (script, bootstrap) = (directory.join("pod.sh"), directory.join("bootstrap"));
     fs::create_dir_all(directory)?;

@@ -1,4 +1,4 @@
-//! Members of a real etcd cluster: `examples/etcd`, with its own start script.
+//! Generates the StatefulSet of a real etcd cluster from `examples/etcd`, including the example's start script.
 
 use std::fs;
 use std::io;
@@ -10,15 +10,18 @@ use super::example::{Example, environment};
 use super::{SetOptions, set};
 use crate::certificates::Authority;
 
-/// A machine that builds at the same time is slow; the disk's safety is not what is tested.
+/// Extra etcd settings: long timeouts because the machine may be compiling, and no fsync because durability is not
+/// tested.
 const SETTINGS: &str = "heartbeat-interval: 300\nelection-timeout: 3000\nunsafe-no-fsync: true\nlog-level: warn\n";
 
-/// Where a member that wants certificates can be asked without: by the kubelet, and by a test.
+/// The plain HTTP port on which the kubelet and tests reach a member that otherwise requires client certificates.
 const OPEN_PORT: u16 = 12_379;
 
-/// The set of the example, with its API recorded on port 2379. `directory` is for what its pods would have mounted, `program`
-/// is `etcd`. With an authority, port 2379 is for clients with a certificate of it, and not recorded. What the example does in an
-/// init container is done here just before etcd, in the same process. Only a set that begins with one pod founds a cluster.
+/// Returns the example's StatefulSet, with its API recorded on port 2379.
+///
+/// `directory` receives the files that the pods would mount, and `program` is the path of `etcd`. With `authority`,
+/// port 2379 requires a client certificate from that CA and is not recorded. The example's init container runs in the
+/// same process, just before etcd. Only a StatefulSet that starts with one replica bootstraps a cluster.
 pub fn etcd(
     options: &SetOptions<'_>,
     directory: &Path,
@@ -47,7 +50,7 @@ pub fn etcd(
     };
     let others = [
         ("SERVICE", service.as_str()),
-        // Its peers know a member by its URL.
+        // Peers identify a member by its URL.
         ("PEER_URL", "http://$(POD_IP):2380"),
         ("CLIENT_URL", client),
         ("LISTEN_PEER_URL", "http://$(POD_IP):2380"),
@@ -75,7 +78,7 @@ pub fn etcd(
     Ok(set)
 }
 
-/// Writes what the example's page says of TLS.
+/// Writes the certificates and TLS settings that the example's README describes.
 fn encrypt(options: &SetOptions<'_>, directory: &Path, authority: &Authority) -> io::Result<()> {
     let SetOptions { name, namespace, .. } = options;
     let members = format!("*.{name}.{namespace}.svc.cluster.local");
@@ -108,7 +111,8 @@ mod tests {
 
     const OWN: &str = "http://10.0.0.2:2380";
 
-    /// What the third pod starts with, after the first has listed the members in these words.
+    /// Runs the join script as the third pod, with `listed` as the member list, and returns the etcd config that it
+    /// writes.
     fn joined(listed: &str) -> String {
         let directory = tempfile::tempdir().unwrap();
         Example::read("etcd").unwrap().lay_out(directory.path()).unwrap();
@@ -147,9 +151,9 @@ mod tests {
         fs::read_to_string(file("written")).unwrap()
     }
 
-    /// protojson, which etcd answers with since 3.6, puts a blank after each comma in some builds, so that nobody relies on either.
+    /// Since 3.6 etcd encodes with protojson, which deliberately adds a space after each comma in some builds.
     #[test]
-    fn a_member_reads_the_list_of_the_others_with_and_without_blanks() {
+    fn join_script_parses_the_member_list_with_and_without_spaces() {
         let close = format!(
             r#"{{"header":{{"cluster_id":"1","member_id":"2"}},"members":[{{"ID":"3","name":"etcd-0","peerURLs":["http://10.0.0.1:2380"],"clientURLs":["http://10.0.0.1:2379"]}},{{"ID":"4","peerURLs":["{OWN}"]}}]}}"#
         );

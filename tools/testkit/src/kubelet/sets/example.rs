@@ -1,5 +1,5 @@
-//! The workload of a directory of `examples/`, for pods that are processes: what is mounted elsewhere lies in directories of
-//! this machine, and what has a name elsewhere has an address.
+//! Adapts a workload in `examples/` to pods that are local processes: local directories replace its mounts, and a
+//! `getent` script replaces DNS.
 
 use std::fs;
 use std::io;
@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-/// Answers names as the resolver of a pod would, from the directory in `HOSTS`.
+/// A `getent` replacement that resolves pod names from the directory in `HOSTS`.
 const GETENT: &str = r#"#!/bin/sh
 address=$(cat "$HOSTS/$2" 2>/dev/null) && echo "$address $2"
 "#;
@@ -19,7 +19,7 @@ pub(super) struct Example {
 }
 
 impl Example {
-    /// Of this directory.
+    /// Reads `examples/<case>/workload.yaml`.
     pub(super) fn read(case: &str) -> io::Result<Self> {
         let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let text = fs::read_to_string(repository.join("examples").join(case).join("workload.yaml"))?;
@@ -27,7 +27,7 @@ impl Example {
         Ok(Self { documents })
     }
 
-    /// Writes the files of its `ConfigMap` to this directory, and the program that looks names up.
+    /// Writes the files of the example's `ConfigMap`, and the `getent` script, to `directory`.
     pub(super) fn lay_out(&self, directory: &Path) -> io::Result<()> {
         fs::create_dir_all(directory)?;
         let files = self.one("ConfigMap")["data"].as_object().into_iter().flatten();
@@ -39,33 +39,32 @@ impl Example {
         fs::set_permissions(&getent, fs::Permissions::from_mode(0o755))
     }
 
-    /// A container of the set's pods, of `initContainers` or `containers`.
+    /// Returns the container `name` from the pod template. `list` is `initContainers` or `containers`.
     pub(super) fn container(&self, list: &str, name: &str) -> Value {
         let containers = self.one("StatefulSet")["spec"]["template"]["spec"][list].as_array();
         let mut containers = containers.into_iter().flatten();
         let container = containers.find(|container| container["name"] == name);
-        container
-            .expect("an example has the containers that are asked for")
-            .clone()
+        container.expect("the example has this container").clone()
     }
 
-    /// `podManagementPolicy` of the set.
+    /// Returns the StatefulSet's `podManagementPolicy`.
     pub(super) fn management(&self) -> Value {
         self.one("StatefulSet")["spec"]["podManagementPolicy"].clone()
     }
 
     fn one(&self, kind: &str) -> &Value {
         let document = self.documents.iter().find(|document| document["kind"] == kind);
-        document.expect("an example has the objects that are asked for")
+        document.expect("the example has an object of this kind")
     }
 }
 
-/// The variables of a container with other values for these, which must be there, and with `directory` first in the `PATH`.
+/// Returns a container's variables with the overrides in `others`, which must all exist, and `directory` first in
+/// `PATH`.
 pub(super) fn environment(container: &Value, directory: &Path, others: &[(&str, &str)]) -> Value {
     let mut variables = container["env"].as_array().cloned().unwrap_or_default();
     for (name, value) in others {
         let variable = variables.iter_mut().find(|variable| variable["name"] == *name);
-        *variable.expect("only what is there gets another value") = json!({"name": name, "value": value});
+        *variable.expect("the overridden variable exists in the example") = json!({"name": name, "value": value});
     }
     let path = std::env::var("PATH").unwrap_or_default();
     variables.push(json!({"name": "PATH", "value": format!("{}:{path}", directory.display())}));

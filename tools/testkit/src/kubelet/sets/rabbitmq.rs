@@ -1,4 +1,5 @@
-//! Nodes of a real RabbitMQ cluster: `examples/rabbitmq`, with its own start script, settings and sidecar.
+//! Generates the StatefulSet of a real RabbitMQ cluster from `examples/rabbitmq`, including its start script, settings
+//! and sidecar.
 
 use std::fs;
 use std::io;
@@ -12,17 +13,19 @@ use crate::rabbitmq::Rabbitmq;
 
 const POD: &str = include_str!("../../../tools/rabbitmq/pod.sh");
 
-/// What the pods of the example find in Secrets.
+/// The values that the example's pods read from Secrets.
 #[derive(Debug, Clone, Copy)]
 pub struct Secrets<'a> {
-    /// Of Erlang.
+    /// The Erlang cookie.
     pub cookie: &'a str,
-    /// What the sidecar wants to see in the header `authorization`.
+    /// The `authorization` header value that the sidecar requires.
     pub credential: &'a str,
 }
 
-/// The set of the example, with the API of its sidecars recorded on port 15680. `directory` is for what its pods would have
-/// mounted. Its two containers are one process here, which is called as the first of them is.
+/// Returns the example's StatefulSet, with the sidecar's API recorded on port 15680.
+///
+/// `directory` receives the files that the pods would mount. The two containers run as one process, which has the first
+/// container's name.
 pub fn rabbitmq(
     options: &SetOptions<'_>,
     directory: &Path,
@@ -51,7 +54,7 @@ pub fn rabbitmq(
     Ok(set)
 }
 
-/// Of the sidecar, between the start script and the program that it runs.
+/// Returns the sidecar's command with `pod` in place of its start script, and without the last argument (its program).
 fn command(sidecar: &Value, pod: &str) -> Value {
     let words: Vec<&str> = sidecar["command"]
         .as_array()

@@ -1,4 +1,4 @@
-# The names of Services, at the address that kubelets tell their pods. One on each node: tests drain them.
+# Cluster DNS, at the address that the kubelets give their pods. Each node has a replica, because tests drain nodes.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: coredns, namespace: kube-system}
@@ -29,7 +29,7 @@ data:
     .:53 {
         errors
         ready
-        # What a test, or a person, runs on the machine beside the cluster.
+        # The names of programs that a test or a user runs on the machine, outside the cluster.
         hosts {
             10.250.0.1 prometheus.example.com
             fallthrough

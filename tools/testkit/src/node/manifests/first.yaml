@@ -1,5 +1,5 @@
-# The workload `web` of the README's first autoscaler, and what counts its requests: 145 a second, however many pods it has.
-# A few of them are really made, so that its pods use some CPU.
+# The workload `web` of the README's first autoscaler, and an exporter that reports 145 requests per second at any scale.
+# A few requests are really sent, so that the pods use some CPU.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: default}

@@ -1,4 +1,4 @@
-# The Prometheus that the guide has users bring.
+# The Prometheus that the install guide expects users to have.
 apiVersion: v1
 kind: Namespace
 metadata: {name: monitoring}
@@ -52,7 +52,7 @@ spec:
         args:
         - --config.file=/etc/prometheus/prometheus.yml
         - --storage.tsdb.path=/data
-        # Hidden, and 5 s by default: how long a new target may have to wait.
+        # This hidden flag limits how long a new target waits. The default is 5 s.
         - --scrape.discovery-reload-interval=100ms
         ports:
         - {name: http, containerPort: 9090}
@@ -74,7 +74,7 @@ spec:
   ports:
   - {name: http, port: 9090, targetPort: http}
 ---
-# As kube-prometheus-stack calls it.
+# The Service name that kube-prometheus-stack uses.
 apiVersion: v1
 kind: Service
 metadata: {name: prometheus-operated, namespace: monitoring}

@@ -1,4 +1,4 @@
-# What a plane whose pods become Ready has from the start. Applied by the admin, once.
+# The initial objects of a control plane whose pods become Ready. The admin applies them once.
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,5 +1,5 @@
-# What the fake kubelet (kwok) does. Format: the Stage API of kwok.sigs.k8s.io.
-# A node is Ready, with more room than any test needs, and stays so without heartbeats.
+# The behaviour of the fake kubelet (kwok), in the Stage API of kwok.sigs.k8s.io.
+# A node becomes Ready with more capacity than any test needs, and stays Ready without heartbeats.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -21,7 +21,7 @@ spec:
       allocatable: {cpu: 10k, memory: 100Ti, ephemeral-storage: 100Ti, pods: 100k}
       capacity: {cpu: 10k, memory: 100Ti, ephemeral-storage: 100Ti, pods: 100k}
 ---
-# A pod that the scheduler has placed is Running and Ready at once.
+# A scheduled pod becomes Running and Ready at once.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -63,7 +63,7 @@ spec:
       - ip: {{ . | Quote }}
       {{ end }}
 ---
-# A pod that was told to go is gone at once, whatever its grace period.
+# A deleted pod is removed at once, regardless of its grace period.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -76,7 +76,7 @@ spec:
   next:
     delete: true
 ---
-# A claim gets a volume made for it; the controller manager then binds the two.
+# Each claim gets a new volume, which the controller manager then binds to it.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:

@@ -1,4 +1,4 @@
-//! A small schema as a page.
+//! Tests the page generator on a small schema.
 
 use serde_json::json;
 
@@ -13,7 +13,7 @@ const PAGE: Page = Page {
     }],
 };
 
-/// A cup, for what, and how much it holds.
+/// Returns an object schema with this description, whose field `size` has the maximum `most`.
 fn cup(description: &str, most: i64) -> Value {
     let milk = json!({"type": "object", "description": "Milk.", "properties": {"drops": {"type": "integer"}}});
     let size = json!({"type": "integer", "maximum": most});
@@ -32,7 +32,7 @@ fn page(fields: &Value) -> Result<String> {
 }
 
 #[test]
-fn a_type_stands_there_once_and_each_field_that_has_it_links_to_it() {
+fn all_fields_of_the_same_type_link_to_one_shared_section() {
     let mut items = cup("", 3);
     items.as_object_mut().unwrap().remove("description");
     let page = page(&json!({
@@ -89,7 +89,7 @@ For me.
 }
 
 #[test]
-fn what_would_lead_to_another_section_is_refused() {
+fn page_generation_fails_on_a_missing_field_or_a_duplicate_anchor() {
     let missing = page(&json!({"other": cup("", 3)})).unwrap_err();
     assert_eq!(missing.to_string(), "there is no field spec.first");
     let twice = page(&json!({"first": cup("", 3), "larger": cup("", 4), "Larger": cup("", 5)})).unwrap_err();

@@ -1,4 +1,4 @@
-//! What evaluations decide, without a Prometheus.
+//! Simulates the decisions of evaluations, without a Prometheus.
 
 use autoscaler_core::{
     Evidence, Failure, FailureClass, MetricReading, Observation, Policy, Reading, Replicas, Standing,
@@ -7,7 +7,7 @@ use autoscaler_core::{
 use super::TestCluster;
 use crate::autoscaler::membership::intent::Intent;
 
-/// A load that asks for so many members.
+/// Returns a reading that recommends this many members.
 pub(in crate::membership::tests) fn load(members: f64) -> Reading {
     Reading::Fresh {
         value: (100.0 * members).to_string().parse().unwrap(),
@@ -15,17 +15,18 @@ pub(in crate::membership::tests) fn load(members: f64) -> Reading {
     }
 }
 
-/// None that can be read.
+/// Returns a failed reading.
 pub(in crate::membership::tests) fn unread() -> Reading {
     Reading::Failed(Failure::of(FailureClass::Unavailable))
 }
 
 impl TestCluster {
-    /// A second, in which an evaluation may read this of the load. A size that was not the last one is added to these.
+    /// Simulates one second, with an evaluation if `load` is given. Appends the replica count to `sizes` if the count
+    /// has changed.
     pub(in crate::membership::tests) async fn pass(&mut self, load: Option<Reading>, sizes: &mut Vec<u32>) {
         if let Some(load) = load {
             self.decide(load);
-            self.look_between().await;
+            self.run_membership_check().await;
         } else {
             self.live().await;
         }
@@ -35,24 +36,28 @@ impl TestCluster {
         }
     }
 
-    /// What an evaluation at one size has decided.
+    /// Injects a decision for `desired` replicas, made when the target had `replicas`.
     pub(in crate::membership::tests) fn decide_at(&mut self, replicas: u32, desired: u32) {
-        let wanted = Intent::wanting(
+        let intent = self.intent_at(replicas, desired);
+        self.autoscaler.membership.replace_intent(intent);
+    }
+
+    pub(super) fn intent_at(&self, replicas: u32, desired: u32) -> Intent {
+        Intent::for_test(
             &self.autoscaler.snapshot,
             (Replicas::new(replicas), Replicas::new(desired)),
             (Replicas::new(1), Replicas::new(9)),
             self.cooldown,
-        );
-        self.autoscaler.membership.intent = Some(wanted);
+        )
     }
 
-    /// What an evaluation decides that reads this of the load.
+    /// Runs the core's decision for this reading of the metric `load`, and injects the result.
     pub(in crate::membership::tests) fn decide(&mut self, load: Reading) {
         let replicas = Replicas::new(self.replicas());
         let autoscaler = &mut self.autoscaler;
         let now = autoscaler.now(&self.context.clock);
         let policy = &autoscaler.spec.as_ref().unwrap().policy;
-        // Whatever else is measured has no series.
+        // All other metrics have no series.
         let others = policy.metrics.iter().filter(|metric| metric.name != "load");
         let missing = Reading::Missing { source_proven: true };
         let others = others.map(|metric| MetricReading::one(metric.name.as_str(), missing.clone()));
@@ -71,8 +76,6 @@ impl TestCluster {
         let (decision, free) = (decide(policy), at_any_pace.as_ref().map(decide));
         autoscaler.memory.history = decision.history.clone();
         let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec).decided(&decision, free.as_ref());
-        let membership = &mut autoscaler.membership;
-        (membership.intent, membership.is_new) = (Some(intent), true);
-        membership.reference.clone_from(&autoscaler.snapshot.reference);
+        autoscaler.membership.record_evaluation(&autoscaler.snapshot, intent);
     }
 }

@@ -1,4 +1,4 @@
-//! One autoscaler, its target, and one evaluation of it.
+//! Test fixtures: an autoscaler, its target and one evaluation.
 
 use super::*;
 
@@ -6,12 +6,13 @@ pub(super) fn at(seconds: i64) -> Timestamp {
     Timestamp::from_second(1_795_348_800 + seconds).unwrap()
 }
 
-/// An autoscaler with a target of 100 per replica on `load`, 1 to 10 replicas, and `more` in its spec.
+/// Returns an autoscaler for 1 to 10 replicas. Its metric `load` has a target value of 100 per replica. The fields in
+/// `more` are added to its spec.
 pub(super) fn autoscaler(more: &Value) -> Autoscaler {
     let server = ScriptedServer::default();
     server.put("web", "Deployment", more);
     server.edit("web", |object| object["metadata"]["generation"] = json!(1));
-    let (mut autoscaler, _) = server.take_up("web", 1, &Clock::simulated(0));
+    let (mut autoscaler, _) = server.resume("web", 1, &Clock::simulated(0));
     autoscaler.memory.history.last_replicas = Some(Replicas::new(3));
     autoscaler.memory.history.acting = true;
     autoscaler
@@ -43,7 +44,7 @@ pub(super) fn target() -> TargetView {
     }
 }
 
-/// One evaluation of a target with three replicas.
+/// Evaluates a target of three replicas with this reading of `load`.
 pub(super) fn decided(autoscaler: &mut Autoscaler, reading: Reading, now: Timestamp) -> Box<Decided> {
     decided_on(autoscaler, [("load", reading)], now)
 }
@@ -53,16 +54,26 @@ pub(super) fn decided_on<const N: usize>(
     readings: [(&str, Reading); N],
     now: Timestamp,
 ) -> Box<Decided> {
+    decided_at(autoscaler, 3, readings, now)
+}
+
+/// Evaluates a target that has `replicas` replicas, all of them Ready.
+pub(super) fn decided_at<const N: usize>(
+    autoscaler: &mut Autoscaler,
+    replicas: u32,
+    readings: [(&str, Reading); N],
+    now: Timestamp,
+) -> Box<Decided> {
     let spec = autoscaler.spec.clone().unwrap();
-    let mode = EffectiveMode::of(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
+    let mode = EffectiveMode::new(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
     let standing = if mode == EffectiveMode::Active {
         Standing::Acts
     } else {
         Standing::Reports
     };
     let observation = Observation {
-        replicas: Replicas::new(3),
-        ready: Some(Replicas::new(3)),
+        replicas: Replicas::new(replicas),
+        ready: Some(Replicas::new(replicas)),
         pods: None,
         rollout: None,
         readings: readings

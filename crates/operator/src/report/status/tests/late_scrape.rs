@@ -1,4 +1,4 @@
-//! What people see of a reading that is bad for a moment (R29).
+//! Tests the delay before a bad reading is reported, which hides readings that are bad only briefly (R29).
 
 use super::*;
 use crate::context::Context;
@@ -7,7 +7,7 @@ use crate::report::report;
 
 const MISSING: Reading = Reading::Missing { source_proven: false };
 
-/// An autoscaler that has told of a steady load.
+/// An autoscaler that has already written its status for a steady load.
 struct Steady {
     server: ScriptedServer,
     context: Context,
@@ -20,7 +20,7 @@ impl Steady {
         let server = ScriptedServer::default();
         let context = server.context();
         server.put("web", "Deployment", &json!({"intervalSeconds": seconds}));
-        let (autoscaler, newest) = server.take_up("web", 1, &context.clock);
+        let (autoscaler, newest) = server.resume("web", 1, &context.clock);
         let mut steady = Self {
             server,
             context,
@@ -31,7 +31,7 @@ impl Steady {
         steady
     }
 
-    /// Whether each of these evaluations writes a status or an event.
+    /// Runs one evaluation for each reading, and returns whether each wrote a status or an event.
     async fn writes<const N: usize>(&mut self, readings: [Reading; N]) -> Vec<bool> {
         let mut writes = Vec::new();
         for reading in readings {
@@ -54,7 +54,7 @@ impl Steady {
 #[case::missing(MISSING)]
 #[case::failed(Reading::Failed(Failure::of(FailureClass::Timeout)))]
 #[tokio::test(start_paused = true)]
-async fn r29_a_reading_that_is_bad_for_less_than_two_intervals_writes_nothing(#[case] bad: Reading) {
+async fn r29_reading_that_is_bad_for_less_than_two_intervals_causes_no_write(#[case] bad: Reading) {
     let mut steady = Steady::every(15).await;
     let readings = [bad.clone(), fresh("300"), bad.clone(), bad, fresh("300")];
     assert_eq!(steady.writes(readings).await, [false; 5]);
@@ -64,7 +64,7 @@ async fn r29_a_reading_that_is_bad_for_less_than_two_intervals_writes_nothing(#[
 #[case(30, [false, false, true])]
 #[case(31, [true, false, true])]
 #[tokio::test(start_paused = true)]
-async fn r29_it_is_told_after_two_intervals_or_at_once_if_they_are_long(
+async fn r29_bad_reading_is_reported_after_two_short_intervals_or_at_once_with_a_long_interval(
     #[case] seconds: u32,
     #[case] writes: [bool; 3],
 ) {
@@ -75,14 +75,14 @@ async fn r29_it_is_told_after_two_intervals_or_at_once_if_they_are_long(
     assert_eq!(
         since,
         Some(Time(Timestamp::from_second(3 * i64::from(seconds)).unwrap())),
-        "since it began, not since it was told"
+        "`since` is when the reading turned bad, not when it was reported"
     );
     assert_eq!(steady.writes([fresh("300")]).await, writes[2..]);
     assert_eq!(steady.ready(), "True");
 }
 
 #[tokio::test(start_paused = true)]
-async fn r29_the_next_leader_is_told_what_was_withheld() {
+async fn r29_unwritten_history_is_stored_when_leadership_ends() {
     let mut steady = Steady::every(15).await;
     assert_eq!(steady.writes([MISSING]).await, [false]);
     flush(&steady.context, &mut steady.autoscaler).await;

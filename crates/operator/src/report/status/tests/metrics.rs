@@ -1,8 +1,8 @@
-//! What the status says of each metric.
+//! Tests the entries of `status.currentMetrics`.
 
 use super::*;
 
-/// What the status says about the one metric, with this query and reading.
+/// Returns the status entry of an autoscaler's only metric, which has this query and reading.
 fn metric_of(query: &str, reading: Reading) -> MetricStatus {
     let metric = json!({"name": "load", "prometheus": {"query": query}, "target": {"averageValue": 100}});
     let mut autoscaler = autoscaler(&json!({ "metrics": [metric] }));
@@ -11,7 +11,7 @@ fn metric_of(query: &str, reading: Reading) -> MetricStatus {
 }
 
 #[test]
-fn r2_a_metric_that_cannot_be_probed_says_so_and_what_protects_it() {
+fn r2_status_explains_why_a_query_cannot_be_probed_and_how_long_a_gap_blocks_scale_down() {
     let unprobed = |query: &str| {
         let reading = Reading::Fresh {
             value: Quantity::from_units(300),
@@ -19,23 +19,14 @@ fn r2_a_metric_that_cannot_be_probed_says_so_and_what_protects_it() {
         };
         metric_of(query, reading).reason
     };
-    assert_eq!(
-        unprobed("vector(300)").as_deref(),
-        Some(
-            "after a gap nothing scales down for 300 s, because the query cannot be probed: the query names no series"
-        )
-    );
     let missing = metric_of("sum({a=\"b\"})", Reading::Missing { source_proven: false });
-    assert_eq!(
-        missing.reason.as_deref(),
-        Some("no series; the query cannot be probed: the selector {a=\"b\"} names no single metric")
-    );
+    insta::assert_snapshot!([unprobed("vector(300)"), missing.reason].map(Option::unwrap).join("\n"));
     assert_eq!(metric_of("sum(load)", fresh("300")).reason, None);
 }
 
-/// Longer, and the API server would refuse the whole status, again and again.
+/// The API server would reject the whole status if a metric's `reason` exceeded the limit.
 #[test]
-fn what_is_said_of_a_metric_never_exceeds_what_the_schema_allows() {
+fn metric_reason_never_exceeds_the_schema_limit() {
     let query = format!("sum({{a=\"{}\"}})", "é".repeat(1900));
     let reading = Reading::Fresh {
         value: Quantity::from_units(300),
@@ -43,10 +34,7 @@ fn what_is_said_of_a_metric_never_exceeds_what_the_schema_allows() {
     };
     let reason = metric_of(&query, reading).reason.unwrap();
     assert!(reason.chars().count() <= MAX_METRIC_REASON, "{reason}");
-    assert!(
-        reason.starts_with("after a gap nothing scales down for 300 s, "),
-        "{reason}"
-    );
+    assert!(reason.contains(" 300 s"), "{reason}");
     let detail = "x".repeat(2 * MAX_METRIC_REASON);
     let failed = Reading::Failed(Failure::of(FailureClass::BadQuery).because(detail));
     let reason = metric_of("sum(load)", failed).reason.unwrap();
@@ -54,14 +42,14 @@ fn what_is_said_of_a_metric_never_exceeds_what_the_schema_allows() {
 }
 
 #[test]
-fn r1_a_failed_probe_is_told_as_the_probe() {
+fn r1_failed_probe_makes_ready_false_with_the_reason_probe_failed() {
     let mut autoscaler = autoscaler(&json!({}));
     let failure = Failure::of(FailureClass::Timeout).of_the_probe();
-    let acted = held(decided(&mut autoscaler, Reading::Failed(failure), at(1)));
+    let acted = held(decided(&mut autoscaler, Reading::Failed(failure.clone()), at(1)));
     let status = after(&autoscaler, &acted, at(1));
     assert_eq!(reason_of(&status, "Ready"), pair("False", "ProbeFailed"));
     assert_eq!(
-        status.current_metrics[0].reason.as_deref(),
-        Some("read, but the check of its age and coverage failed: no answer in time")
+        status.current_metrics[0].reason,
+        Some(explain::reading(&Reading::Failed(failure)))
     );
 }

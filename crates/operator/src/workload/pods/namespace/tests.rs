@@ -1,4 +1,4 @@
-//! Which pods are kept, and how many lists that takes, on a server that says what a test lets it.
+//! Tests of which pods are cached, and of how many list requests that takes, against the scripted API server.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,8 @@ fn namespace(server: &ScriptedServer) -> Arc<Namespace> {
     Arc::new(Namespace::new("default", server.client(), CancellationToken::new()))
 }
 
-fn follow(namespace: &Arc<Namespace>, selector: &str) -> Follower {
-    namespace.clone().follow(selector, parse(selector).unwrap())
+fn subscribe(namespace: &Arc<Namespace>, selector: &str) -> Subscriber {
+    namespace.clone().subscribe(selector, parse(selector).unwrap())
 }
 
 fn pod(name: &str, app: &str) -> Value {
@@ -26,8 +26,8 @@ fn pod(name: &str, app: &str) -> Value {
     })
 }
 
-async fn found(follower: &Follower) -> BTreeSet<String> {
-    let found = follower.find().await.unwrap();
+async fn found(subscriber: &Subscriber) -> BTreeSet<String> {
+    let found = subscriber.find().await.unwrap();
     found.into_iter().map(|kept| kept.own.pod.name).collect()
 }
 
@@ -36,11 +36,11 @@ fn names(names: &[&str]) -> BTreeSet<String> {
 }
 
 fn lists(server: &ScriptedServer) -> usize {
-    server.asked(&format!("get {PODS}"))
+    server.request_count(&format!("get {PODS}"))
 }
 
-/// How many pods are kept by the watch that is read.
-fn kept(namespace: &Namespace) -> usize {
+/// Returns the number of pods in the current watch's cache.
+fn cached(namespace: &Namespace) -> usize {
     namespace.edit(|state| state.current.as_ref().unwrap().size())
 }
 
@@ -49,7 +49,7 @@ async fn pass(seconds: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_of_a_namespace_only_the_pods_that_are_looked_for_are_kept() {
+async fn r10_only_pods_that_match_a_selector_are_cached() {
     let server = ScriptedServer::default();
     let others = (0..500).map(|number| pod(&format!("job-{number}"), "job"));
     let pods: Vec<Value> = others
@@ -57,85 +57,85 @@ async fn r10_of_a_namespace_only_the_pods_that_are_looked_for_are_kept() {
         .collect();
     server.serve_list(PODS, &pods);
     let namespace = namespace(&server);
-    let web = follow(&namespace, "app=web");
+    let web = subscribe(&namespace, "app=web");
     assert_eq!(found(&web).await, names(&["web-0", "web-1", "web-2"]));
-    assert_eq!(kept(&namespace), 3);
+    assert_eq!(cached(&namespace), 3);
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_a_pod_whose_labels_change_is_kept_from_then_on_or_no_longer() {
+async fn r10_label_change_adds_a_pod_to_the_cache_or_removes_it() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("a", "web"), pod("b", "job")]);
     let namespace = namespace(&server);
-    let web = follow(&namespace, "app=web");
+    let web = subscribe(&namespace, "app=web");
     assert_eq!(found(&web).await, names(&["a"]));
     pass(1).await;
     server.tell(PODS, "MODIFIED", &pod("b", "web"));
     server.tell(PODS, "MODIFIED", &pod("a", "job"));
     server.tell(PODS, "ADDED", &pod("c", "job"));
     pass(1).await;
-    assert_eq!((found(&web).await, kept(&namespace)), (names(&["b"]), 1));
+    assert_eq!((found(&web).await, cached(&namespace)), (names(&["b"]), 1));
     server.tell(PODS, "DELETED", &pod("b", "web"));
     pass(1).await;
-    assert_eq!((found(&web).await, kept(&namespace)), (names(&[]), 0));
+    assert_eq!((found(&web).await, cached(&namespace)), (names(&[]), 0));
     assert_eq!(lists(&server), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_a_thousand_targets_make_at_most_three_lists_and_then_share_one_watch() {
+async fn r24_thousand_targets_in_a_namespace_need_at_most_three_pod_lists() {
     let server = ScriptedServer::default();
     let pods: Vec<Value> = (0..5)
         .map(|number| pod(&format!("pod-{number}"), &format!("app-{number}")))
         .collect();
     server.serve_list(PODS, &pods);
     let namespace = namespace(&server);
-    // The evaluations of the first second of a term.
+    // All first evaluations happen within the first second of a term.
     let begin = |number: u64| {
         let namespace = namespace.clone();
         async move {
             tokio::time::sleep(Duration::from_millis(number * 7 % 1_000)).await;
-            let follower = follow(&namespace, &format!("app=app-{number}"));
-            let found = found(&follower).await.len();
+            let subscriber = subscribe(&namespace, &format!("app=app-{number}"));
+            let found = found(&subscriber).await.len();
             assert_eq!(found, usize::from(number < 5), "pods of {number}");
-            follower
+            subscriber
         }
     };
-    let followers = join_all((0..1_000).map(begin)).await;
+    let subscribers = join_all((0..1_000).map(begin)).await;
     for _ in 0..20 {
         pass(15).await;
-        for (number, follower) in followers.iter().enumerate() {
-            assert_eq!(found(follower).await.len(), usize::from(number < 5));
+        for (number, subscriber) in subscribers.iter().enumerate() {
+            assert_eq!(found(subscriber).await.len(), usize::from(number < 5));
         }
     }
     assert!((2..=3).contains(&lists(&server)), "{} lists", lists(&server));
-    assert_eq!((server.open_watches(), kept(&namespace)), (1, 5));
-    drop((followers, namespace));
+    assert_eq!((server.open_watches(), cached(&namespace)), (1, 5));
+    drop((subscribers, namespace));
     pass(1).await;
     assert_eq!(server.open_watches(), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_targets_with_the_same_selector_need_one_list() {
+async fn r24_targets_with_the_same_selector_share_one_pod_list_request() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("a", "web")]);
     let namespace = namespace(&server);
-    let mut followers = Vec::new();
+    let mut subscribers = Vec::new();
     for _ in 0..3 {
-        let follower = follow(&namespace, "app=web");
-        assert_eq!(found(&follower).await, names(&["a"]));
-        followers.push(follower);
+        let subscriber = subscribe(&namespace, "app=web");
+        assert_eq!(found(&subscriber).await, names(&["a"]));
+        subscribers.push(subscriber);
     }
     assert_eq!((lists(&server), server.open_watches()), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn r24_newcomers_wait_for_a_list_that_is_under_way_and_then_share_the_next() {
+async fn r24_targets_added_during_a_pod_list_request_share_the_next_request() {
     let server = ScriptedServer::default();
     server.refuse(PODS, 500);
     let namespace = namespace(&server);
-    let first = follow(&namespace, "app=first");
+    let first = subscribe(&namespace, "app=first");
     assert!(matches!(first.find().await, Err(PodsError::NotListed(Some(_)))));
-    let (late, later) = (follow(&namespace, "app=late"), follow(&namespace, "app=later"));
+    let (late, later) = (subscribe(&namespace, "app=late"), subscribe(&namespace, "app=later"));
     assert!(matches!(late.find().await, Err(PodsError::NotListed(Some(_)))));
 
     server.serve_list(PODS, &[pod("a", "late"), pod("b", "later"), pod("c", "first")]);
@@ -148,15 +148,15 @@ async fn r24_newcomers_wait_for_a_list_that_is_under_way_and_then_share_the_next
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_is_without_pods_because_somebody_else_came() {
+async fn existing_target_still_finds_its_pods_while_listing_pods_for_a_new_target_fails() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("a", "web"), pod("b", "db")]);
     let namespace = namespace(&server);
-    let web = follow(&namespace, "app=web");
+    let web = subscribe(&namespace, "app=web");
     assert_eq!(found(&web).await, names(&["a"]));
     pass(10).await;
     server.refuse(PODS, 500);
-    let db = follow(&namespace, "app=db");
+    let db = subscribe(&namespace, "app=db");
     for _ in 0..8 {
         assert!(matches!(db.find().await, Err(PodsError::NotListed(_))));
         assert_eq!(found(&web).await, names(&["a"]));
@@ -171,15 +171,15 @@ async fn nobody_is_without_pods_because_somebody_else_came() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_newcomer_that_leaves_before_its_list_leaves_nothing_behind() {
+async fn target_that_is_removed_before_its_pods_are_listed_leaves_no_watch_behind() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("a", "web"), pod("b", "db")]);
     let namespace = namespace(&server);
-    let web = follow(&namespace, "app=web");
+    let web = subscribe(&namespace, "app=web");
     assert_eq!(found(&web).await, names(&["a"]));
     pass(10).await;
     server.refuse(PODS, 500);
-    let db = follow(&namespace, "app=db");
+    let db = subscribe(&namespace, "app=db");
     drop(db.find().await.unwrap_err());
     drop(db);
     assert_eq!(found(&web).await, names(&["a"]));
@@ -188,47 +188,47 @@ async fn a_newcomer_that_leaves_before_its_list_leaves_nothing_behind() {
         pass(15).await;
         assert_eq!(found(&web).await, names(&["a"]));
     }
-    assert_eq!((kept(&namespace), server.open_watches()), (1, 1));
+    assert_eq!((cached(&namespace), server.open_watches()), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn r10_the_pods_of_one_that_has_gone_are_let_go_after_a_minute_or_two() {
+async fn r10_pods_of_a_removed_target_leave_the_cache_after_a_delay() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[pod("a", "web"), pod("b", "db")]);
     let namespace = namespace(&server);
-    let (web, db) = (follow(&namespace, "app=web"), follow(&namespace, "app=db"));
+    let (web, db) = (subscribe(&namespace, "app=web"), subscribe(&namespace, "app=db"));
     assert_eq!(found(&web).await, names(&["a"]));
     assert_eq!(found(&db).await, names(&["b"]));
-    assert_eq!((lists(&server), kept(&namespace)), (1, 2));
+    assert_eq!((lists(&server), cached(&namespace)), (1, 2));
     drop(db);
     for _ in 0..3 {
         pass(15).await;
-        assert_eq!((found(&web).await, kept(&namespace)), (names(&["a"]), 2));
+        assert_eq!((found(&web).await, cached(&namespace)), (names(&["a"]), 2));
     }
     for _ in 0..20 {
         pass(15).await;
         assert_eq!(found(&web).await, names(&["a"]));
     }
-    assert_eq!((lists(&server), kept(&namespace), server.open_watches()), (2, 1, 1));
+    assert_eq!((lists(&server), cached(&namespace), server.open_watches()), (2, 1, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_may_not_list_is_not_begun_again_by_every_newcomer() {
+async fn pod_watch_denied_by_rbac_is_not_restarted_for_every_new_target() {
     let server = ScriptedServer::default();
     server.refuse(PODS, 403);
     let namespace = namespace(&server);
-    let mut followers = vec![follow(&namespace, "app=0")];
-    // An API server that starts denies requests too, so the first denials are not reported as a missing permission.
-    let _ = followers[0].find().await;
+    let mut subscribers = vec![subscribe(&namespace, "app=0")];
+    // A starting API server also denies requests, so the first denials are not reported as a missing permission.
+    let _ = subscribers[0].find().await;
     pass(10).await;
     for number in 1..20 {
-        let follower = follow(&namespace, &format!("app={number}"));
-        assert!(matches!(follower.find().await, Err(PodsError::Forbidden(_))));
-        followers.push(follower);
+        let subscriber = subscribe(&namespace, &format!("app={number}"));
+        assert!(matches!(subscriber.find().await, Err(PodsError::Forbidden(_))));
+        subscribers.push(subscriber);
         pass(1).await;
     }
     assert!(lists(&server) <= 8, "{} lists", lists(&server));
     server.serve_list(PODS, &[pod("a", "19")]);
     pass(40).await;
-    assert_eq!(found(&followers[19]).await, names(&["a"]));
+    assert_eq!(found(&subscribers[19]).await, names(&["a"]));
 }

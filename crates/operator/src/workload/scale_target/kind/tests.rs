@@ -1,4 +1,4 @@
-//! A kind whose watch breaks, on a server that goes on answering everything else.
+//! Tests of reading a target while the watch of its kind fails and other requests still work.
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_core::Replicas;
@@ -11,11 +11,11 @@ use crate::workload::scale_target::{TargetView, Targets};
 const DEPLOYMENTS: &str = "/apis/apps/v1/deployments";
 const WEB: &str = "/apis/apps/v1/namespaces/default/deployments/web";
 
-/// A server with one Deployment, and a watch of its kind that fares as said.
+/// Returns a server with one Deployment, whose Deployment watch behaves as `watch` specifies.
 fn server(watch: Watch) -> ScriptedServer {
     let server = ScriptedServer::default();
     server.serve_kinds("apps/v1", &[("deployments", "Deployment")]);
-    server.let_watch(DEPLOYMENTS, watch);
+    server.set_watch(DEPLOYMENTS, watch);
     scale(&server, 2);
     server
 }
@@ -35,9 +35,9 @@ fn targets(server: &ScriptedServer) -> Targets {
     Targets::new(server.client(), guard, clock, None, CancellationToken::new())
 }
 
-/// How often the one Deployment has been read.
+/// Returns the number of direct reads of the Deployment.
 fn reads(server: &ScriptedServer) -> usize {
-    server.asked(&format!("get {WEB}"))
+    server.request_count(&format!("get {WEB}"))
 }
 
 async fn seen(targets: &Targets) -> Result<TargetView, TargetError> {
@@ -55,19 +55,19 @@ async fn pass(seconds: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_target_is_asked_for_while_the_watch_of_its_kind_keeps_failing() {
+async fn target_is_read_from_the_api_server_while_its_watch_keeps_failing() {
     let server = server(Watch::Refused(500));
     let targets = targets(&server);
     assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
-    // Somebody scales it, and no watch says so.
+    // Another client scales the target, and the failing watch misses the change.
     scale(&server, 5);
     pass(8).await;
     assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
     assert_eq!(reads(&server), 0);
     pass(112).await;
     assert_eq!(replicas(&targets).await, Some(Replicas::new(5)));
-    // A watch that works says nothing while nothing changes, and nothing is asked for any more.
-    server.let_watch(DEPLOYMENTS, Watch::Silent);
+    // After the watch recovers, direct reads stop, even though it delivers no event.
+    server.set_watch(DEPLOYMENTS, Watch::Silent);
     pass(130).await;
     let before = reads(&server);
     seen(&targets).await.unwrap();
@@ -75,43 +75,48 @@ async fn a_target_is_asked_for_while_the_watch_of_its_kind_keeps_failing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_keeps_the_first_list_away_is_told() {
+async fn failing_initial_list_is_reported_with_its_cause() {
     let server = server(Watch::Silent);
     server.refuse(DEPLOYMENTS, 500);
     let targets = targets(&server);
     pass(1).await;
-    let error = seen(&targets).await.unwrap_err().to_string();
-    assert!(
-        error.starts_with("waiting for the first list of Deployment; it has been failing for "),
-        "{error}"
-    );
-    assert!(error.ends_with(" s: HTTP 500: etcd is away"), "{error}");
+    let error = seen(&targets).await.unwrap_err();
+    let TargetError::NotSynced {
+        failure: Some(failure), ..
+    } = &error
+    else {
+        panic!("{error}")
+    };
+    let failure = failure.to_string();
+    assert!(failure.ends_with(": HTTP 500: etcd is away"), "{failure}");
+    // The failure's duration depends on jitter, so it is left out of the snapshot.
+    insta::assert_snapshot!(error.to_string().replace(&failure, "<watch failure>"));
     scale(&server, 2);
     pass(40).await;
     assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_is_refused_for_a_while_is_relied_on_again_once_it_is_not() {
+async fn forbidden_watch_recovers_when_the_permission_is_granted() {
     let server = server(Watch::Refused(403));
     let targets = targets(&server);
     let _ = seen(&targets).await;
     pass(40).await;
-    let refused = seen(&targets).await.unwrap_err();
-    assert!(matches!(refused, TargetError::Forbidden(_)), "{refused}");
-    server.let_watch(DEPLOYMENTS, Watch::Silent);
+    let error = seen(&targets).await.unwrap_err();
+    assert!(matches!(error, TargetError::Forbidden(_)), "{error}");
+    server.set_watch(DEPLOYMENTS, Watch::Silent);
     pass(130).await;
     assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn refusals_by_an_api_server_that_starts_are_no_missing_right() {
+async fn brief_403_from_a_starting_api_server_is_not_reported_as_a_missing_permission() {
     let server = server(Watch::Refused(403));
     let targets = targets(&server);
     let _ = seen(&targets).await;
     pass(3).await;
-    assert_eq!(server.asked(&format!("watch {DEPLOYMENTS}")), 3);
-    server.let_watch(DEPLOYMENTS, Watch::Silent);
+    assert_eq!(server.request_count(&format!("watch {DEPLOYMENTS}")), 3);
+    server.set_watch(DEPLOYMENTS, Watch::Silent);
     for _ in 0..15 {
         assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
         pass(1).await;
@@ -119,7 +124,7 @@ async fn refusals_by_an_api_server_that_starts_are_no_missing_right() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_is_cut_now_and_then_but_can_be_begun_again_is_relied_on() {
+async fn target_is_read_from_the_cache_if_its_watch_reconnects_after_each_disconnect() {
     let server = server(Watch::Cut(Duration::from_secs(45)));
     let targets = targets(&server);
     for _ in 0..10 {
@@ -127,6 +132,6 @@ async fn a_watch_that_is_cut_now_and_then_but_can_be_begun_again_is_relied_on() 
         pass(60).await;
     }
     assert_eq!(reads(&server), 0);
-    let watches = server.asked(&format!("watch {DEPLOYMENTS}"));
-    assert!(watches > 5, "it was cut {watches} times");
+    let watches = server.request_count(&format!("watch {DEPLOYMENTS}"));
+    assert!(watches > 5, "only {watches} watches were started");
 }

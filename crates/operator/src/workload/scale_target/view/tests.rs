@@ -14,14 +14,14 @@ fn object(kind: &str, data: Value) -> DynamicObject {
 }
 
 fn view(kind: &str, data: Value) -> TargetView {
-    TargetView::of(&object(kind, data), Shape::of("apps", kind)).unwrap()
+    TargetView::from_object(&object(kind, data), Shape::from_kind("apps", kind)).unwrap()
 }
 
 #[rstest]
 #[case("Deployment")]
 #[case("StatefulSet")]
 #[case("ReplicaSet")]
-fn a_built_in_kind_without_a_count_has_one_replica_and_none_ready(#[case] kind: &str) {
+fn built_in_workload_without_replica_fields_has_one_replica_and_none_ready(#[case] kind: &str) {
     let view = view(kind, json!({"spec": {}, "status": {"observedGeneration": 2}}));
     assert_eq!(
         (view.replicas, view.ready),
@@ -30,21 +30,21 @@ fn a_built_in_kind_without_a_count_has_one_replica_and_none_ready(#[case] kind: 
 }
 
 #[test]
-fn r18_of_a_custom_resource_only_the_scale_is_believed() {
+fn r18_replica_fields_of_a_custom_resource_are_ignored() {
     let data = json!({"spec": {"replicas": 9}, "status": {"replicas": 9}});
-    let view = TargetView::of(&object("Broker", data), Shape::of("example.com", "Broker")).unwrap();
+    let view = TargetView::from_object(&object("Broker", data), Shape::from_kind("example.com", "Broker")).unwrap();
     assert_eq!((view.replicas, view.ready, view.rollout), (None, None, None));
 }
 
 #[test]
-fn a_custom_resource_that_tells_its_ready_replicas_is_believed() {
+fn ready_replicas_of_a_custom_resource_are_used_if_present() {
     let data = json!({"status": {"readyReplicas": 2}});
-    let view = TargetView::of(&object("Broker", data), Shape::Custom).unwrap();
+    let view = TargetView::from_object(&object("Broker", data), Shape::Custom).unwrap();
     assert_eq!(view.ready, Some(Replicas::new(2)));
 }
 
 #[test]
-fn r18_a_generation_that_the_controller_has_not_seen_is_a_rollout() {
+fn r18_target_is_in_a_rollout_until_its_controller_has_observed_the_new_generation() {
     let view = view(
         "Deployment",
         json!({"spec": {"replicas": 1}, "status": {"observedGeneration": 1}}),
@@ -53,7 +53,7 @@ fn r18_a_generation_that_the_controller_has_not_seen_is_a_rollout() {
 }
 
 #[test]
-fn r18_a_deployment_rolls_out_until_its_progress_deadline() {
+fn r18_deployment_rollout_lasts_until_its_progress_deadline() {
     let data = json!({
         "spec": {"replicas": 4, "progressDeadlineSeconds": 60},
         "status": {
@@ -74,8 +74,8 @@ fn r18_a_deployment_rolls_out_until_its_progress_deadline() {
 #[rstest]
 #[case("ProgressDeadlineExceeded", 60, None)]
 #[case("ReplicaSetUpdated", 60, Some("2026-11-22T12:01:00Z"))]
-#[case("ReplicaSetUpdated", 2_147_483_647, Some("2026-11-22T13:00:00Z"))] // which means: never
-fn r18_a_stuck_rollout_holds_the_size_no_longer_than_its_deadline(
+#[case("ReplicaSetUpdated", 2_147_483_647, Some("2026-11-22T13:00:00Z"))] // no deadline
+fn r18_stuck_rollout_is_ignored_after_its_progress_deadline(
     #[case] reason: &str,
     #[case] seconds: i64,
     #[case] expected: Option<&str>,
@@ -93,7 +93,7 @@ fn r18_a_stuck_rollout_holds_the_size_no_longer_than_its_deadline(
 }
 
 #[test]
-fn r18_a_deployment_that_is_recreated_is_not_rolling() {
+fn r18_deployment_with_recreate_strategy_has_no_rollout() {
     let data = json!({
         "spec": {"replicas": 4, "strategy": {"type": "Recreate"}},
         "status": {"observedGeneration": 2, "updatedReplicas": 1},
@@ -103,9 +103,9 @@ fn r18_a_deployment_that_is_recreated_is_not_rolling() {
 
 #[rstest]
 #[case("one", "two", "RollingUpdate", true)]
-#[case("one", "one", "RollingUpdate", false)] // it merely grows
+#[case("one", "one", "RollingUpdate", false)] // only a scale-up
 #[case("one", "two", "OnDelete", false)]
-fn r18_a_stateful_set_rolls_out_while_it_has_two_revisions(
+fn r18_stateful_set_is_in_a_rollout_only_if_it_has_two_revisions_and_uses_rolling_updates(
     #[case] current: &str,
     #[case] update: &str,
     #[case] strategy: &str,
@@ -121,21 +121,21 @@ fn r18_a_stateful_set_rolls_out_while_it_has_two_revisions(
 }
 
 #[test]
-fn r18_without_a_progress_deadline_the_default_one_counts_from_first_sight() {
+fn r18_rollout_without_a_deadline_gets_the_default_one() {
     let seen: Timestamp = "2026-11-22T12:00:00Z".parse().unwrap();
     let rollout = Rollout::Updating {
         updated: Replicas::ZERO,
         replicas: Replicas::new(1),
         until: None,
     };
-    let Rollout::Updating { until, .. } = deadline_of(rollout, seen) else {
-        panic!("it became another rollout")
+    let Rollout::Updating { until, .. } = with_default_deadline(rollout, seen) else {
+        panic!("expected an updating rollout")
     };
     assert_eq!(until, Some("2026-11-22T12:10:00Z".parse().unwrap()));
 }
 
 #[test]
-fn r18_the_time_of_a_rollout_without_a_deadline_counts_from_its_last_progress() {
+fn r18_rollout_makes_progress_only_when_the_number_of_updated_replicas_changes() {
     let at = |minute: i64| Timestamp::UNIX_EPOCH + jiff::SignedDuration::from_mins(minute);
     let rollout = |updated| Rollout::Updating {
         updated: Replicas::new(updated),
@@ -146,22 +146,22 @@ fn r18_the_time_of_a_rollout_without_a_deadline_counts_from_its_last_progress() 
     assert_eq!(first, (at(0), Replicas::new(3)));
     assert_eq!(last_progress(rollout(3), Some(first), at(9)), first);
     assert_eq!(last_progress(rollout(4), Some(first), at(9)), (at(9), Replicas::new(4)));
-    // Another one.
+    // A new rollout starts, so the number of updated replicas drops.
     assert_eq!(last_progress(rollout(0), Some(first), at(9)), (at(9), Replicas::ZERO));
     let lags = last_progress(Rollout::GenerationLags, None, at(1));
     assert_eq!(lags, (at(1), Replicas::ZERO));
 }
 
 #[rstest]
-#[case("11", Some(5), "10", false)] // the watch was faster than the answer
+#[case("11", Some(5), "10", false)] // the watch is ahead of the direct read
 #[case("9", Some(5), "10", true)]
 #[case("10", Some(5), "10", false)]
-#[case("10", None, "10", true)] // of a custom resource only an answer tells the count
+#[case("10", None, "10", true)] // only a direct read has a custom resource's replicas
 #[case("not-a-number", Some(5), "10", true)]
-fn facts_of_an_older_version_never_replace_newer_ones(
+fn older_state_of_a_target_never_replaces_a_newer_one_in_the_cache(
     #[case] known: &str,
     #[case] replicas: Option<u32>,
-    #[case] answered: &str,
+    #[case] read: &str,
     #[case] expected: bool,
 ) {
     let of_version = |version: &str, replicas: Option<u32>| TargetView {
@@ -170,5 +170,5 @@ fn facts_of_an_older_version_never_replace_newer_ones(
         ..view("Deployment", json!({}))
     };
     let known = of_version(known, replicas);
-    assert_eq!(of_version(answered, Some(3)).supersedes(&known), expected);
+    assert_eq!(of_version(read, Some(3)).supersedes(&known), expected);
 }

@@ -1,0 +1,176 @@
+//! Derives the `v1beta1` version of the CRD from the `v1alpha1` version.
+//!
+//! It also adds the `v1beta1` fields to the `v1alpha1` schema. All objects are stored as `v1alpha1`, and the API server
+//! prunes any field that the storage version does not declare.
+
+use kube::core::schema::{OptionalEnum, OptionalIntOrString, StructuralSchemaRewriter};
+use schemars::JsonSchema;
+use schemars::generate::SchemaSettings;
+use schemars::transform::AddNullable;
+use serde_json::{Value, json};
+
+use super::{Metric, VERSION, obsolete};
+use crate::limits::MAX_METRICS;
+use crate::schema::ONLY_OF_AN_HPA;
+
+/// The validation rules that only `v1beta1` has, as (rule, message, field path).
+const RULES: [(&str, &str, &str); 3] = [
+    (
+        "!has(self.membership) || self.minReplicas > 0",
+        "with membership the last member cannot leave: minReplicas must be at least 1",
+        ".minReplicas",
+    ),
+    (
+        "self.minReplicas > 0 || (has(self.metrics) && self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))",
+        "with minReplicas 0 a metric must be able to wake the target: external, object, or prometheus without perPod; the other types have no value without pods",
+        ".minReplicas",
+    ),
+    (
+        "self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) || !has(self.behavior.scaleUp.selectPolicy) || self.behavior.scaleUp.selectPolicy != 'Disabled'",
+        "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled",
+        ".behavior.scaleUp.selectPolicy",
+    ),
+];
+
+/// Returns the `v1beta1` entry of the CRD, and adds its new fields to the storage version `stored`.
+pub(crate) fn v1beta1_version(stored: &mut Value) -> Value {
+    let mut newer = version(stored);
+    let [stored, spec] =
+        [stored, &mut newer].map(|version| &mut version["schema"]["openAPIV3Schema"]["properties"]["spec"]);
+    add_missing_fields(stored, spec);
+    obsolete::reject(spec);
+    newer
+}
+
+fn version(older: &Value) -> Value {
+    let mut version = older.clone();
+    version["name"] = json!(VERSION);
+    version["storage"] = json!(false);
+    let schema = &mut version["schema"]["openAPIV3Schema"];
+    schema["description"] = json!(DESCRIPTION);
+    allow_export(&mut schema["properties"]["status"]["properties"]);
+    let spec = &mut schema["properties"]["spec"];
+    spec["properties"]["minReplicas"]["minimum"] = json!(0);
+    spec["properties"]["minReplicas"]["description"] = json!(MIN_REPLICAS);
+    spec["properties"]["metrics"] = metrics();
+    let required = spec["required"].as_array_mut().expect("a spec has required fields");
+    required.retain(|field| field != "metrics");
+    let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));
+    let validations = spec["x-kubernetes-validations"]
+        .as_array_mut()
+        .expect("a spec has rules");
+    validations.extend(rules);
+    version
+}
+
+/// Declares the status fields of a `HorizontalPodAutoscaler`, so that an exported HPA can be applied. The API server
+/// ignores a submitted status, but still rejects the object if that status has unknown fields.
+///
+/// The fields are listed individually. If the status accepted any field, a newer operator could not detect an outdated
+/// CRD.
+fn allow_export(status: &mut Value) {
+    let ignored =
+        json!({"description": format!("{ONLY_OF_AN_HPA} Ignored."), "x-kubernetes-preserve-unknown-fields": true});
+    status["currentCPUUtilizationPercentage"] = ignored.clone();
+    let metrics = &mut status["currentMetrics"];
+    for field in ["type", "resource", "containerResource", "pods", "object", "external"] {
+        metrics["items"]["properties"][field] = ignored.clone();
+    }
+    // The entries of an HPA's `currentMetrics` have no `name`, so the list cannot be a map.
+    metrics["x-kubernetes-list-type"] = json!("atomic");
+    metrics
+        .as_object_mut()
+        .expect("a schema has fields")
+        .shift_remove("x-kubernetes-list-map-keys");
+}
+
+const DESCRIPTION: &str = "Scales one workload based on PromQL queries, or on the metrics of a \
+    HorizontalPodAutoscaler.";
+
+const MIN_REPLICAS: &str = "The minimum number of replicas. Default 1.\n\n\
+    0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. \
+    This needs a metric that has a value without pods: external, object, or a PromQL query about something other than \
+    the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.\n\n\
+    If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.";
+
+const METRICS: &str = "The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest \
+    recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change \
+    this. Default: the CPU of the pods, at 80 percent of what they request.\n\n\
+    The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods \
+    request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`\n\n\
+    Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: \
+    'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`";
+
+fn metrics() -> Value {
+    let mut item = schema_of::<Metric>();
+    // The quantity fields of a target value have no schema type, so CEL rules cannot read them. `oneOf` and `anyOf`
+    // check instead that one is set.
+    for (source, how_many, amounts) in [
+        ("resource", "oneOf", ["averageUtilization", "averageValue"].as_slice()),
+        ("containerResource", "oneOf", &["averageUtilization", "averageValue"]),
+        ("pods", "oneOf", &["averageValue"]),
+        ("external", "oneOf", &["averageValue", "value"]),
+        // In `autoscaling/v2beta1`, `target` was the described object. The schema accepts `target.kind` only so that a
+        // CEL rule can reject it with a helpful message.
+        ("object", "anyOf", &["averageValue", "value", "kind"]),
+    ] {
+        let target = &mut item["properties"][source]["properties"]["target"];
+        target[how_many] = amounts.iter().map(|amount| json!({"required": [amount]})).collect();
+    }
+    // Allow a `value` of 0, because an exported HPA can have `value: "0"` next to `averageValue`.
+    let value = &mut item["properties"]["object"]["properties"]["target"]["properties"]["value"];
+    value["exclusiveMinimum"] = json!(false);
+    value["pattern"] = json!(format!("^0$|{}", value["pattern"].as_str().unwrap_or_default()));
+    json!({
+        "description": METRICS,
+        "type": "array",
+        "maxItems": MAX_METRICS,
+        "items": item,
+        "x-kubernetes-list-type": "atomic",
+        "x-kubernetes-validations": [{
+            "rule": "self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))",
+            "message": "each name must be unique in the list",
+        }],
+    })
+}
+
+/// Generates the schema of a nested type with the settings that kube uses for a whole resource.
+fn schema_of<Part: JsonSchema>() -> Value {
+    let settings = SchemaSettings::openapi3().with(|settings| {
+        settings.inline_subschemas = true;
+        settings.meta_schema = None;
+    });
+    let settings = settings
+        .with_transform(AddNullable::default())
+        .with_transform(StructuralSchemaRewriter)
+        .with_transform(OptionalEnum)
+        .with_transform(OptionalIntOrString);
+    let mut schema = settings.into_generator().into_root_schema_for::<Part>();
+    schema.remove("title");
+    serde_json::to_value(schema).expect("a schema has only string keys")
+}
+
+/// Adds every field that only `newer` has to `stored`, so that the API server does not prune it.
+fn add_missing_fields(stored: &mut Value, newer: &Value) {
+    if newer["items"].is_object() && stored["items"].is_object() {
+        add_missing_fields(&mut stored["items"], &newer["items"]);
+    }
+    let Some(fields) = newer["properties"].as_object() else {
+        return;
+    };
+    for (name, field) in fields {
+        match stored["properties"].get_mut(name) {
+            Some(stored) => add_missing_fields(stored, field),
+            None => stored["properties"][name] = stored_field(field),
+        }
+    }
+}
+
+fn stored_field(field: &Value) -> Value {
+    let mut stored_field = field.clone();
+    if field["type"] == "object" {
+        stored_field = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    }
+    stored_field["description"] = json!("Only in v1beta1.");
+    stored_field
+}

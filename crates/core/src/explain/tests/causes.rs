@@ -1,0 +1,65 @@
+//! Pins the wording of the data checks' messages.
+
+use jiff::SignedDuration;
+
+use super::*;
+use crate::Cause;
+
+#[test]
+fn each_data_check_has_its_own_message() {
+    let selector = || "load".to_owned();
+    let (count, range) = (Replicas::new(2), SignedDuration::from_mins(5));
+    let (result, corrected) = (Quantity::from_units(400), Quantity::from_units(200));
+    let causes = [
+        Cause::ProbeFailed(Failure::of(FailureClass::Unreachable)),
+        Cause::StaleSamples { selector: selector() },
+        Cause::LateSamples {
+            selector: selector(),
+            age: range,
+            result: Some(result),
+        },
+        Cause::LateSamples {
+            selector: selector(),
+            age: range,
+            result: None,
+        },
+        Cause::TargetDown {
+            selector: selector(),
+            target: r#"{job="queue"}"#.to_owned(),
+            count: 2,
+            until: Some(at(0)),
+        },
+        Cause::UnscrapedPods {
+            selector: selector(),
+            count,
+        },
+        Cause::SilentPods {
+            selector: selector(),
+            count,
+        },
+        Cause::UnreadyPods {
+            selector: selector(),
+            count,
+            until: at(0),
+        },
+        Cause::RangeNotFull {
+            selector: selector(),
+            range,
+        },
+        Cause::CountedTwice {
+            selector: selector(),
+            result,
+            corrected,
+        },
+        Cause::DefaultResult,
+        Cause::SourceUnproven { look_back: range },
+        Cause::NoScrapeTargets { look_back: range },
+        Cause::UnknownSender { selector: selector() },
+        Cause::Infinite,
+        Cause::NeverSeen { selector: selector() },
+        Cause::CannotWake {
+            reason: "its probe failed".to_owned(),
+        },
+    ];
+    assert_snapshot!(causes.map(|found| cause(&found)).join("\n"));
+}

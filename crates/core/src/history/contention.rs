@@ -1,0 +1,65 @@
+//! Handles a conflict with another writer that reverts the operator's changes. The operator stops scaling on load, and
+//! only restores `minReplicas` (R22).
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::changes::CONTENTION_SPAN;
+use super::{Change, ChangeCause, Contention, History, horizon};
+use crate::replicas::Rescale;
+use crate::{Policy, Replicas};
+
+/// If the operator restored `minReplicas` and the other writer reverted that only after this time, the operator
+/// restores it again at once.
+const RESTORED_AT_ONCE_AFTER: SignedDuration = SignedDuration::from_mins(1);
+
+/// The first delay before restoring `minReplicas` again, if the other writer reverted it quickly. Each further delay
+/// doubles.
+const FIRST_DELAY: SignedDuration = SignedDuration::from_mins(1);
+
+/// A pending scale-up to `minReplicas` during a conflict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Restoration {
+    /// The change from the current count to the minimum.
+    pub change: Rescale,
+    /// The earliest time to write the change.
+    pub at: Timestamp,
+}
+
+impl History {
+    /// Returns the current conflict with another writer, if any. If the target is below `minReplicas`, also returns the
+    /// plan to restore that minimum.
+    pub fn stand_back(
+        &mut self,
+        policy: &Policy,
+        replicas: Replicas,
+        now: Timestamp,
+    ) -> Option<(Contention, Option<Restoration>)> {
+        self.changes.contention(now)?;
+        let last = self.changes.as_slice().last().copied();
+        if let Some(ours) = last.filter(|last| last.cause == ChangeCause::Ours && last.to != replicas) {
+            let external = Change {
+                from: ours.to,
+                to: replicas,
+                at: now,
+                cause: ChangeCause::Foreign,
+            };
+            self.changes.record(external, horizon(policy));
+        }
+        let restoration = policy.bounds.shortfall(replicas).map(|change| Restoration {
+            change,
+            at: self.restored_from(policy).map_or(now, |from| from.max(now)),
+        });
+        Some((self.changes.contention(now)?, restoration))
+    }
+
+    /// Returns the earliest time to restore `minReplicas` again, if the operator's last change was reverted quickly.
+    fn restored_from(&self, policy: &Policy) -> Option<Timestamp> {
+        let interval = policy.interval.duration();
+        // The operator notices a reverted change up to one interval late.
+        let (last, before) = self.changes.reverted_within(RESTORED_AT_ONCE_AFTER + interval)?;
+        let pause = before.map_or(FIRST_DELAY, |before| last.duration_since(before) * 2);
+        // Retry before the conflict expires. Otherwise normal scaling would resume and start the conflict again.
+        let longest = CONTENTION_SPAN - interval;
+        last.checked_add(pause.min(longest).max(FIRST_DELAY)).ok()
+    }
+}

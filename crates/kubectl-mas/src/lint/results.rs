@@ -1,0 +1,156 @@
+//! Finds mistakes by sending each query to Prometheus and checking the current result.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use autoscaler_api::v1beta1::PrometheusMetric;
+use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
+use autoscaler_promql::archive::{Archive, Points, Refusal};
+use autoscaler_promql::{PlanError, PlannedQuery, When, label};
+use jiff::{SignedDuration, Timestamp};
+
+use super::finding::{Mistake, QUERY, Rule};
+
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
+use crate::prometheus::{bracketed, is_query_error, picked, scrape_interval, to_error};
+
+/// Returns the mistakes in a metric's current result, and the scrape interval of its series if that can be measured.
+pub(super) async fn mistakes(
+    archive: &Archive,
+    autoscaler: &Autoscaler,
+    metric: &Metric,
+) -> Result<(Vec<Mistake>, Option<SignedDuration>)> {
+    let (Some(query), Some(written)) = (&metric.query, &metric.spec.prometheus) else {
+        return Ok((Vec::new(), None));
+    };
+    if query.plan().is_err_and(PlanError::prevents_sending) {
+        return Ok((Vec::new(), None));
+    }
+    let (namespace, now) = (&autoscaler.namespace, Timestamp::now());
+    let text = picked(query.text(), written.series.as_ref());
+    let series = match archive.ask(&text, namespace, When::At(now)).await {
+        Ok(response) => response.series,
+        Err(rejection) if is_query_error(&rejection) => {
+            return Ok((
+                vec![Mistake::new(Rule::RefusedQuery, QUERY, to_error(rejection).to_string())],
+                None,
+            ));
+        }
+        Err(rejection) => return Err(to_error(rejection)),
+    };
+    let (slowest, absent) = selectors(archive, query, namespace, now).await.map_err(to_error)?;
+
+    let mistake = match (series.as_slice(), &written.query.per_pod) {
+        ([], _) if metric.policy.when_missing == WhenMissing::Hold => Some(no_series(absent)),
+        ([], _) => None,
+        (series, Some(labels)) => several_for_a_pod(query, series, [labels.namespace_label(), labels.pod_label()]),
+        ([one], None) => above_max_replicas(autoscaler, metric, one),
+        (series, None) => Some(several(metric, written, series.len())),
+    };
+    Ok((mistake.into_iter().collect(), slowest))
+}
+
+/// Returns the longest scrape interval among the query's selectors, and the first selector that matches no series.
+async fn selectors(
+    archive: &Archive,
+    query: &PlannedQuery,
+    namespace: &str,
+    now: Timestamp,
+) -> Result<(Option<SignedDuration>, Option<String>), Refusal> {
+    let (mut slowest, mut absent) = (None, None);
+    for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
+        let selector = leaf.selector.instant(SignedDuration::ZERO);
+        match scrape_interval(archive, &selector, namespace, now).await {
+            Ok(None) => absent = absent.or(Some(selector)),
+            Ok(interval) => slowest = slowest.max(interval.filter(|_| leaf.range.is_some() || !leaf.over_time)),
+            Err(rejection) if is_query_error(&rejection) => {}
+            Err(rejection) => return Err(rejection),
+        }
+    }
+    Ok((slowest, absent))
+}
+
+fn no_series(absent: Option<String>) -> Mistake {
+    // Suggest `whenMissing: Zero` only if every selector matches some series. Otherwise it would turn a mistyped name
+    // into zero load.
+    let better = absent
+        .is_none()
+        .then(|| "if an empty result means no load, set whenMissing: Zero".to_owned());
+    let why =
+        absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
+    let message = format!("the query returns no series right now{}", why.unwrap_or_default());
+    Mistake::new(Rule::NoSeries, QUERY, message).better(better)
+}
+
+fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
+    let message = format!("the query returns {count} series right now, but must return one");
+    let is_total = metric
+        .policy
+        .target
+        .is_some_and(|it| it.kind() == TargetKind::AverageValue);
+    let by = written.series.as_ref().map(|labels| {
+        format!(
+            " by ({}) ",
+            labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ")
+        )
+    });
+    let (function, query) = (if is_total { "sum" } else { "avg" }, bracketed(&written.query.query));
+    Mistake::new(Rule::SeveralSeries, QUERY, message).better(format!("{function}{}{query}", by.unwrap_or_default()))
+}
+
+fn several_for_a_pod(query: &PlannedQuery, series: &[Points], labels: [&str; 2]) -> Option<Mistake> {
+    let pods: Vec<_> = series
+        .iter()
+        .filter_map(|one| one.labels.get(labels[0]).zip(one.labels.get(labels[1])))
+        .collect();
+    let (rule, message) = if pods.is_empty() {
+        (
+            Rule::NoSeries,
+            format!(
+                "prometheus.perPod needs series with the labels {}, and the result has none",
+                labels.join(" and ")
+            ),
+        )
+    } else if pods.iter().collect::<BTreeSet<_>>().len() < pods.len() {
+        (
+            Rule::SeveralSeries,
+            "prometheus.perPod needs one series for each pod, but a pod has several right now".to_owned(),
+        )
+    } else {
+        return None;
+    };
+    let better =
+        (!pods.is_empty()).then(|| format!("sum by ({}) {}", labels.map(label).join(", "), bracketed(query.text())));
+    Some(Mistake::new(rule, QUERY, message).better(better))
+}
+
+fn above_max_replicas(autoscaler: &Autoscaler, metric: &Metric, series: &Points) -> Option<Mistake> {
+    let target = metric
+        .policy
+        .target
+        .filter(|target| target.kind() == TargetKind::AverageValue)?;
+    // Skip a raw counter, because its value does not measure load.
+    metric
+        .query
+        .as_ref()?
+        .plan()
+        .map_or(Some(()), |plan| plan.counter.is_none().then_some(()))?;
+    let load = Quantity::from_f64(series.points.first()?.1)?;
+    let (needed, most) = (
+        Ratio::new(load, target.amount()).times_ceil(Replicas::new(1)),
+        autoscaler.policy.bounds.max(),
+    );
+    let (place, _) = metric.written_target()?;
+    (needed > most).then(|| {
+        let message = format!(
+            "the query returns {load} right now: at this target value, that load needs {needed} \
+         replicas, but at most {most} are allowed"
+        );
+        let better = format!(
+            "a maximum of {needed} replicas, or a target of {}",
+            load.shared_by(most)
+        );
+        Mistake::new(Rule::UnreachableTarget, place, message).better(better)
+    })
+}

@@ -1,0 +1,300 @@
+//! Describes an outcome as text and tables, which both the terminal and the HTML page render.
+
+use autoscaler_api::KIND;
+
+use serde::Serialize;
+use serde_json::json;
+
+use super::holdout::{Search, Suggestion};
+use super::outcome::{Identity, Outcome};
+use super::score::Score;
+use super::trust::{EVALUATIONS_OFF, Trust};
+use crate::setting::Setting;
+use crate::text::{figure, quoted};
+use crate::time::clock;
+
+const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
+
+#[derive(Debug)]
+pub(super) enum Block {
+    Conclusion(String),
+    Plot,
+    Heading(&'static str),
+    Text(String),
+    /// A table whose first row and first column are headings.
+    Table(Vec<Vec<String>>),
+    Command(String),
+    List(Vec<String>),
+}
+
+/// The output of `-o json`: the conclusion, followed by the outcome.
+#[derive(Debug, Serialize)]
+pub(super) struct Concluded<'a> {
+    pub(super) conclusion: String,
+    #[serde(flatten)]
+    pub(super) outcome: &'a Outcome,
+}
+
+/// Summarizes the outcome in one sentence: whether the replay is reliable, and its main result.
+pub(super) fn conclusion(outcome: &Outcome) -> String {
+    let trust = match &outcome.trust {
+        Some(Trust { trusted: true, .. }) => "The replay matches the recorded replicas",
+        Some(Trust {
+            recorded_changes: 0,
+            deviation_percent: ..1.0,
+            ..
+        }) => "The recorded replicas never changed, so they cannot confirm the replay",
+        Some(Trust { trusted: false, .. }) => {
+            "The replay does not match the recorded replicas, so treat it with caution"
+        }
+        None => "There are no recorded replicas to check the replay against",
+    };
+    let present = &outcome.present.score;
+    let finding = match (&outcome.search, &outcome.changed) {
+        (Some(search), _) => match search.suggestions.first() {
+            Some(best) => format!(
+                "in the last {} hours, which the search has not seen, suggestion 1 {}",
+                figure(search.present.minutes / 60.0),
+                against(&best.score, &search.present)
+            ),
+            None if search.rejected.is_empty() => format!(
+                "the present settings are good for their cost: none of {} alternatives was cheaper without exceeding their {} minutes with too few replicas",
+                search.tried,
+                figure(present.short_minutes)
+            ),
+            None => {
+                "keep the present settings: the candidates that won on the first two thirds of the data lost on the last third"
+                    .to_owned()
+            }
+        },
+        (None, Some(changed)) => format!("{} {}", change(outcome), against(&changed.score, present)),
+        (None, None) => format!(
+            "the present settings cost {} pod-hours, with too few replicas for {} of {} minutes",
+            figure(present.pod_hours),
+            figure(present.short_minutes),
+            figure(present.minutes)
+        ),
+    };
+    let gaps = (present.minutes_without_data > 0.0)
+        .then(|| format!(" ({} minutes have no data)", figure(present.minutes_without_data)));
+    format!("{trust}; {finding}{}.", gaps.unwrap_or_default())
+}
+
+/// Describes the settings behind the "changed" column.
+fn change(outcome: &Outcome) -> String {
+    let Identity { kind, name, .. } = &outcome.autoscaler;
+    match (
+        outcome.autoscaler == outcome.present_autoscaler,
+        listed(&outcome.settings),
+    ) {
+        (true, settings) => settings,
+        (false, settings) if settings.is_empty() => format!("{kind} {name}"),
+        (false, settings) => format!("{kind} {name} with {settings}"),
+    }
+}
+
+fn listed(settings: &[Setting]) -> String {
+    settings.iter().map(Setting::to_string).collect::<Vec<_>>().join(", ")
+}
+
+fn against(score: &Score, present: &Score) -> String {
+    let cost = match score.saving(present) {
+        _ if present.pod_hours == 0.0 => format!("{} pod-hours instead of none", figure(score.pod_hours)),
+        0.0 => "the same pod-hours".to_owned(),
+        saving => format!(
+            "{}% {} pod-hours",
+            figure(saving.abs()),
+            if saving > 0.0 { "fewer" } else { "more" }
+        ),
+    };
+    let [short, before] = [score, present].map(|score| figure(score.short_minutes));
+    format!("would have cost {cost}, with too few replicas for {short} minutes instead of {before}")
+}
+
+pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
+    let Outcome {
+        present_autoscaler: Identity { kind, namespace, name },
+        interval_seconds,
+        ready_after_seconds,
+        ..
+    } = outcome;
+    let (since, until) = (clock(outcome.since), clock(outcome.until));
+    let changed = outcome
+        .changed
+        .as_ref()
+        .map(|_| format!(" Changed: {}.", change(outcome)));
+    let runs = [
+        ("recorded", outcome.recorded.as_ref()),
+        ("present", Some(&outcome.present)),
+        ("changed", outcome.changed.as_ref()),
+    ];
+    let mut blocks = vec![Block::Conclusion(conclusion(outcome))];
+    blocks.extend(outcome.trust.as_ref().map(|trust| Block::Text(trust_text(trust))));
+    blocks.extend([
+        Block::Plot,
+        Block::Text(format!(
+            "From {since} to {until} UTC, with a decision every {interval_seconds} s, and pods that are Ready after {ready_after_seconds} s. \
+             Present: the settings of {kind} {namespace}/{name}.{}",
+            changed.unwrap_or_default()
+        )),
+        table(runs.into_iter().filter_map(|(title, run)| Some((title.to_owned(), run?.score))).collect()),
+    ]);
+    blocks.extend(worst_moment(&outcome.present.score));
+    if let Some(search) = &outcome.search {
+        blocks.extend(search_blocks(search, &outcome.autoscaler));
+    }
+    if !outcome.missing.is_empty() {
+        blocks.extend([Block::Heading("Missing data"), Block::List(outcome.missing.clone())]);
+    }
+    blocks.extend([
+        Block::Heading("What a replay cannot know"),
+        Block::List(outcome.cannot_know.clone()),
+    ]);
+    blocks
+}
+
+fn trust_text(trust: &Trust) -> String {
+    let Trust {
+        source,
+        matched_changes,
+        recorded_changes,
+        scrape_interval_seconds,
+        ..
+    } = trust;
+    let [same, off, recorded] = [trust.same_size_percent, trust.deviation_percent, trust.recorded_percent].map(figure);
+    let mut text = format!(
+        "A replay of the present settings reproduces {matched_changes} of the {recorded_changes} recorded changes, within {EVALUATIONS_OFF} \
+         evaluations and one scrape interval ({scrape_interval_seconds} s). It has the recorded replica count {same}% of the time, and is off by {off}% on average ({source})."
+    );
+    if trust.recorded_percent < 95.0 {
+        text = format!("{text} Replicas are recorded for only {recorded}% of the time.");
+    }
+    if let Some(missed) = trust.first_missed.filter(|_| !trust.trusted) {
+        let why = "The settings may have been different then, or another writer set the replicas";
+        text = format!(
+            "{text} The first change that it misses was at {}. {why}: try a later --since.",
+            clock(missed)
+        );
+    }
+    text
+}
+
+fn search_blocks(search: &Search, autoscaler: &Identity) -> Vec<Block> {
+    let Search {
+        tried,
+        present,
+        suggestions,
+        rejected,
+        ..
+    } = search;
+    let how = format!(
+        "{tried} settings were tried on the data before {}. The best ones were then validated on the later data.",
+        clock(search.unseen_since)
+    );
+    let describe = |it: &Suggestion| match it.settings.as_slice() {
+        [] => format!(
+            "{} {}, unchanged, {}",
+            autoscaler.kind,
+            autoscaler.name,
+            against(&it.score, present)
+        ),
+        settings => format!("{} {}", listed(settings), against(&it.score, present)),
+    };
+    let mut blocks = vec![Block::Heading("Suggestions"), Block::Text(how)];
+    if !suggestions.is_empty() {
+        let numbered = suggestions
+            .iter()
+            .zip(1..)
+            .map(|(it, number)| (format!("{number}"), it.score));
+        blocks.push(table(
+            [("present".to_owned(), *present)].into_iter().chain(numbered).collect(),
+        ));
+    }
+    for (suggestion, number) in suggestions.iter().zip(1..) {
+        let (what, risks) = (describe(suggestion), risks(&suggestion.score, present));
+        blocks.extend([
+            Block::Text(format!("{number}. {what}.{risks}")),
+            command(suggestion, autoscaler),
+        ]);
+    }
+    if !suggestions.is_empty() && autoscaler.kind != KIND {
+        blocks.push(Block::Text(format!(
+            "The patches apply to the {KIND} that kubectl mas convert creates from this {}.",
+            autoscaler.kind
+        )));
+    }
+    blocks.extend(
+        rejected
+            .iter()
+            .map(|it| Block::Text(format!("Not suggested: {}.", describe(it)))),
+    );
+    blocks
+}
+
+fn command(suggestion: &Suggestion, Identity { namespace, name, .. }: &Identity) -> Block {
+    let [namespace, name, patch] = [namespace, name, &json!(suggestion.patch).to_string()].map(|word| quoted(word));
+    Block::Command(format!(
+        "kubectl patch mas {name} -n {namespace} --type=json -p {patch}"
+    ))
+}
+
+fn worst_moment(score: &Score) -> Option<Block> {
+    let (time, beyond) = (clock(score.most_short_at?), score.minutes_beyond_maximum);
+    let hint = if beyond > 0.0 {
+        format!(
+            " For {} minutes the load needed more than the maximum number of replicas.",
+            figure(beyond)
+        )
+    } else {
+        String::new()
+    };
+    Some(Block::Text(format!(
+        "With the present settings, the largest shortage of replicas was at {time}.{hint}"
+    )))
+}
+
+/// Lists the figures in which `score` is worse than the score of the current settings.
+fn risks(score: &Score, present: &Score) -> String {
+    let counts = |score: &Score| [score.changes, score.flaps, score.most_short];
+    let all = ["changes", "flaps", "replicas short at worst"]
+        .into_iter()
+        .zip(counts(score))
+        .zip(counts(present));
+    let worse = all.filter(|((_, count), current)| count > current);
+    let worse: Vec<_> = worse
+        .map(|((what, count), current)| format!("{count} {what} instead of {current}"))
+        .collect();
+    if worse.is_empty() {
+        String::new()
+    } else {
+        format!(" It risks {}.", worse.join(", "))
+    }
+}
+
+fn table(scores: Vec<(String, Score)>) -> Block {
+    let days = scores[0].1.minutes / DAY_IN_MINUTES;
+    let (days, unit) = if days < 1.0 { (1.0, "") } else { (days, " a day") };
+    let row = |title: &str, cell: &dyn Fn(&Score) -> f64| {
+        let cells = scores.iter().map(|(_, score)| figure(cell(score)));
+        [title.to_owned()].into_iter().chain(cells).collect::<Vec<_>>()
+    };
+    let rows = [
+        row("pod-hours", &|it| it.pod_hours),
+        row("minutes with too few replicas", &|it| it.short_minutes),
+        row("too few by, on average", &|it| {
+            it.short_pod_minutes / it.short_minutes.max(f64::MIN_POSITIVE)
+        }),
+        row("too few by, at worst", &|it| it.most_short.into()),
+        row(&format!("changes{unit}"), &|it| f64::from(it.changes) / days),
+        row(&format!("flaps{unit}"), &|it| f64::from(it.flaps) / days),
+        row("minutes at the minimum", &|it| it.minutes_at_minimum),
+        row("minutes at the maximum", &|it| it.minutes_at_maximum),
+        row("minutes at zero", &|it| it.minutes_at_zero),
+        row("minutes without data", &|it| it.minutes_without_data),
+    ];
+    let head = [String::new()]
+        .into_iter()
+        .chain(scores.into_iter().map(|(title, _)| title))
+        .collect();
+    Block::Table([head].into_iter().chain(rows).collect())
+}

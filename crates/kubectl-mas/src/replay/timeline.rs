@@ -1,0 +1,138 @@
+//! The recorded data that a replay runs on, with one value for each step of the grid.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use autoscaler_core::{Quantity, Seconds};
+use jiff::SignedDuration;
+
+use super::grid::Grid;
+
+/// The result of a query at one step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sample {
+    Number(Quantity),
+    /// A value from a response that had a warning.
+    Partial(Quantity),
+    NotANumber,
+    /// The value +Inf. It means that there is work, and is never treated as 0 (R4).
+    Infinite,
+    Several,
+    /// The result has no series.
+    Missing,
+    /// It is unknown whether there was a value, or the value cannot be converted to a total over all replicas.
+    Unknown,
+}
+
+/// A metric's values over time, as totals over all replicas.
+#[derive(Debug, Clone)]
+pub(super) struct Load {
+    pub(super) totals: Vec<Sample>,
+    pub(super) sharing: Sharing,
+    /// The time range that each value covers.
+    pub(super) spans: SignedDuration,
+    /// Whether the data checks apply. False with `dataChecks: Disabled`.
+    pub(super) is_checked: bool,
+}
+
+/// The load of each metric, by metric name.
+pub(super) type Loads = BTreeMap<String, Load>;
+
+/// The way a metric's reading depends on the number of replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sharing {
+    /// The reading is the total, whatever the number of replicas.
+    Total,
+    /// The reading is one number: the total divided by the Ready replicas.
+    Mean,
+    /// Each Ready pod reports an equal share of the total.
+    PerPod,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ReplicaCount {
+    pub(super) replicas: u32,
+    pub(super) ready: u32,
+}
+
+/// The replica count at each step, or `None` where it is unknown.
+pub(super) type ReplicaCounts = Vec<Option<ReplicaCount>>;
+
+/// The replica counts that the workload really had.
+#[derive(Debug, Clone)]
+pub(super) struct Record {
+    pub(super) replica_counts: ReplicaCounts,
+    /// The name of the Prometheus metric that the counts come from.
+    pub(super) source: &'static str,
+    /// The scrape interval of that metric.
+    pub(super) scrape_interval: SignedDuration,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Timeline {
+    pub(super) grid: Grid,
+    /// The first step with data. The steps from here to the start of `counted` are not scored. They only fill the
+    /// stabilization windows and cooldowns.
+    pub(super) first: usize,
+    pub(super) counted: Range<usize>,
+    pub(super) record: Option<Record>,
+    /// Whether Prometheus had any scrape target at each step. Empty unless a missing series can count as zero load
+    /// (R4).
+    pub(super) scraping: Vec<bool>,
+    pub(super) ready_after: SignedDuration,
+    /// Messages about data that is missing or incomplete.
+    pub(super) missing: Vec<String>,
+}
+
+/// Converts a count to a float.
+pub(super) fn to_f64(count: usize) -> f64 {
+    u32::try_from(count).map_or(f64::MAX, f64::from)
+}
+
+impl Sample {
+    pub(super) fn number(self) -> Option<Quantity> {
+        match self {
+            Self::Number(number) | Self::Partial(number) => Some(number),
+            Self::NotANumber | Self::Infinite | Self::Several | Self::Missing | Self::Unknown => None,
+        }
+    }
+
+    /// Transforms the sample's number. Returns `Unknown` if `change` returns `None`.
+    pub(super) fn map(self, change: impl FnOnce(Quantity) -> Option<Quantity>) -> Self {
+        match self {
+            Self::Number(number) => change(number).map_or(Self::Unknown, Self::Number),
+            Self::Partial(number) => change(number).map_or(Self::Unknown, Self::Partial),
+            Self::NotANumber | Self::Infinite | Self::Several | Self::Missing | Self::Unknown => self,
+        }
+    }
+}
+
+impl Timeline {
+    pub(super) fn recorded(&self, step: usize) -> Option<ReplicaCount> {
+        self.record.as_ref()?.replica_counts[step]
+    }
+
+    /// Returns whether a missing series can count as zero. That requires that Prometheus was scraping both at this step
+    /// and one lookback earlier (R4).
+    pub(super) fn is_absence_reliable(&self, step: usize, look_back: Seconds) -> bool {
+        let before = step.saturating_sub(self.grid.steps_in(look_back.duration()));
+        [before, step]
+            .iter()
+            .all(|step| self.scraping.get(*step) == Some(&true))
+    }
+}
+
+/// Returns each step at which the replica count changes, with the old and the new count.
+pub(super) fn changes(
+    replica_counts: &[Option<ReplicaCount>],
+    steps: Range<usize>,
+) -> impl Iterator<Item = (usize, u32, u32)> {
+    let change = |step: usize| {
+        Some((
+            step,
+            replica_counts[step.checked_sub(1)?]?.replicas,
+            replica_counts[step]?.replicas,
+        ))
+    };
+    steps.filter_map(change).filter(|(_, from, to)| from != to)
+}

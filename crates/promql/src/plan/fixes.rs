@@ -1,0 +1,150 @@
+//! Rewrites a query to fix common mistakes. The result is only a suggestion: the operator sends the user's query
+//! unchanged.
+
+use std::time::Duration;
+
+use promql_parser::parser::value::ValueType;
+use promql_parser::parser::{BinaryExpr, Call, Expr, MatrixSelector, NumberLiteral, ParenExpr, parse};
+use promql_parser::util::display_duration;
+
+use super::counter::counter;
+use super::literals::MaskedQuery;
+use super::rewrite::parts;
+
+/// A fix for a common mistake in a query.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fix {
+    /// Extends every range that is shorter than this duration to this duration.
+    Ranges(Duration),
+    /// Replaces a raw counter with its rate over this range.
+    Rate(Duration),
+    /// Removes `or vector(0)`.
+    Zero,
+}
+
+/// The functions whose result is proportional to their range.
+const PROPORTIONAL_TO_RANGE: [&str; 6] = [
+    "increase",
+    "delta",
+    "changes",
+    "resets",
+    "sum_over_time",
+    "count_over_time",
+];
+
+pub(super) fn apply(text: &str, mends: &[Fix]) -> Option<String> {
+    let query = MaskedQuery::new(text);
+    let before = parse(&query.text).ok()?;
+    let mut after = before.clone();
+    for mend in mends {
+        match *mend {
+            Fix::Ranges(least) => lengthen(&mut after, least),
+            Fix::Rate(range) if counter(&after).is_some() => take_rates(&mut after, range),
+            Fix::Rate(_) => {}
+            Fix::Zero => drop_zeros(&mut after),
+        }
+    }
+    let printed = after.to_string();
+    (after != before && parse(&printed).is_ok()).then(|| query.restored(&printed))
+}
+
+/// Extends all ranges to at least `least`. A function such as `increase` grows with its range, so it is divided by the
+/// same factor. The metric's target value then stays valid.
+fn lengthen(part: &mut Expr, least: Duration) {
+    let grows = matches!(part, Expr::Call(call) if PROPORTIONAL_TO_RANGE.contains(&call.func.name));
+    let mut factor = None;
+    for inner in parts(part) {
+        match inner {
+            Expr::MatrixSelector(MatrixSelector { range, .. }) if *range < least => {
+                factor = Some(least.div_duration_f64(std::mem::replace(range, least)));
+            }
+            _ => lengthen(inner, least),
+        }
+    }
+    if let Some(divided) = factor
+        .filter(|_| grows)
+        .and_then(|factor| parse(&format!("({part} / {factor:.3})")).ok())
+    {
+        *part = divided;
+    }
+}
+
+fn take_rates(part: &mut Expr, range: Duration) {
+    if let Expr::VectorSelector(selector) = &*part
+        && counter(part).is_some()
+        && let Ok(mut rate) = parse(&format!("rate(counter[{}])", display_duration(&range)))
+        && let [Expr::MatrixSelector(MatrixSelector { vs, .. })] = parts(&mut rate).as_mut_slice()
+    {
+        *vs = selector.clone();
+        *part = rate;
+    } else {
+        for inner in parts(part) {
+            take_rates(inner, range);
+        }
+    }
+}
+
+/// Removes `or vector(0)` where it is the default of the whole result. It is kept in `a + (b or vector(0))`, because
+/// without it a missing `b` would make the sum empty.
+fn drop_zeros(part: &mut Expr) {
+    if let Expr::Binary(BinaryExpr { op, lhs, rhs, .. }) = part {
+        if op.to_string() == "or" && is_zero(rhs) {
+            *part = Expr::clone(lhs);
+            return drop_zeros(part);
+        }
+        if op.to_string() != "or" && [lhs, rhs].iter().all(|side| side.value_type() == ValueType::Vector) {
+            return;
+        }
+    }
+    parts(part).into_iter().for_each(drop_zeros);
+}
+
+fn is_zero(expression: &Expr) -> bool {
+    match expression {
+        Expr::Paren(ParenExpr { expr }) => is_zero(expr),
+        Expr::Call(Call { func, args }) => func.name == "vector" && args.args.iter().all(|argument| is_zero(argument)),
+        Expr::NumberLiteral(NumberLiteral { val }) => *val == 0.0,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LONG: Duration = Duration::from_mins(2);
+
+    #[test]
+    fn each_fix_rewrites_only_the_mistaken_part_of_a_query() {
+        for (mend, query, expected) in [
+            (
+                Fix::Ranges(LONG),
+                "rate(a{b='[1m]'}[1m]) / rate(c[5m])",
+                Some("rate(a{b='[1m]'}[2m]) / rate(c[5m])"),
+            ),
+            (Fix::Ranges(LONG), "rate(a[2m])", None),
+            (
+                Fix::Ranges(LONG),
+                "sum(increase(a[30s]))",
+                Some("sum((increase(a[2m]) / 4))"),
+            ),
+            (
+                Fix::Rate(LONG),
+                "sum(a_total) + sum(b_total)",
+                Some("sum(rate(a_total[2m])) + sum(rate(b_total[2m]))"),
+            ),
+            (Fix::Zero, "(sum(a) or vector(0)) / sum(b)", None),
+            (
+                Fix::Rate(LONG),
+                "sum(a_total{b=\"c\"} offset 1m) / 60",
+                Some("sum(rate(a_total{b=\"c\"}[2m] offset 1m)) / 60"),
+            ),
+            (Fix::Rate(LONG), "sum(rate(a_total[1m]))", None),
+            (Fix::Zero, "sum(a) OR on() vector(0)", Some("sum(a)")),
+            (Fix::Zero, "sum(a or (vector(0))) * 2", Some("sum(a) * 2")),
+            (Fix::Zero, "sum(a{b=\"or vector(0)\"}) or vector(1)", None),
+        ] {
+            assert_eq!(apply(query, &[mend]).as_deref(), expected, "{query}");
+        }
+    }
+}

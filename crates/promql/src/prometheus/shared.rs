@@ -1,0 +1,40 @@
+//! Sends queries that many autoscalers share. Each autoscaler selects its own series from the one result (R30).
+//!
+//! The autoscalers evaluate at the same time, but thousands of evaluations take seconds. So these responses are cached
+//! for longer than others. Large responses and failures are cached too.
+
+use std::sync::Arc;
+
+use autoscaler_core::Failure;
+use tokio::time::Instant;
+
+use super::Prometheus;
+use crate::observer::RequestKind;
+use crate::plan::PlannedQuery;
+use crate::response::Indexed;
+use crate::single_flight::Sharing;
+use crate::source::Size;
+
+impl Prometheus {
+    /// Returns the whole response to a shared query or to one of its probes, before any series is selected from it.
+    pub(super) async fn fetch_shared(
+        &self,
+        kind: RequestKind,
+        query: &PlannedQuery,
+        text: &Arc<str>,
+        deadline: Instant,
+    ) -> Result<Arc<Indexed>, Failure> {
+        // A probe must not be older than the query response that it checks, or it would miss a failure between the two.
+        // If the query response has left the cache, any cached probe is newer and may be used.
+        let query_sent_at = || self.picked_responses.sent(query.text());
+        let sharing = Sharing {
+            answered: Some(query.shared_for()),
+            under_way: query.shared_for(),
+            not_before: (kind == RequestKind::Probe).then(query_sent_at).flatten(),
+        };
+        let pending = self
+            .picked_responses
+            .ask(text, sharing, |_| true, self.request(kind, text, Size::Large));
+        self.wait(kind, pending, deadline).await
+    }
+}

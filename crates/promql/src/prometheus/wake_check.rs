@@ -1,0 +1,209 @@
+//! Checks whether a query would still show work while the target has no pods, so that it can wake the target (R25).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use autoscaler_core::{Cause, Failure, explain};
+use futures::future::try_join_all;
+use tokio::time::Instant;
+
+use super::Prometheus;
+use crate::checks::HISTORY;
+use crate::checks::facts::ScrapeTarget;
+use crate::observer::RequestKind;
+use crate::plan::{Leaf, PlanError, PlannedQuery};
+use crate::probe::{PodNames, Probe, Row, Rows, escaped, matchers, quoted, row};
+use crate::response::Answer;
+
+/// The maximum number of series that are examined for each selector.
+const MAX_SERIES: usize = 64;
+
+/// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
+/// counts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    NoSeries,
+    OwnPods,
+    RecordingRule,
+    /// A scrape job in which no scrape target is up.
+    DeadJob(String),
+    Independent,
+}
+
+/// One wake check.
+struct Check<'a> {
+    prometheus: &'a Prometheus,
+    /// The names and addresses of the target's current pods.
+    addresses: &'a [String],
+    /// The pattern of the target's pod names, which also matches pods that no longer exist.
+    names: Option<&'a PodNames>,
+    deadline: Instant,
+}
+
+impl Prometheus {
+    /// Checks whether a query could scale the target up from zero. Returns `Err` with the reason if it could not, and
+    /// `Ok(Some(_))` with a warning if the query has had no series in the last hours.
+    ///
+    /// `addresses` are the names and addresses of the target's current pods. `names` also matches its earlier pods.
+    pub async fn would_wake(
+        &self,
+        query: &PlannedQuery,
+        addresses: &[String],
+        names: Option<&PodNames>,
+        deadline: Instant,
+    ) -> Result<Option<Cause>, Cause> {
+        let cannot = |reason| Cause::CannotWake { reason };
+        let leaves = match query.plan() {
+            Ok(plan) => &plan.leaves,
+            // A query without selectors, such as a schedule with `hour()`, works without pods.
+            Err(PlanError::NoSeries) => return Ok(None),
+            Err(error) => return Err(cannot(format!("it cannot be probed: {error}"))),
+        };
+        if !query.depends_on_series_without(&[]) {
+            return Err(cannot("it divides by the replica count, which would be 0".to_owned()));
+        }
+        let check = Check {
+            prometheus: self,
+            addresses,
+            names,
+            deadline,
+        };
+        // If the metric has a `series` field, check only the series that it selects. Those of other services do not
+        // show this target's work.
+        let picked = Probe::group(query).as_ref().map(matchers).unwrap_or_default();
+        let origins = try_join_all(leaves.iter().map(|leaf| check.origin(leaf.within(&picked)))).await;
+        let origins =
+            origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
+
+        let unable = leaves.iter().zip(&origins);
+        let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
+        let unable: Vec<_> = unable.collect();
+        let selectors: Vec<_> = unable.iter().map(|(leaf, _)| &leaf.selector).collect();
+        match unable.first() {
+            Some((leaf, obstacle)) if !query.depends_on_series_without(&selectors) => Err(cannot(format!(
+                "the series of {} come only from {obstacle}",
+                leaf.name()
+            ))),
+            _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
+                Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() }))
+            }
+            _ => Ok(None),
+        }
+    }
+}
+
+impl Origin {
+    /// Returns why series of this origin cannot wake the target, or `None` if they can.
+    fn obstacle(&self) -> Option<String> {
+        match self {
+            Self::NoSeries | Self::Independent => None,
+            Self::OwnPods => Some("the target's own pods".to_owned()),
+            Self::RecordingRule => Some("a recording rule, which may read the target's own pods".to_owned()),
+            Self::DeadJob(job) => Some(format!("the scrape job {job:?}, in which no scrape target is up")),
+        }
+    }
+}
+
+impl Check<'_> {
+    /// Returns the origin of a selector's series. It checks the current series first, because the history costs more to
+    /// read.
+    async fn origin(&self, leaf: Leaf) -> Result<Origin, Failure> {
+        let others: Vec<_> = self.names.iter().map(|names| names.matcher("pod", "!~")).collect();
+        let (all, others) = (&leaf.selector, leaf.selector.within(&others));
+        let history = |range| format!("count_over_time({range})");
+        let mut origin = Origin::NoSeries;
+        for series in [
+            format!("timestamp({})", others.instant(leaf.offset)),
+            history(others.range(HISTORY, leaf.offset)),
+        ] {
+            let response = self.some_of(&series).await?;
+            let rows = Rows::new(&response)?;
+            let is_own = |row: &&Row<'_>| row.labels.values().any(|label| self.is_own(label));
+            let (own, foreign): (Vec<_>, Vec<_>) = rows.named("series").partition(is_own);
+            if !own.is_empty() {
+                origin = origin.max(Origin::OwnPods);
+            }
+            origin = origin.max(self.origin_of_others(&leaf, &foreign).await?);
+            if origin == Origin::Independent {
+                break;
+            }
+        }
+        // The queries above exclude the target's pods by name, so check whether those pods had series.
+        if origin == Origin::NoSeries && self.names.is_some() {
+            let response = self.some_of(&history(all.range(HISTORY, leaf.offset))).await?;
+            if Rows::new(&response)?.named("series").next().is_some() {
+                origin = Origin::OwnPods;
+            }
+        }
+        Ok(origin)
+    }
+
+    async fn some_of(&self, series: &str) -> Result<Arc<Answer>, Failure> {
+        let text = row("series", &format!("topk({MAX_SERIES}, {series})")).into();
+        self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await
+    }
+
+    /// Returns the origin of series whose labels name none of the target's current pods.
+    async fn origin_of_others(&self, leaf: &Leaf, series: &[&Row<'_>]) -> Result<Origin, Failure> {
+        if series.is_empty() {
+            return Ok(Origin::NoSeries);
+        }
+        let text = self.jobs_text(series).into();
+        let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
+        let rows = Rows::new(&response)?;
+        let jobs = |name| rows.named(name).map(|row| row.label("job")).collect::<BTreeSet<_>>();
+        let (scraped, up) = (jobs("scraped"), jobs("up"));
+        let targets: BTreeSet<_> = rows.named("targets").map(Row::target).collect();
+        let origin = |series: &&Row<'_>| {
+            let target = series.target();
+            let ScrapeTarget { job, instance } = &target;
+            // Without a pod label, a series cannot be matched by pod name. Assume that it came from an earlier pod of
+            // the target if its scrape target is gone, and its job also scrapes the target's current pods.
+            let is_named = self.names.is_some() && !series.label("pod").is_empty();
+            let scrapes_own = targets.iter().any(|it| it.job == *job && self.is_own(&it.instance));
+            if leaf.selector.is_recorded(instance) {
+                Origin::RecordingRule
+            } else if scrapes_own && !is_named && !instance.is_empty() && !targets.contains(&target) {
+                Origin::OwnPods
+            } else if scraped.contains(job.as_str()) && !up.contains(job.as_str()) {
+                Origin::DeadJob(job.clone())
+            } else {
+                Origin::Independent
+            }
+        };
+        Ok(series.iter().map(origin).max().unwrap_or(Origin::NoSeries))
+    }
+
+    /// Returns a probe about the scrape jobs of these series. It finds which jobs were scraped, which have a scrape
+    /// target that is up, and which of the relevant scrape targets still exist.
+    fn jobs_text(&self, series: &[&Row<'_>]) -> String {
+        let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
+        let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
+        let own = any_of(self.addresses.iter().map(String::as_str).collect());
+        let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
+        let (jobs, history) = (format!("job=~{}", quoted(&of_series("job"))), HISTORY.as_secs());
+        let rows = [
+            row(
+                "scraped",
+                &format!("count by (job) (last_over_time(up{{{jobs}}}[{history}s]))"),
+            ),
+            row("up", &format!("count by (job) (up{{{jobs}}} == 1)")),
+            row(
+                "targets",
+                &format!("count by (job, instance) (up{{{jobs},instance=~{instances}}})"),
+            ),
+        ];
+        rows.join(" or ")
+    }
+
+    /// Returns whether a label value names one of the target's pods, as in `web-0`, `10.0.0.7:8080`, `[fd00::7]:8080`
+    /// or `web-0.web.shop.svc:8080`.
+    fn is_own(&self, label: &str) -> bool {
+        let host = label.rsplit_once(':').map_or(label, |(host, _)| host);
+        let host = host.trim_matches(['[', ']']);
+        let name = host.split('.').next().unwrap_or(host);
+        self.addresses
+            .iter()
+            .any(|own| [label, host, name].contains(&own.as_str()))
+    }
+}

@@ -1,0 +1,47 @@
+//! The stored history across restarts and leader changes (R13 to R16). Stopping an operator must never cause an earlier
+//! scale-down or a larger step.
+
+mod handover;
+mod interrupted;
+mod restart;
+
+use std::time::Duration;
+
+use crate::operator::Operator;
+use crate::test_env::TestEnv;
+
+/// A way to stop an operator.
+#[derive(Debug, Clone, Copy)]
+enum Stop {
+    /// SIGTERM.
+    Terminated,
+    /// SIGKILL, which also stands for a node failure.
+    Killed,
+}
+
+impl Stop {
+    /// Stops the operator in this way, and waits until it has exited.
+    async fn apply(self, operator: Operator) {
+        match self {
+            Self::Terminated => {
+                let ended = operator.process.terminate(Duration::from_mins(1)).await;
+                assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
+            }
+            Self::Killed => operator.process.kill(),
+        }
+    }
+}
+
+impl TestEnv {
+    /// Creates a Deployment `web` whose load needs its 5 replicas, and an autoscaler with a 5-minute stabilization
+    /// window.
+    async fn settle_at_five(&self) {
+        self.set_load(500.0).await;
+        self.create_workload("Deployment", "web", 5).await;
+        let spec = self
+            .default_spec("")
+            .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 300");
+        self.apply_autoscaler("web", "Deployment", "web", &spec).await;
+        self.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    }
+}

@@ -1,0 +1,139 @@
+//! The installed CRD differs from the operator's (R23): it validates nothing, or lacks a field or a version.
+
+use autoscaler_api::KIND;
+use autoscaler_testkit::plane::ControlPlane;
+use autoscaler_testkit::wait::eventually;
+use kube::api::{Patch, PatchParams};
+use serde_json::{Value, json};
+
+use crate::gated;
+use crate::shared::{definition_file, install};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
+
+/// Applies the released CRD, with `change` applied to the schema of each version.
+async fn install_variant(plane: &ControlPlane, change: impl Fn(&mut Value)) {
+    let text = std::fs::read_to_string(definition_file()).unwrap();
+    let mut definition: Value = serde_saphyr::from_str(&text).unwrap();
+    for version in definition["spec"]["versions"].as_array_mut().unwrap() {
+        change(&mut version["schema"]["openAPIV3Schema"]["properties"]);
+    }
+    plane.apply(&definition.to_string()).await.unwrap();
+}
+
+/// Returns whether the API server rejects a status with this field in a dry run.
+async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
+    let status = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": KIND, "status": {field: "x"}});
+    let parameters = PatchParams::apply("somebody").force().dry_run();
+    let (api, patch) = (env.autoscalers(), Patch::Apply(status));
+    api.patch_status(name, &parameters, &patch).await.is_err()
+}
+
+#[tokio::test]
+async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autoscalers() {
+    let (plane, _alone) = gated::exclusive_plane().await;
+    let env = TestEnv::on(plane, "lax").await;
+    let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    install_variant(plane, |schema| schema["spec"] = anything.clone()).await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
+    let good = env.default_spec("");
+    let bad = [
+        ("crossed", good.replace("minReplicas: 1", "minReplicas: 20")),
+        ("worded", good.replace("maxReplicas: 10", "maxReplicas: ten")),
+        ("nothing", good.replace("averageValue: 100", "averageValue: 0")),
+    ];
+    for (name, spec) in &bad {
+        let manifest = env.autoscaler_manifest(name, "Deployment", name, &format!("{spec}  mode: Active\n"));
+        // Retry, because the API server enforces a new schema only after a short delay.
+        eventually(&format!("{name} is accepted"), DEADLINE, || plane.apply(&manifest)).await;
+    }
+    let unknown_kind = good.replace("prometheus: {query:", "kafka: {topic:");
+    for (name, spec) in [("later", &unknown_kind), ("web", &good)] {
+        let spec = format!("{spec}  mode: Active\n");
+        env.apply_autoscaler(name, "Deployment", name, &spec).await;
+    }
+    env.workload("Deployment", "later", 1).await;
+
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    for (name, field) in [
+        ("crossed", "spec.minReplicas: "),
+        ("worded", "spec.maxReplicas: "),
+        ("nothing", "spec.metrics[0].target.averageValue: "),
+    ] {
+        let message = env.wait_condition(name, "Ready", "False", "InvalidSpec").await;
+        assert!(message.starts_with(field), "{message}");
+    }
+    let summary = env.wait_summary("later", "Ready", "False", "UnknownMetricKind").await;
+    assert_mentions(&summary, &["load"]);
+    // Fixing the spec is enough for the autoscaler to be evaluated.
+    env.edit("crossed", json!({"spec": {"minReplicas": 1}})).await;
+    env.wait_condition("crossed", "Ready", "False", "TargetNotFound").await;
+    install(plane).await;
+}
+
+#[tokio::test]
+async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
+    let (plane, _alone) = gated::exclusive_plane().await;
+    let env = TestEnv::on(plane, "older").await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 3).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    install_variant(plane, |schema| {
+        let fields = schema["status"]["properties"].as_object_mut().unwrap();
+        fields.remove("targetUID").unwrap();
+    })
+    .await;
+    let refused = || rejects_status(&env, "web", "targetUID");
+    eventually("the older CRD is in force", DEADLINE, refused).await;
+
+    let operator = env.operator().await;
+    let message = env.wait_condition("web", "Ready", "False", "OutdatedDefinition").await;
+    assert_mentions(&message, &["status.targetUID", "apply"]);
+    env.wait_condition("web", "ScalingActive", "False", "OutdatedDefinition")
+        .await;
+    env.set_load(500.0).await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 3);
+
+    install(plane).await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    env.wait_wanted("Deployment", "web", 5).await;
+}
+
+#[tokio::test]
+async fn scaling_continues_while_v1beta1_is_removed_and_restored() {
+    let (plane, _alone) = gated::exclusive_plane().await;
+    let env = TestEnv::on(plane, "alpha-only").await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let _operator = env.operator().await;
+    let follows = async |replicas: i32| {
+        env.set_load(100.0 * f64::from(replicas)).await;
+        env.wait_status("web", "the replicas follow the load", |status| {
+            (status.last_replicas == Some(replicas)).then_some(())
+        })
+        .await;
+    };
+    follows(2).await;
+    env.autoscale("edited", "Deployment", "other", "").await;
+    env.edit("edited", json!({"spec": {"maxReplicas": 9}})).await;
+    let older = r#"patch crd metricautoscalers.metricautoscaler.dev --type=json -p [{"op":"remove","path":"/spec/versions/1"}]"#;
+    env.typed(older, "").await.unwrap();
+    let beta = env.api(KIND);
+    eventually("the older CRD is in force", DEADLINE, || async {
+        beta.get("web").await.is_err()
+    })
+    .await;
+    follows(3).await;
+    // Clear the managed fields of an object that was written as v1beta1, as the guide says.
+    let forget = Patch::Merge(json!({"metadata": {"managedFields": [{}]}, "spec": {"mode": "Paused"}}));
+    env.autoscalers()
+        .patch("edited", &PatchParams::default(), &forget)
+        .await
+        .unwrap();
+    env.wait_condition("edited", "Ready", "True", "Paused").await;
+    install(plane).await;
+    eventually("v1beta1 is served again", DEADLINE, || beta.get("web")).await;
+    follows(4).await;
+}

@@ -1,0 +1,63 @@
+//! GitOps tools that own `spec.replicas` by server-side apply.
+
+use crate::test_env::{TestEnv, assert_mentions};
+
+/// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
+fn manifest(env: &TestEnv, replicas: &str) -> String {
+    format!(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: web, namespace: {}}}\nspec:\n{replicas}  selector: \
+         {{matchLabels: {{app: web}}}}\n  template:\n    metadata: {{labels: {{app: web}}}}\n    spec: {{containers: \
+         [{{name: main, image: none}}]}}\n",
+        env.namespace
+    )
+}
+
+async fn apply_as_argocd(env: &TestEnv, manifest: &str) {
+    let arguments = ["apply", "--server-side", "--field-manager=argocd", "-f", "-"];
+    let applied = env.plane.kubectl_with_input(&arguments, manifest).await.unwrap();
+    assert!(applied.success, "{applied:?}");
+}
+
+#[tokio::test]
+async fn operator_does_not_scale_while_a_gitops_tool_applies_the_replica_count() {
+    let env = TestEnv::new("applied").await;
+    env.set_load(500.0).await;
+    apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
+    let mark = env.mark();
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let summary = env.wait_summary("web", "Ready", "False", "Contended").await;
+    assert_mentions(&summary, &["argocd", "spec.replicas", "Deployment web"]);
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
+    assert_eq!(env.scale_writes_since(mark).await, []);
+
+    apply_as_argocd(&env, &manifest(&env, "")).await;
+    env.wait_wanted("Deployment", "web", 5).await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    // Applying the manifest again without `replicas` does not change the count.
+    apply_as_argocd(&env, &manifest(&env, "")).await;
+    env.wait_evaluations(2).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 5);
+}
+
+/// With `spec.ignore`, Flux applies the replica count that it finds in the cluster.
+#[tokio::test]
+async fn r22_gitops_tool_that_reapplies_the_current_replica_count_is_not_a_conflict() {
+    let env = TestEnv::new("ignored").await;
+    env.set_load(300.0).await;
+    apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let message = env.wait_summary("web", "Ready", "False", "Contended").await;
+    assert_mentions(&message, &["argocd", "ignore", "one replica"]);
+    env.scale_by_hand("Deployment", "web", 3).await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    for (load, replicas) in [(500.0, 5), (400.0, 4)] {
+        env.set_load(load).await;
+        env.wait_wanted("Deployment", "web", replicas).await;
+        apply_as_argocd(&env, &manifest(&env, &format!("  replicas: {replicas}\n"))).await;
+        env.wait_evaluations(2).await;
+        env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    }
+}
