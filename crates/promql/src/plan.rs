@@ -258,9 +258,9 @@ impl PlannedQuery {
 
     /// Returns the query with common mistakes fixed, as a suggestion for the user. Returns `None` if no fix applies, or
     /// the query cannot be rewritten.
-    pub fn with_fixes(&self, mends: &[Fix]) -> Option<String> {
+    pub fn with_fixes(&self, fixes: &[Fix]) -> Option<String> {
         self.plan().ok()?;
-        on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), mends))).ok()?
+        on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), fixes))).ok()?
     }
 
     /// Returns whether the result still depends on any series when the selectors in `gone` match nothing.

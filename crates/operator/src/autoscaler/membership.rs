@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_DOING;
-use autoscaler_api::{MembershipStatus, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
+use autoscaler_api::{MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World, step};
 use autoscaler_core::{Replicas, Seconds};
@@ -601,11 +601,6 @@ impl MembershipState {
             record: operation.encode(),
             since: time(operation.since),
         }
-    }
-
-    /// Returns the value of `status.membership`.
-    pub(crate) fn memory_status(&self) -> Option<MembershipStatus> {
-        self.past.status()
     }
 }
 

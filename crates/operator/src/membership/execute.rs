@@ -293,7 +293,7 @@ pub(super) async fn store_end(context: &Context, parts: &mut MembershipParts<'_>
 fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) -> MetricAutoscalerStatus {
     MetricAutoscalerStatus {
         operation,
-        membership: parts.membership.memory_status(),
+        membership: parts.membership.past().status(),
         ..parts.status.newest().clone()
     }
 }

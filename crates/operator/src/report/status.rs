@@ -72,7 +72,7 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
         now,
     );
     status.operation = autoscaler.membership.operation_status();
-    status.membership = autoscaler.membership.memory_status();
+    status.membership = autoscaler.membership.past().status();
     if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {
         status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
         status.last_scale_time = Some(time(now));

@@ -32,12 +32,12 @@ const PROPORTIONAL_TO_RANGE: [&str; 6] = [
     "count_over_time",
 ];
 
-pub(super) fn apply(text: &str, mends: &[Fix]) -> Option<String> {
+pub(super) fn apply(text: &str, fixes: &[Fix]) -> Option<String> {
     let query = MaskedQuery::new(text);
     let before = parse(&query.text).ok()?;
     let mut after = before.clone();
-    for mend in mends {
-        match *mend {
+    for fix in fixes {
+        match *fix {
             Fix::Ranges(least) => lengthen(&mut after, least),
             Fix::Rate(range) if counter(&after).is_some() => take_rates(&mut after, range),
             Fix::Rate(_) => {}
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn each_fix_rewrites_only_the_mistaken_part_of_a_query() {
-        for (mend, query, expected) in [
+        for (fix, query, expected) in [
             (
                 Fix::Ranges(LONG),
                 "rate(a{b='[1m]'}[1m]) / rate(c[5m])",
@@ -144,7 +144,7 @@ mod tests {
             (Fix::Zero, "sum(a or (vector(0))) * 2", Some("sum(a) * 2")),
             (Fix::Zero, "sum(a{b=\"or vector(0)\"}) or vector(1)", None),
         ] {
-            assert_eq!(apply(query, &[mend]).as_deref(), expected, "{query}");
+            assert_eq!(apply(query, &[fix]).as_deref(), expected, "{query}");
         }
     }
 }

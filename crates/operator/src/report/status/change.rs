@@ -22,7 +22,7 @@ pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAut
 }
 
 /// Returns the status without the fields that change at every evaluation. The destructuring names every field, so that
-/// whoever adds a field must decide whether it triggers a write.
+/// the author of a new field must decide whether that field triggers a write.
 fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
     let MetricAutoscalerStatus {
         asleep_since,
