@@ -105,11 +105,13 @@ pub(crate) async fn replaced_pods_take_rare_series_along(backend: Backend) {
             pod.set_rate(&REQUESTS.replace("/orders", uri), share.even() / 3.0);
         }
     };
+    // VictoriaMetrics counts a replaced pod's full rate for one range. The load leaves room for that, because a
+    // scale-down uses the uncorrected result (R2a).
     let web = Workload::start(
         backend,
         Setup {
             export,
-            ..Setup::serving(LOW)
+            ..Setup::serving(70.0)
         },
     )
     .await;
