@@ -12,6 +12,7 @@ mod sizes;
 mod stays_ready;
 mod steady;
 mod takeover;
+mod words;
 
 use std::time::Duration;
 

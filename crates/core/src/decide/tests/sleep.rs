@@ -273,3 +273,21 @@ fn r25_summary_at_zero_replicas_names_the_metric_and_its_state() {
     assert_mentions(unprobed("25"), &["0 to 3", "load: 25", "activationValue (0)"]);
     assert_mentions(Reading::Failed(Failure::of(FailureClass::Unreachable)), &["no metric"]);
 }
+
+#[test]
+fn r25_summary_explains_why_a_target_sleeps_wakes_or_keeps_its_last_replica() {
+    let summary = |replicas, reading, would_wake, history: History| {
+        let observation = observe(replicas, reading);
+        let decision = decide_with(&queue(), &observation, &probed(would_wake), &history, at(0));
+        explain::summary(&decision)
+    };
+    let summaries = [
+        summary(0, fresh("0"), true, asleep()),
+        summary(0, fresh("25"), true, asleep()),
+        summary(0, Reading::Missing { source_proven: false }, true, asleep()),
+        summary(1, fresh("0"), true, settled(1)),
+        summary(1, fresh("0"), true, idle(1)),
+        summary(1, fresh("0"), false, idle(1)),
+    ];
+    insta::assert_snapshot!(summaries.join("\n"));
+}

@@ -189,6 +189,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn r22_messages_say_why_conflicts_cannot_be_checked() {
+        let (waiting, forbidden) = (obstacle(Some(500), 1).await.1, obstacle(Some(403), 1).await.1);
+        // The rest of the first message has the age of the error, which varies with the watch's backoff.
+        let (waiting, _) = waiting.split_once(';').unwrap();
+        insta::assert_snapshot!([waiting, &forbidden].join("\n"));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn r22_failing_hpa_watch_is_reported_with_its_error() {
         for (list, seconds, expected) in [(Some(500), 1, "WaitingForCache"), (None, 120, "RivalsUnknown")] {
             let (reason, message) = obstacle(list, seconds).await;
