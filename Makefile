@@ -51,7 +51,7 @@ help: ## List the targets
 demo: export CARGO_TERM_COLOR := auto
 demo: toolchain go ## Watch two workloads and a real etcd cluster follow PromQL on a real control plane (KEEP=1 stays up)
 	@$(call packages,curl,curl)
-	@test -x $(PROGRAMS)/demo || echo "The first build takes up to 12 minutes on two cores, or about 6 on Debian 12 with micromamba. The demo takes just over two minutes."
+	@test -x $(PROGRAMS)/demo || echo "On two cores, the first build takes about 9 minutes on Debian 12 with micromamba, and up to 10 more elsewhere. The demo takes almost three minutes."
 	@$(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas
 	@$(PROGRAMS)/demo
 
@@ -239,9 +239,9 @@ ifeq ($(RUNS),)
 endif
 
 .PHONY: replay-numbers
-replay-numbers: binaries ## Measure how much `kubectl mas replay --suggest` saves on the public traces in ../shared/traces (docs/guide/replay.md; some minutes)
-	@$(MAKE) --no-print-directory static STATIC_PACKAGE=kubectl-mas
-	ALL_TRACES=1 TESTED_PLUGIN=$(abspath $(dir $(STATIC_BINARY)))/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture --include-ignored plugin::traces::
+replay-numbers: binaries ## Compare the forecast with the HPA on the traces in ../shared/traces, and draw the plots of the docs (about 15 minutes)
+	$(CARGO) test --locked --release --package kubectl-mas -- --nocapture --ignored replay::numbers::
+	PICTURE=$(abspath docs/replay.svg) $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored plugin::traces::
 
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)

@@ -542,6 +542,77 @@ spec:
                   rule: "!self.apiVersion.startsWith('metricautoscaler.dev/')"
                 - message: "scaleTargetRef is immutable: create a new MetricAutoscaler instead"
                   rule: self == oldSelf
+              timeZone:
+                description: Only in v1beta1.
+                type: string
+                maxLength: 64
+              schedules:
+                description: Only in v1beta1.
+                type: array
+                maxItems: 32
+                items:
+                  type: object
+                  properties:
+                    days:
+                      description: "The days on which a period starts, such as `[Mon, Wed]` or `[Mon-Fri]`. Default: every day."
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 64
+                      maxItems: 7
+                    except:
+                      description: The dates on which no period starts, such as "2027-01-01". At most 64.
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 64
+                      maxItems: 64
+                    from:
+                      description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
+                      type: string
+                      maxLength: 64
+                    maxReplicas:
+                      description: >-
+                        The maximum number of replicas during the period. It overrides
+                        spec.minReplicas. With 0, the target is off until the period ends.
+                      type: integer
+                      maximum: 2147483647
+                      minimum: 0
+                    minReplicas:
+                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule."
+                      type: integer
+                      maximum: 2147483647
+                      minimum: 1
+                    name:
+                      description: >-
+                        Name of the schedule, unique in the list. The status and the events use it. At
+                        most 63 characters.
+                      type: string
+                      maxLength: 63
+                      minLength: 1
+                    until:
+                      description: >-
+                        The end of the period, in the same form as from. A time of day that is not
+                        after from is on the next day.
+                      type: string
+                      maxLength: 64
+                  required:
+                  - from
+                  - name
+                  - until
+                  x-kubernetes-validations:
+                  - rule: has(self.minReplicas) || has(self.maxReplicas)
+                    message: a schedule needs minReplicas, maxReplicas or both
+                  - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
+                    message: minReplicas must not be larger than maxReplicas
+                    fieldPath: .minReplicas
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - name
+              forecast:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Only in v1beta1.
             required:
             - maxReplicas
             - metrics
@@ -562,15 +633,22 @@ spec:
               The latest readings and decisions, what limits scaling, and when the replica
               count may change next. Only the operator writes the status.
             properties:
+              activeSchedules:
+                description: The minimums and maximums that schedules set now, one line each.
+                items:
+                  maxLength: 256
+                  type: string
+                maxItems: 64
+                type: array
               asleepSince:
                 description: >-
-                  When the operator scaled the target to zero because there was no work. Absent
-                  while the target has replicas, and if a user has scaled it to 0, which pauses the
-                  autoscaler.
+                  When the operator scaled the target to zero, because there was no work or
+                  because of a schedule. Absent while the target has replicas, and if a user has scaled
+                  it to 0, which pauses the autoscaler.
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:
@@ -624,10 +702,20 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    prediction:
+                      description: "The forecast of the query's result, as a quantity: the highest total that is expected until a new pod would be Ready, including the margin. Absent if the metric has no forecast."
+                      maxLength: 64
+                      type: string
+                    predictionError:
+                      description: >-
+                        The median error of the forecasts of the last two hours, as a quantity. The
+                        forecast adds it as a margin.
+                      maxLength: 64
+                      type: string
                     proposal:
                       description: >-
-                        Replicas that this metric alone recommends. Absent if the metric could not be
-                        read.
+                        Replicas that this metric alone recommends, without its forecast. Absent if the
+                        metric could not be read.
                       format: int32
                       type: integer
                     reading:
@@ -787,6 +875,10 @@ spec:
                   The earliest time at which a delayed change can be made. Absent if no change is
                   delayed, or if the end of the delay is unknown.
                 format: date-time
+                type: string
+              nextSchedule:
+                description: The schedule that starts next, with its replica count and its period.
+                maxLength: 256
                 type: string
               notReadySince:
                 description: >-
@@ -2037,6 +2129,97 @@ spec:
                   rule: "!self.apiVersion.startsWith('metricautoscaler.dev/')"
                 - message: "scaleTargetRef is immutable: create a new MetricAutoscaler instead"
                   rule: self == oldSelf
+              timeZone:
+                description: >-
+                  The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast
+                  uses it to compare the same time of day across daylight saving changes, and
+                  defaults to UTC.
+                type: string
+                maxLength: 64
+              schedules:
+                description: |-
+                  Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where periods overlap, the largest minimum and the smallest maximum apply.
+
+                  Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
+                type: array
+                maxItems: 32
+                items:
+                  type: object
+                  properties:
+                    days:
+                      description: "The days on which a period starts, such as `[Mon, Wed]` or `[Mon-Fri]`. Default: every day."
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 64
+                      maxItems: 7
+                    except:
+                      description: The dates on which no period starts, such as "2027-01-01". At most 64.
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 64
+                      maxItems: 64
+                    from:
+                      description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
+                      type: string
+                      maxLength: 64
+                    maxReplicas:
+                      description: >-
+                        The maximum number of replicas during the period. It overrides
+                        spec.minReplicas. With 0, the target is off until the period ends.
+                      type: integer
+                      maximum: 2147483647
+                      minimum: 0
+                    minReplicas:
+                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule."
+                      type: integer
+                      maximum: 2147483647
+                      minimum: 1
+                    name:
+                      description: >-
+                        Name of the schedule, unique in the list. The status and the events use it. At
+                        most 63 characters.
+                      type: string
+                      maxLength: 63
+                      minLength: 1
+                    until:
+                      description: >-
+                        The end of the period, in the same form as from. A time of day that is not
+                        after from is on the next day.
+                      type: string
+                      maxLength: 64
+                  required:
+                  - from
+                  - name
+                  - until
+                  x-kubernetes-validations:
+                  - rule: has(self.minReplicas) || has(self.maxReplicas)
+                    message: a schedule needs minReplicas, maxReplicas or both
+                  - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
+                    message: minReplicas must not be larger than maxReplicas
+                    fieldPath: .minReplicas
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - name
+              forecast:
+                description: >-
+                  Adds replicas before a load that repeats daily, so that they are Ready when it
+                  arrives. The forecast uses the last seven days of each query that has
+                  target.averageValue, and neither perPod nor series. It never lowers the replica count. Use
+                  kubectl mas replay --suggest to find out whether it suits your load.
+                type: object
+                properties:
+                  readyAfterSeconds:
+                    description: >-
+                      Seconds from a scale-up until the new pod is Ready, including a new node if one
+                      is usually needed. From 0 to 3600. The minimum of each schedule also starts this
+                      much earlier.
+                    type: integer
+                    maximum: 3600
+                    minimum: 0
+                required:
+                - readyAfterSeconds
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2075,20 +2258,36 @@ spec:
                 'Disabled'
               message: "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled"
               fieldPath: .behavior.scaleUp.selectPolicy
+            - rule: "!has(self.schedules) || size(self.schedules) == 0 || has(self.timeZone)"
+              message: schedules need a timeZone, such as Europe/Berlin or UTC
+              fieldPath: .timeZone
+            - rule: "!has(self.schedules) || self.schedules.all(s, !has(s.minReplicas) || s.minReplicas <= self.maxReplicas)"
+              message: the minReplicas of a schedule must not be larger than spec.maxReplicas
+              fieldPath: .schedules
+            - rule: "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)"
+              message: "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1"
+              fieldPath: .schedules
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica
               count may change next. Only the operator writes the status.
             properties:
+              activeSchedules:
+                description: The minimums and maximums that schedules set now, one line each.
+                items:
+                  maxLength: 256
+                  type: string
+                maxItems: 64
+                type: array
               asleepSince:
                 description: >-
-                  When the operator scaled the target to zero because there was no work. Absent
-                  while the target has replicas, and if a user has scaled it to 0, which pauses the
-                  autoscaler.
+                  When the operator scaled the target to zero, because there was no work or
+                  because of a schedule. Absent while the target has replicas, and if a user has scaled
+                  it to 0, which pauses the autoscaler.
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:
@@ -2142,10 +2341,20 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    prediction:
+                      description: "The forecast of the query's result, as a quantity: the highest total that is expected until a new pod would be Ready, including the margin. Absent if the metric has no forecast."
+                      maxLength: 64
+                      type: string
+                    predictionError:
+                      description: >-
+                        The median error of the forecasts of the last two hours, as a quantity. The
+                        forecast adds it as a margin.
+                      maxLength: 64
+                      type: string
                     proposal:
                       description: >-
-                        Replicas that this metric alone recommends. Absent if the metric could not be
-                        read.
+                        Replicas that this metric alone recommends, without its forecast. Absent if the
+                        metric could not be read.
                       format: int32
                       type: integer
                     reading:
@@ -2321,6 +2530,10 @@ spec:
                   The earliest time at which a delayed change can be made. Absent if no change is
                   delayed, or if the end of the delay is unknown.
                 format: date-time
+                type: string
+              nextSchedule:
+                description: The schedule that starts next, with its replica count and its period.
+                maxLength: 256
                 type: string
               notReadySince:
                 description: >-

@@ -86,6 +86,20 @@ spec:
       annotations:
         summary: '{{ $labels.namespace }}/{{ $labels.name }} would scale beyond maxReplicas.'
         runbook_url: docs/guide/operate.md#metricautoscaleratmaximum
+    - alert: MetricAutoscalerForecastUnavailable
+      expr: max by (namespace, name) (metric_autoscaler_condition{type="ForecastAvailable", status!="True"}) == 1
+      for: 30m
+      labels: {severity: warning}
+      annotations:
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} scales without its forecast; kubectl describe shows why.'
+        runbook_url: docs/guide/operate.md#metricautoscalerforecastunavailable
+    - alert: MetricAutoscalerScheduleInvalid
+      expr: max by (namespace, name) (metric_autoscaler_condition{type="SchedulesValid", status="False"}) == 1
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} ignores a schedule or its time zone; kubectl describe shows why.'
+        runbook_url: docs/guide/operate.md#metricautoscalerscheduleinvalid
     - alert: MetricAutoscalerSourceFailing
       expr: >-
         sum by (source) (rate(metric_autoscaler_queries_total{outcome=~"unreachable|timeout|unauthorized|unavailable|http_status|malformed_answer"}[5m])

@@ -34,6 +34,27 @@ use member_cluster::MemberCluster;
 use numbers::Record;
 
 #[tokio::test]
+async fn r32_members_leave_for_a_scheduled_maximum_below_min_replicas_and_join_again_afterwards() {
+    let cluster = MemberCluster::new("scheduled", 3).await;
+    let record = Record::start(&cluster).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(300.0).await;
+    cluster.wait_steady().await;
+    let always = serde_json::json!({"name": "small", "maxReplicas": 2, "from": "00:00", "until": "24:00"});
+    let spec = serde_json::json!({"minReplicas": 3, "timeZone": "UTC", "schedules": [always]});
+    cluster.env.edit("broker", serde_json::json!({"spec": spec})).await;
+    cluster.wait_members(2).await;
+    cluster.wait_steady().await;
+    assert_contains(&cluster.describe().await, &cluster.left_text(3));
+    cluster
+        .env
+        .edit("broker", serde_json::json!({"spec": {"schedules": null}}))
+        .await;
+    cluster.wait_members(3).await;
+    assert_eq!(record.violations(&cluster), Vec::<String>::new());
+}
+
+#[tokio::test]
 async fn five_members_scale_to_three_and_back_one_at_a_time() {
     let cluster = MemberCluster::new("cycle", 5).await;
     let record = Record::start(&cluster).await;

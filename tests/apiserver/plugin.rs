@@ -37,7 +37,7 @@ async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
 }
 
 /// Returns a function that runs the plugin as a user who has only the `view` role in the namespace.
-async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
+pub(crate) async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
     let roles = repository().join("config/crd/user_roles.yaml");
     eventually("the roles are applied", DEADLINE, || env.plane.apply_file(&roles)).await;
     env.typed("create serviceaccount viewer", "").await.unwrap();
@@ -64,7 +64,7 @@ async fn viewer(env: &TestEnv) -> impl AsyncFn(&str) -> (i32, String, String) {
 }
 
 /// Returns the output of `replay -o json` for a manifest in the namespace `shop`, or stderr if the command fails.
-async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> Result<Value, String> {
+pub(crate) async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> Result<Value, String> {
     let command = [
         "replay",
         "-f",
@@ -80,6 +80,15 @@ async fn replayed(prometheus: &Prometheus, manifest: &Value, flags: &[&str]) -> 
     (code == 0)
         .then(|| serde_json::from_str(&output).unwrap())
         .ok_or(errors)
+}
+
+/// Returns the successive replica counts in one result of `replay -o json`. A gap from a failed scrape does not count
+/// as a change.
+pub(crate) fn replica_counts(run: &Value) -> Vec<u64> {
+    let changes = run["replicas"].as_array().into_iter().flatten();
+    let mut replica_counts: Vec<_> = changes.filter_map(|change| change[1].as_u64()).collect();
+    replica_counts.dedup();
+    replica_counts
 }
 
 /// Returns an autoscaler for the Deployment `web`, with the HPA's default behavior.

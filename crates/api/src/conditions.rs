@@ -3,6 +3,7 @@
 //! [`reason`] has the table of all reasons. Where the HPA has a condition type or a reason with the same meaning, its
 //! name is reused (`pkg/controller/podautoscaler/horizontal.go`).
 
+pub mod feature;
 pub mod reason;
 
 use autoscaler_core::explain::whole_seconds;
@@ -10,6 +11,7 @@ use autoscaler_core::{Failure, FailureClass, Question, Reading};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
+use self::feature::FeatureCondition;
 use crate::status::MAX_CONDITION_MESSAGE;
 
 /// The type of a status condition. The variants are in the order in which the status lists them.
@@ -149,18 +151,41 @@ pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Tim
         message,
         observed_generation,
     } = verdict;
+    put_condition(
+        conditions,
+        condition.as_str(),
+        (status, reason, message),
+        observed_generation,
+        now,
+    );
+}
+
+fn put_condition(
+    conditions: &mut Vec<Condition>,
+    type_: &str,
+    (status, reason, message): (Status, &str, String),
+    observed_generation: Option<i64>,
+    now: Timestamp,
+) {
     let last = conditions
         .iter()
-        .position(|present| present.type_ == condition.as_str())
+        .position(|present| present.type_ == type_)
         .map(|at| conditions.remove(at));
     let last_transition_time = match last {
         Some(last) if last.status == status.as_str() => last.last_transition_time,
         Some(_) | None => Time(whole_seconds(now)),
     };
-    let rank = |present: &Condition| ConditionType::ALL.iter().position(|of| of.as_str() == present.type_);
+    let rank = |type_: &str| {
+        let features = FeatureCondition::ALL.iter().map(|of| of.as_str());
+        let mut all = ConditionType::ALL
+            .map(ConditionType::as_str)
+            .into_iter()
+            .chain(features);
+        all.position(|of| of == type_).unwrap_or(usize::MAX)
+    };
     let place = conditions
         .iter()
-        .position(|present| rank(present).is_none_or(|rank| rank > condition as usize))
+        .position(|present| rank(&present.type_) > rank(type_))
         .unwrap_or(conditions.len());
     let condition = Condition {
         last_transition_time,
@@ -168,7 +193,7 @@ pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Tim
         observed_generation,
         reason: reason.to_owned(),
         status: status.as_str().to_owned(),
-        type_: condition.as_str().to_owned(),
+        type_: type_.to_owned(),
     };
     conditions.insert(place, condition);
 }

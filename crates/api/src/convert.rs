@@ -5,12 +5,14 @@
 
 mod hpa;
 mod metrics;
+mod schedules;
 
 use std::fmt::Display;
 
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::{Bounds, Cooldown, Fallback, Policy, Quantity, RatePolicy, RateUnit, Replicas, Seconds};
 
+pub use self::schedules::Calendar;
 use crate::limits::{
     MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_WINDOW_SECONDS,
 };
@@ -39,6 +41,7 @@ pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&Metric) -> Second
 pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
     let behavior = spec.behavior.clone().unwrap_or_default();
     membership(spec)?;
+    schedules::validate(spec)?;
     Ok(Policy {
         bounds: bounds(spec)?,
         metrics: metrics::policies(spec, look_back)?,

@@ -18,6 +18,15 @@ pub const MAX_SELECTOR_ENTRIES: usize = 16;
 /// The maximum length of a quantity in characters.
 pub const MAX_QUANTITY: usize = 32;
 
+/// The maximum number of schedules in one autoscaler.
+pub const MAX_SCHEDULES: usize = 32;
+/// The maximum number of dates in the field `except` of one schedule.
+pub const MAX_EXCEPTIONS: usize = 64;
+/// The maximum length of a time, a date, a day or a time zone in characters.
+pub const MAX_TIME: usize = 64;
+
+/// The maximum startup time of a pod that a forecast allows for: one hour.
+pub const MAX_READY_AFTER_SECONDS: i32 = 3600;
 /// The maximum evaluation interval: one hour.
 pub const MAX_INTERVAL_SECONDS: i32 = 3600;
 /// The maximum stabilization window, as in `autoscaling/v2`.

@@ -1,8 +1,9 @@
 //! The status of a `MetricAutoscaler`, laid out for `kubectl describe`.
 //!
 //! `kubectl describe` sorts keys alphabetically, and prints lists of objects without a separator. So a field's name
-//! determines its position: `name` sorts first in an entry of `currentMetrics`, and `summary` and `targets` come last,
-//! right above the events. Human-readable lists are lists of one-line strings.
+//! determines its position: `name` sorts first in an entry of `currentMetrics`, which is why the forecast is called
+//! `prediction` there. `summary` and `targets` come last, right above the events.
+//! Human-readable lists are lists of one-line strings.
 //!
 //! Times are absolute, so that the status does not change as time passes (R24), and have whole seconds, as usual in
 //! Kubernetes. The times that decisions depend on are stored in `history`, with milliseconds (R17). The operator always
@@ -22,7 +23,7 @@ use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_TEMPLATE};
+use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
 
 /// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;
@@ -42,6 +43,8 @@ pub const MAX_HISTORY: usize = 12_288;
 /// The maximum length of `status.readiness` in characters. The field holds a revision name, and eight replica counts
 /// with their times.
 pub const MAX_READINESS: usize = 512;
+/// The maximum length of `nextSchedule`, and of an entry of `activeSchedules`, in characters.
+pub const MAX_SCHEDULE_LINE: usize = 256;
 /// The maximum length of an entry of `sources` in characters.
 pub const MAX_SOURCE: usize = 128;
 /// The maximum length of a metric's `reason` in characters.
@@ -62,15 +65,21 @@ pub const MAX_CONDITION_MESSAGE: usize = 32_768;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricAutoscalerStatus {
-    /// When the operator scaled the target to zero because there was no work. Absent while the target has replicas, and
-    /// if a user has scaled it to 0, which pauses the autoscaler.
+    /// The minimums and maximums that schedules set now, one line each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 2 * MAX_SCHEDULES), inner(length(max = MAX_SCHEDULE_LINE)))]
+    pub active_schedules: Vec<String>,
+
+    /// When the operator scaled the target to zero, because there was no work or because of a schedule. Absent while
+    /// the target has replicas, and if a user has scaled it to 0, which pauses the autoscaler.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub asleep_since: Option<Time>,
 
     /// Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership
-    /// also MembershipHealthy and MembershipStable. docs/reference/reasons.md explains the reasons. You can wait for a
-    /// condition: kubectl wait --for=condition=Ready.
+    /// also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast
+    /// ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition:
+    /// kubectl wait --for=condition=Ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
@@ -125,6 +134,11 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub next_change_time: Option<Time>,
+
+    /// The schedule that starts next, with its replica count and its period.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = MAX_SCHEDULE_LINE))]
+    pub next_schedule: Option<String>,
 
     /// The time since which too few replicas have been Ready, without their number rising. status.summary gives the
     /// cause. This field is absent for the first two minutes.
@@ -184,7 +198,18 @@ pub struct MetricStatus {
     #[schemars(length(min = 1, max = MAX_METRIC_NAME))]
     pub name: String,
 
-    /// Replicas that this metric alone recommends. Absent if the metric could not be read.
+    /// The forecast of the query's result, as a quantity: the highest total that is expected until a new pod would be
+    /// Ready, including the margin. Absent if the metric has no forecast.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub prediction: Option<String>,
+
+    /// The median error of the forecasts of the last two hours, as a quantity. The forecast adds it as a margin.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub prediction_error: Option<String>,
+
+    /// Replicas that this metric alone recommends, without its forecast. Absent if the metric could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposal: Option<i32>,
 

@@ -1,9 +1,9 @@
 //! The decision pipeline. Each step is a method in its own file:
 //!
 //! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
-//!    **Estimate** the load of pods without data (R2).
+//!    **Anticipate** the load with a forecast (R33), and **estimate** the load of pods without data (R2).
 //! 2. **Remember** the recommendation in the history (R13 to R16).
-//! 3. **Bound** it by `minReplicas` and `maxReplicas` (R12).
+//! 3. **Bound** it by `minReplicas`, `maxReplicas` and the schedules (R12, R32).
 //! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
 //! 5. **Stabilize** it with the windows (R13). **Scale to zero** if the minimum is 0 and there is no work (R25).
 //! 6. **Limit the rate** with the policies of `behavior`.
@@ -14,6 +14,7 @@
 //! bounds is always corrected first. Every later step returns a count between the corrected count (`base`) and the
 //! recommendation, and overrides the steps before it.
 
+mod anticipate;
 mod bound;
 mod cool_down;
 mod estimate;
@@ -51,21 +52,25 @@ pub fn decide_with(
 ) -> Decision {
     let mut pipeline = Pipeline::new(policy, observation, details, history, now);
     if observation.replicas == Replicas::ZERO {
-        if pipeline.is_scaled_to_zero() {
-            return pipeline.wake();
-        }
-        pipeline.history.sleep = Sleep::default();
-        pipeline.history.estimated_since.clear();
-        pipeline.trail.asked = Asked::Disabled;
-        pipeline.history.last_replicas = Some(Replicas::ZERO);
-        pipeline.history.acting = false;
-        return pipeline.finish(Replicas::ZERO);
+        return if pipeline.is_scaled_to_zero() {
+            pipeline.wake()
+        } else {
+            pipeline.pause()
+        };
     }
     pipeline.history.sleep.since = None;
     pipeline.detect_changes();
+    if details.scheduled.is_off() {
+        pipeline.forget_metrics();
+        return pipeline.scale_down_to_schedule(Replicas::ZERO);
+    }
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(merged.proposal);
     let wanted = pipeline.remember(&merged, estimate.lasting).max(estimate.now);
+    let (_, max) = details.scheduled.effective_bounds(policy.bounds);
+    if pipeline.base > max {
+        return pipeline.scale_down_to_schedule(max);
+    }
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.update_idle_timer();
     // Request a probe if a data check held the replica count at the previous evaluation. Otherwise an unprobed reading
@@ -107,7 +112,8 @@ struct Pipeline<'a> {
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
-    /// The current replica count, clamped to the bounds. A limit that blocks scaling keeps the target at this count.
+    /// The current replica count, clamped to the bounds that apply at once. A limit that blocks scaling keeps the
+    /// target at this count.
     base: Replicas,
     history: History,
     trail: Trail,
@@ -125,13 +131,14 @@ impl<'a> Pipeline<'a> {
         history: &History,
         now: Timestamp,
     ) -> Self {
+        let (min, _) = details.scheduled.effective_bounds(policy.bounds);
         Self {
             policy,
             observation,
             details,
             now,
             current: observation.replicas,
-            base: policy.bounds.clamp(observation.replicas),
+            base: observation.replicas.clamp(min, policy.bounds.max()),
             history: history.clone(),
             trail: Trail {
                 findings: details.findings.clone(),
@@ -140,6 +147,14 @@ impl<'a> Pipeline<'a> {
             needs_probe: false,
             lagging: BTreeMap::new(),
         }
+    }
+
+    /// Decides for a target that the user has paused by scaling it to 0.
+    fn pause(mut self) -> Decision {
+        self.history.sleep = Sleep::default();
+        self.history.estimated_since.clear();
+        self.trail.asked = Asked::Disabled;
+        self.finish(Replicas::ZERO)
     }
 
     fn direction_to(&self, wanted: Replicas) -> Option<Direction> {

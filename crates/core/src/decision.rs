@@ -2,10 +2,12 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::forecast::ForecastStep;
 use crate::policy::Target;
 use crate::ratio::Ratio;
 pub use crate::replicas::{Direction, Rescale};
-use crate::{Finding, History, Quantity, Reading, Replicas, Rollout, Seconds};
+use crate::schedule::ScheduledBound;
+use crate::{Cause, Finding, History, Quantity, Reading, Replicas, Rollout, Seconds};
 
 /// The desired replica count, the reasons for it, and the history to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub struct Trail {
     pub limits: Vec<Limit>,
     /// Further limits and causes, for which [`Trail::limits`] and the readings have no variant.
     pub findings: Vec<Finding>,
+    /// The forecasts of the metrics that made a proposal. [`Trail::asked`] includes their recommendations.
+    pub forecasts: Vec<ForecastStep>,
 }
 
 /// The number of pods in each category of a per-pod metric.
@@ -265,6 +269,23 @@ impl Decision {
     /// Returns the findings about one metric.
     pub fn findings<'a>(&'a self, metric: &'a str) -> impl Iterator<Item = &'a Finding> {
         self.trail.findings.iter().filter(|finding| finding.is_about(metric))
+    }
+
+    /// Returns the scheduled bound that was applied last, if any.
+    pub fn schedule(&self) -> Option<&ScheduledBound> {
+        self.trail
+            .findings
+            .iter()
+            .rev()
+            .find_map(|finding| match &finding.cause {
+                Cause::Schedule(bound) => Some(bound),
+                _ => None,
+            })
+    }
+
+    /// Returns the forecast of one metric and its recommendation, if the decision used one.
+    pub fn forecast(&self, metric: &str) -> Option<&ForecastStep> {
+        self.trail.forecasts.iter().find(|step| step.metric == metric)
     }
 
     /// Returns each metric's contribution, in the order of the spec.

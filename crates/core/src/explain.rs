@@ -6,6 +6,7 @@ mod causes;
 mod limits;
 pub mod membership;
 mod metrics;
+mod planned;
 mod sleep;
 
 use std::fmt::Write as _;
@@ -22,6 +23,7 @@ pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading, reading_in, reading_of, target, targets,
     why_failed,
 };
+pub use planned::{forecast, next_schedule, schedule, scheduled};
 pub use sleep::last_replica;
 
 /// Explains a decision in one sentence: the action, the metric that drives it, and the limit that applies.
@@ -141,19 +143,24 @@ fn is_named_by_reason(decision: &Decision, limit: &Limit) -> bool {
     }
 }
 
-/// Explains where the desired replica count comes from: a bound that the current count violates, the metric with the
-/// largest proposal, or the lack of a usable metric.
+/// Explains where the desired replica count comes from: a bound that the current count violates, a schedule, the metric
+/// with the largest proposal, or the lack of a usable metric.
 pub fn reason(decision: &Decision) -> Option<String> {
     let recommended = match decision.trail.asked {
         Asked::Merged { .. } => sleep::idle(decision).or_else(|| Some(metric_of(decision, decision.winner()?))),
         Asked::Unread { since, floor } => Some(metrics::unread(decision, since, floor)),
         Asked::Nothing | Asked::Disabled => None,
     };
-    let corrected = decision.trail.corrected.map(corrected);
-    match (corrected, recommended) {
-        (Some(corrected), Some(recommended)) => Some(format!("{corrected}; {recommended}")),
-        (corrected, recommended) => corrected.or(recommended),
-    }
+    let corrected = decision
+        .trail
+        .corrected
+        .map(corrected)
+        .or_else(|| sleep::after_schedule(decision));
+    let parts: Vec<String> = [corrected, scheduled(decision), recommended]
+        .into_iter()
+        .flatten()
+        .collect();
+    (!parts.is_empty()).then(|| parts.join("; "))
 }
 
 /// Describes a replica count outside the bounds, such as "1 is below minReplicas (2)".

@@ -7,6 +7,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::replicas::Rescale;
+use crate::schedule::ScheduledBound;
 use crate::{Failure, Quantity, Replicas};
 
 /// A problem that a check found, with the metric that it concerns and its effect on the decision.
@@ -146,6 +147,8 @@ pub enum Cause {
         /// The reason, as a clause that names the selector.
         reason: String,
     },
+    /// The minimum or the maximum of a schedule applies (R32).
+    Schedule(ScheduledBound),
 }
 
 impl Cause {

@@ -2,7 +2,8 @@
 //!
 //! The entry point is [`decide()`]: `(policy, observation, history, now) -> Decision`. This crate reads no clock, does
 //! no I/O and uses no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
-//! [`mod@membership`] decides how members leave and join a cluster.
+//! [`mod@membership`] decides how members leave and join a cluster. [`schedule`] and [`forecast`] compute two further
+//! inputs of a decision.
 //!
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
@@ -12,6 +13,7 @@ pub mod decide;
 pub mod decision;
 pub mod explain;
 mod finding;
+pub mod forecast;
 pub mod history;
 pub mod membership;
 pub mod observation;
@@ -22,6 +24,7 @@ pub mod ratio;
 pub mod reading;
 pub mod replicas;
 mod rollout;
+pub mod schedule;
 
 pub use coverage::{Coverage, Expected, Fill, ReplicasBefore};
 pub use decide::{decide, decide_with};

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
+use crate::forecast::Forecast;
 use crate::per_pod::{Pod, PodSamples};
 pub use crate::rollout::Rollout;
+use crate::schedule::Scheduled;
 use crate::{Finding, Reading, Replicas, Seconds};
 
 /// The inputs of one decision, apart from the policy and the history.
@@ -41,6 +43,12 @@ pub struct Details {
     pub with_constant: Vec<String>,
     /// The findings of the data checks.
     pub findings: Vec<Finding>,
+    /// The state of the autoscaler's schedules (R32).
+    pub scheduled: Scheduled,
+    /// Whether it was a schedule that scaled the target to zero, if the target is asleep (R32).
+    pub was_switched_off: bool,
+    /// The forecast of each metric that has one, by name (R33).
+    pub forecasts: BTreeMap<String, Forecast>,
 }
 
 /// The reading of one metric, by name.

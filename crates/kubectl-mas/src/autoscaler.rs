@@ -1,5 +1,7 @@
 //! Compiles a `MetricAutoscaler`, an HPA or a `ScaledObject` into the policy and metrics that the operator would use.
 
+use std::sync::Arc;
+
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
 use autoscaler_api::v1beta1::{self, Spec};
@@ -19,6 +21,8 @@ pub(crate) struct Autoscaler {
     pub(crate) kind: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
+    /// The manifest as the user wrote it.
+    pub(crate) original: Arc<Value>,
     /// The manifest, converted to a `MetricAutoscaler`.
     pub(crate) object: Value,
     pub(crate) spec: Spec,
@@ -47,7 +51,7 @@ impl Autoscaler {
             // waking from zero.
             spec.shift_remove("intervalSeconds");
         }
-        Self::compile(kind, namespace, name, draft)
+        Self::compile([kind, namespace, name], Arc::new(manifest.object.clone()), draft)
     }
 
     /// Returns a copy with these settings applied. Fails if a setting names an unknown field.
@@ -70,7 +74,8 @@ impl Autoscaler {
             );
         }
         draft.notes.clone_from(&self.notes);
-        Self::compile(self.kind.clone(), self.namespace.clone(), self.name.clone(), draft)
+        let identity = [&self.kind, &self.namespace, &self.name].map(String::clone);
+        Self::compile(identity, Arc::clone(&self.original), draft)
     }
 
     /// Returns the time of the operator's last replica change, if the history in the status has one.
@@ -84,7 +89,11 @@ impl Autoscaler {
         last.map(|change| change.at)
     }
 
-    fn compile(kind: String, namespace: String, name: String, Draft { object, notes }: Draft) -> Result<Self> {
+    fn compile(
+        [kind, namespace, name]: [String; 3],
+        original: Arc<Value>,
+        Draft { object, notes }: Draft,
+    ) -> Result<Self> {
         let spec: Spec = serde_json::from_value(object["spec"].clone())?;
         let plan = |(name, metric): (String, v1beta1::Metric)| {
             let query = metric.query().map(|of| PlannedQuery::new(&of.query, of.look_back()));
@@ -108,6 +117,7 @@ impl Autoscaler {
         let metrics = metrics
             .map(|((_, own, query), policy)| Metric {
                 index: index(&own),
+                supports_forecast: own.forecast_obstacle().is_none(),
                 spec: own,
                 policy,
                 query,
@@ -117,6 +127,7 @@ impl Autoscaler {
             kind,
             namespace,
             name,
+            original,
             object,
             spec,
             policy,

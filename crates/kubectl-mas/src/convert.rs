@@ -5,6 +5,7 @@ mod cron;
 mod draft;
 mod hpa;
 mod keda;
+mod schedules;
 mod yaml;
 
 use anyhow::{Result, ensure};

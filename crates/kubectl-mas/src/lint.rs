@@ -1,6 +1,7 @@
 //! The `lint` command: finds mistakes in autoscalers, and prints each with its location and a suggested fix.
 
 mod finding;
+mod planning;
 mod probes;
 mod query;
 mod results;
@@ -118,7 +119,8 @@ async fn findings(
             let notes = autoscaler.notes.iter();
             warnings.extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
         } else {
-            let mistakes = spec::mistakes(manifest, &autoscaler);
+            let mut mistakes = spec::mistakes(manifest, &autoscaler);
+            mistakes.extend(planning::mistakes(&autoscaler));
             findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         }
         warnings.extend(datadog_warnings(&autoscaler, manifests));

@@ -43,6 +43,8 @@ pub(crate) struct Metric {
     pub(crate) spec: v1beta1::Metric,
     pub(crate) policy: MetricPolicy,
     pub(crate) query: Option<PlannedQuery>,
+    /// Whether `spec.forecast` applies to this metric, if it is set.
+    pub(crate) supports_forecast: bool,
 }
 
 impl Metric {
@@ -70,6 +72,19 @@ impl Metric {
         let sources = ["", "/resource", "/containerResource", "/pods", "/object", "/external"];
         let mut pointers = sources.iter().map(|source| format!("{source}/target/{amount}"));
         pointers.find_map(|pointer| written.pointer(&pointer).cloned().map(|amount| (pointer, amount)))
+    }
+
+    /// Returns the index of the trigger of a `ScaledObject` that this metric was converted from.
+    pub(crate) fn trigger_in(&self, scaled_object: &Value) -> Option<usize> {
+        let is_source = |trigger: &Value| match (&self.query, self.resource()) {
+            (Some(query), _) => trigger["metadata"]["query"].as_str().map(str::trim) == Some(query.text()),
+            (None, Some((name, container))) => {
+                let written = trigger["metadata"]["containerName"].as_str();
+                trigger["type"] == name && written.filter(|name| !name.is_empty()) == container
+            }
+            (None, None) => false,
+        };
+        scaled_object["spec"]["triggers"].as_array()?.iter().position(is_source)
     }
 
     /// Returns whether the query computes an average or a ratio.

@@ -3,17 +3,21 @@
 //! The modules run in this order. Only `gather` queries Prometheus.
 //!
 //! ```text
-//! choose -> gather -> simulate -> score, trust; suggest, holdout -> outcome -> summary -> terminal, page
+//! choose -> gather -> forecasts, simulate -> score, trust; suggest, holdout -> outcome -> summary -> terminal, page
 //! ```
 
 mod caveats;
 mod choose;
+mod forecasts;
 mod gather;
 mod grid;
 mod holdout;
 mod need;
+#[cfg(test)]
+mod numbers;
 mod outcome;
 mod page;
+mod patch;
 mod plot;
 mod progress;
 mod queries;
@@ -62,12 +66,18 @@ pub(crate) struct Arguments {
     /// Also replay with a changed field, such as spec.minReplicas=4. Can be repeated
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<Setting>,
-    /// Search for cheaper settings that do not add minutes with too few replicas
+    /// Search for cheaper settings: a forecast, the target values, the minimum and the windows
     #[arg(long)]
     suggest: bool,
     /// The time that a new pod needs to become Ready [default: the recorded average, or 30s]
     #[arg(long, value_parser = time::duration, value_name = "DURATION")]
     ready_after: Option<SignedDuration>,
+    /// The time for which a removed pod still costs, because it is stopping
+    #[arg(long, default_value = "30s", value_parser = time::duration, value_name = "DURATION")]
+    stopped_after: SignedDuration,
+    /// The load that one pod can really serve, in percent of today's target value. A higher load counts as overload
+    #[arg(long, default_value = "100", value_parser = percent, value_name = "PERCENT")]
+    capacity: u32,
     #[command(flatten)]
     hints: Hints,
     /// Also write the report as an HTML page with a plot
@@ -96,7 +106,9 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let (grid, since) = Grid::around(since, until, &choice.policies())?;
     let grid = grid.in_phase_with(choice.present.last_change());
     let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
-    let (timeline, loads) = gatherer.gather(&choice, since, arguments.ready_after).await?;
+    let data = gatherer.gather(&choice, since, arguments.ready_after, arguments.suggest);
+    let (mut timeline, loads) = data.await?;
+    (timeline.stopped_after, timeline.capacity) = (arguments.stopped_after, arguments.capacity);
     let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
     let blocks = summary::blocks(&outcome);
     out.output = match arguments.output {
@@ -109,15 +121,26 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let page = arguments
         .html
         .map(|file| (file, page::page(&outcome, &timeline, &blocks)));
-    let picture = arguments
-        .svg
-        .map(|file| (file, plot::plot(&outcome, &timeline, plot::WIDE)));
+    let picture = arguments.svg.map(|file| {
+        (
+            file,
+            plot::plot(&outcome, &timeline, timeline.counted.clone(), plot::WIDE),
+        )
+    });
     for (file, text) in page.into_iter().chain(picture) {
         let failure = fs::write(&file, text?).err();
         out.errors
             .extend(failure.map(|error| format!("failed to write {}: {error}", file.display())));
     }
     Ok(())
+}
+
+fn percent(text: &str) -> Result<u32> {
+    let percent = text.trim().trim_end_matches('%').trim().parse().ok();
+    let expected = "write a whole percentage from 10 to 1000, such as 140 for a target at 70% of a pod's capacity";
+    percent
+        .filter(|percent| (10..=1_000).contains(percent))
+        .context(expected)
 }
 
 fn period(since: Option<Moment>, until: Moment, now: Timestamp) -> Result<(Timestamp, Timestamp)> {

@@ -2,6 +2,7 @@
 //! come from the operator.
 
 use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -144,6 +145,12 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             |found: &&Condition| is_a_problem(of, &found.status, &found.reason) || has_lasted(found, status, now);
         if let Some(condition) = found.filter(is_listed) {
             add(rank, &condition.reason, &condition.message);
+        }
+    }
+    let is_feature = |type_: &str| FeatureCondition::ALL.iter().any(|of| of.as_str() == type_);
+    for condition in &status.conditions {
+        if is_feature(&condition.type_) && condition.status == "False" {
+            add(CONDITIONS.len(), &condition.reason, &condition.message);
         }
     }
     // Use the summary as the message, because no condition explains why replicas are not Ready.

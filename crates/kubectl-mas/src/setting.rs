@@ -35,6 +35,25 @@ impl Setting {
         self.pointer.starts_with("/spec/metrics/")
     }
 
+    pub(crate) fn is_tolerance(&self) -> bool {
+        self.pointer.ends_with("/tolerance")
+    }
+
+    /// Returns the steps of the field's path below `spec`.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &str> {
+        self.pointer.split('/').skip(2)
+    }
+
+    /// Returns the setting of the same value for another field.
+    pub(crate) fn moved_to(&self, field: &str) -> Self {
+        Self::new(field, &self.value)
+    }
+
+    /// Returns the setting with its value quoted, so that a number becomes a string.
+    pub(crate) fn as_string(&self) -> Self {
+        Self::new(&field(&self.pointer), json!(self.value.trim_matches(['"', '\''])))
+    }
+
     /// Returns whether the two settings name the same field, or one field contains the other.
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         self.pointer

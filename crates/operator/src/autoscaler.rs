@@ -32,6 +32,7 @@ use self::status::{StatusWrite, StoredStatus};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::{Clock, Correction};
+use crate::forecasts::Forecasts;
 use crate::sources::Sources;
 use crate::workload::pods::TargetPods;
 
@@ -49,6 +50,8 @@ pub(crate) struct Autoscaler {
     pub memory: Memory,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
+    /// The forecasts of the metrics, and their range queries in progress.
+    pub forecasts: Forecasts,
     /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
     /// The stored status, and the state of pending status writes.
@@ -103,6 +106,7 @@ impl Autoscaler {
             spec,
             memory,
             pods: None,
+            forecasts: Forecasts::default(),
             membership,
             status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
             events: VecDeque::new(),

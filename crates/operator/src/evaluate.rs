@@ -2,6 +2,7 @@
 
 pub(crate) mod decide;
 pub(crate) mod observe;
+pub(crate) mod plan_ahead;
 pub(crate) mod probe;
 mod query_deadline;
 pub(crate) mod read;

@@ -12,6 +12,7 @@ mod controller;
 mod evaluate;
 #[cfg(test)]
 mod fixtures;
+mod forecasts;
 mod health;
 mod leader;
 mod member_client;

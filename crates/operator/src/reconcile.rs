@@ -16,6 +16,7 @@ use crate::autoscaler::spec::EffectiveMode;
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::observe::{Input, observe};
+use crate::evaluate::plan_ahead::plan_ahead;
 use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::read_metrics;
 use crate::membership;
@@ -73,7 +74,8 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
-        let intent = intent_of(Intent::undecided(&autoscaler.snapshot, &autoscaler.spec), &acted);
+        let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec);
+        let intent = intent_of(undecided.scheduled(&autoscaler.spec, acted.at()), &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
         Box::pin(reconcile_members(context, autoscaler)).await;
         return report(context, autoscaler, acted).await;
@@ -130,7 +132,12 @@ async fn evaluate(
 
     let (read, resized) = poll_members_while(context, autoscaler, stop, read_metrics(context, &seen)).await?;
     (seen.observation.readings, seen.details) = read;
-    let seen = seen.resized(resized);
+    let mut seen = seen.resized(resized);
+    plan_ahead(
+        &mut seen,
+        &mut autoscaler.forecasts,
+        autoscaler.memory.history.sleep.since,
+    );
     let found = seen.observation.replicas;
     if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {
         autoscaler.record_change(change);

@@ -7,7 +7,7 @@ mod status;
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::decision::MetricStep;
-use autoscaler_core::{Cause, Decision, Replicas, explain};
+use autoscaler_core::{Cause, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -20,6 +20,7 @@ use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
+use crate::evaluate::decide::Decided;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use status::ConditionChange;
 
@@ -126,7 +127,7 @@ fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[Con
         tracing::info!(%namespace, %name, what = event.note(), "members");
     }
     for change in changes {
-        let (condition, reason, detail) = (change.condition.as_str(), &change.reason, &change.message);
+        let (condition, reason, detail) = (change.condition, &change.reason, &change.message);
         match (change.good, change.causes_event) {
             (true, _) => tracing::info!(%namespace, %name, condition, %reason, "condition changed"),
             // Log at info level, because this is not a problem. Examples are a limit that varies with the load, and a
@@ -146,7 +147,7 @@ fn gauge(context: &Context, autoscaler: &Autoscaler, acted: &Acted, conditions: 
         bounds: autoscaler.spec.as_ref().ok().map(|spec| spec.policy.bounds),
         current: decision.map(|decision| decision.current),
         desired: decision.map(|decision| decision.desired),
-        readings: decision.into_iter().flat_map(Decision::metrics).map(reading).collect(),
+        readings: acted.decided().map(readings).unwrap_or_default(),
         conditions: conditions.iter().map(condition).collect(),
     };
     let (name, uid) = (name(&autoscaler.snapshot), &autoscaler.snapshot.uid);
@@ -170,13 +171,18 @@ fn operation(membership: &MembershipState) -> Option<OperationGauge> {
     })
 }
 
-fn reading(step: &MetricStep) -> ReadingGauges {
-    ReadingGauges {
-        metric: step.metric.clone(),
-        class: step.reading.class(),
-        value: step.proposal.map(|proposal| proposal.compared.as_f64()),
-        target: step.target.map(|target| target.amount().as_f64()),
-    }
+fn readings(Decided { decision, seen, .. }: &Decided) -> Vec<ReadingGauges> {
+    let reading = |step: &MetricStep| {
+        let forecast = seen.details.forecasts.get(&step.metric);
+        ReadingGauges {
+            metric: step.metric.clone(),
+            class: step.reading.class(),
+            value: step.proposal.map(|proposal| proposal.compared.as_f64()),
+            target: step.target.map(|target| target.amount().as_f64()),
+            forecast: forecast.copied().map(Box::new),
+        }
+    };
+    decision.metrics().map(reading).collect()
 }
 
 fn condition(condition: &Condition) -> ConditionGauge {

@@ -1,6 +1,6 @@
 //! Queries historical data for the kubectl plugin, which runs with the user's own credentials.
 //!
-//! The operator must not use this module: a [`Refusal`] contains the source's error text, which may reveal data that a
+//! The operator must not use [`Archive`]: a [`Refusal`] contains the source's error text, which may reveal data that a
 //! tenant must not see.
 
 use std::sync::Arc;
@@ -81,7 +81,7 @@ impl Archive {
     }
 }
 
-fn parse(Raw { status, body, .. }: &Raw) -> Result<Matrix, Refusal> {
+pub(crate) fn parse(Raw { status, body, .. }: &Raw) -> Result<Matrix, Refusal> {
     let envelope: Envelope = serde_json::from_slice(body).unwrap_or_default();
     let Some(series) = envelope.data.filter(|_| *status == 200).and_then(Data::series) else {
         let failure = response::parse(*status, body).err();

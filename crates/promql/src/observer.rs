@@ -25,6 +25,8 @@ pub enum RequestKind {
     /// A request that checks whether the source has `up` series. A missing result counts as no load only if it does
     /// (R4).
     Proof,
+    /// A range query for the history of a forecast (R33).
+    History,
 }
 
 impl RequestKind {
@@ -34,6 +36,7 @@ impl RequestKind {
             Self::Query => "query",
             Self::Probe => "probe",
             Self::Proof => "proof",
+            Self::History => "history",
         }
     }
 }

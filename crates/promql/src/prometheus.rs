@@ -20,6 +20,7 @@ use crate::single_flight::{Pending, Sent, Sharing, SingleFlight};
 use crate::slots::Slots;
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
+mod history;
 mod probing;
 mod shared;
 mod wake_check;
@@ -324,7 +325,7 @@ fn explained(failure: Failure, query: &PlannedQuery) -> Failure {
 fn sharing(kind: RequestKind) -> Sharing {
     let max_age = match kind {
         RequestKind::Query => Some(SHARED_AGE),
-        RequestKind::Probe => None,
+        RequestKind::Probe | RequestKind::History => None,
         RequestKind::Proof => Some(PROOF_AGE),
     };
     Sharing {

@@ -17,6 +17,8 @@ use tokio::time::Instant;
 const MIN_SLOW_TIME: Duration = Duration::from_millis(500);
 /// How long after a timeout a query is restricted to half of the concurrency permits.
 const LAGGARD_EXPIRY: Duration = Duration::from_mins(5);
+/// The maximum number of concurrent range queries. Each reads a week of samples.
+const MAX_RANGE_QUERIES: usize = 2;
 /// The smallest number of timed-out queries at which expired entries are removed.
 const SMALLEST_SWEEP: usize = 64;
 
@@ -26,6 +28,8 @@ pub(crate) struct Slots {
     all: Semaphore,
     /// An additional limit for queries that recently timed out: together they get at most half of all permits.
     for_laggards: Semaphore,
+    /// A separate limit for range queries, so that they never delay an evaluation.
+    for_ranges: Semaphore,
     laggards: Mutex<Laggards>,
     hasher: RandomState,
 }
@@ -51,6 +55,7 @@ impl Slots {
         Self {
             all: Semaphore::new(count),
             for_laggards: Semaphore::new((count / 2).max(1)),
+            for_ranges: Semaphore::new(MAX_RANGE_QUERIES),
             laggards: Mutex::default(),
             hasher: RandomState::new(),
         }
@@ -67,6 +72,11 @@ impl Slots {
             _among_laggards: among_laggards,
             _among_all: acquire(&self.all).await,
         }
+    }
+
+    /// Waits for a permit to send a range query.
+    pub(crate) async fn acquire_for_range(&self) -> SemaphorePermit<'_> {
+        acquire(&self.for_ranges).await
     }
 
     /// Records that the source has responded to this query. This lifts the restriction from an earlier timeout.

@@ -231,20 +231,16 @@ impl Source {
 
     /// Sends a query for the given time or range, without a timeout.
     pub(crate) async fn send_at(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
-        let connection = self.connections.current(&self.settings);
         match when {
             When::At(time) => {
+                let connection = self.connections.current(&self.settings);
                 // `InstantQueryBuilder::at` accepts only whole seconds, so set the parameter by name.
                 let request = self.request(&connection, text, namespace).query("time", seconds(time));
                 self.send_instant(request, text).await
             }
             When::Range { start, end, step } => {
-                let range = [
-                    ("start", seconds(start)),
-                    ("end", seconds(end)),
-                    ("step", step.to_string()),
-                ];
-                self.send_range(&connection, text, namespace, range).await
+                let timeout = self.settings.query_timeout;
+                self.send_range(text, namespace, (start, end, step), timeout).await
             }
         }
     }
@@ -277,23 +273,26 @@ impl Source {
         self.body(response).await
     }
 
-    /// Sends a range query with the `start`, `end` and `step` parameters in `range`.
+    /// Sends a range query. `timeout` is only passed to the server.
     ///
     /// This is the only request that `prometheus-http-query` does not build. Its `query_range` accepts only whole
     /// seconds for `start` and `end`, and cannot replace them later. A replay needs milliseconds, to evaluate at the
     /// same times as the operator did.
-    async fn send_range(
+    pub(crate) async fn send_range(
         &self,
-        connection: &Connection,
         text: &str,
         namespace: &str,
-        range: [(&'static str, String); 3],
+        (start, end, step): (Timestamp, Timestamp, u32),
+        timeout: Duration,
     ) -> Result<Raw, Failure> {
-        let mut parameters = Vec::from(range);
-        parameters.extend([
+        let connection = &self.connections.current(&self.settings);
+        let mut parameters = vec![
+            ("start", seconds(start)),
+            ("end", seconds(end)),
+            ("step", step.to_string()),
             ("query", text.to_owned()),
-            ("timeout", format!("{}ms", self.settings.query_timeout.as_millis())),
-        ]);
+            ("timeout", format!("{}ms", timeout.as_millis())),
+        ];
         parameters.extend(self.parameters(namespace));
         let url = format!(
             "{}/api/v1/query_range",

@@ -197,6 +197,33 @@ tests:
       exp_annotations:
         summary: shop/web would scale beyond maxReplicas.
         runbook_url: docs/guide/operate.md#metricautoscaleratmaximum
+- name: a forecast stays unavailable for changing reasons, another only loads briefly, and a schedule is invalid
+  interval: 1m
+  input_series:
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="ForecastAvailable",status="Unknown",reason="LoadingHistory"}
+    values: '1x10 stale'
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="ForecastAvailable",status="False",reason="HistoryQueryFailed"}
+    values: '_x10 1x30'
+  - series: metric_autoscaler_condition{namespace="shop",name="api",type="ForecastAvailable",status="Unknown",reason="LoadingHistory"}
+    values: '1x10 stale'
+  - series: metric_autoscaler_condition{namespace="shop",name="api",type="SchedulesValid",status="False",reason="InvalidSchedule"}
+    values: '1x40'
+  alert_rule_test:
+  - {alertname: MetricAutoscalerForecastUnavailable, eval_time: 29m}
+  - alertname: MetricAutoscalerForecastUnavailable
+    eval_time: 31m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: web}
+      exp_annotations:
+        summary: shop/web scales without its forecast; kubectl describe shows why.
+        runbook_url: docs/guide/operate.md#metricautoscalerforecastunavailable
+  - alertname: MetricAutoscalerScheduleInvalid
+    eval_time: 16m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: api}
+      exp_annotations:
+        summary: shop/api ignores a schedule or its time zone; kubectl describe shows why.
+        runbook_url: docs/guide/operate.md#metricautoscalerscheduleinvalid
 - name: most queries time out, and abandoned probes and invalid queries do not count
   interval: 1m
   input_series:

@@ -1,6 +1,7 @@
 //! The dashboard of `config/monitoring`: every panel has data, and Grafana's sidecar can discover it.
 
 use std::fs;
+use std::time::Duration;
 
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
@@ -62,7 +63,9 @@ pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
 
 #[tokio::test]
 async fn every_dashboard_panel_has_data() {
-    let env = TestEnv::with_prometheus("dashboard", PrometheusOptions::default()).await;
+    let (days, minute) = (Duration::from_hours(3 * 24), Duration::from_mins(1));
+    let options = PrometheusOptions::default().with_history("load{part=\"history\"}", days, minute, |_| 300.0);
+    let env = TestEnv::with_prometheus("dashboard", options).await;
     env.workload("Deployment", "web", 1).await;
     env.set_load(300.0).await;
     let operator = env.operator().await;
@@ -76,6 +79,10 @@ async fn every_dashboard_panel_has_data() {
     env.edit("high", json!({"spec": {"maxReplicas": 2}})).await;
     let absent = "  - {name: absent, prometheus: {query: 'sum(no_such_series)'}, target: {averageValue: 1}}\n";
     env.autoscale("held", "Deployment", "held", absent).await;
+    let metric = json!({"prometheus": {"query": "max(load)"}, "target": {"averageValue": 100}});
+    let forecast = json!({"metrics": [metric], "forecast": {"readyAfterSeconds": 60}});
+    env.workload("Deployment", "forecast", 3).await;
+    env.create(&env.beta("Deployment", "forecast", forecast)).await;
     env.wait_replicas("Deployment", "web", 3).await;
     let mut queries = queries();
     queries.retain(|query| query.row != MEMBERS);

@@ -7,20 +7,11 @@ use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
-use super::{autoscaler, replayed, viewer};
+use super::{autoscaler, replayed, replica_counts, viewer};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 const STEP: Duration = Duration::from_secs(15);
 const HOUR: Duration = Duration::from_hours(1);
-
-/// Returns the successive replica counts in one result of `replay -o json`. A gap from a failed scrape does not count
-/// as a change.
-fn replica_counts(run: &Value) -> Vec<u64> {
-    let changes = run["replicas"].as_array().into_iter().flatten();
-    let mut replica_counts: Vec<_> = changes.filter_map(|change| change[1].as_u64()).collect();
-    replica_counts.dedup();
-    replica_counts
-}
 
 #[tokio::test]
 async fn read_only_user_can_replay_recorded_scaling_without_changing_the_cluster() {

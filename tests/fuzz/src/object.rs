@@ -1,6 +1,7 @@
 //! Fuzzes the parser of autoscaler objects. Any JSON must give an autoscaler or an error that names a field (R23), and
 //! an accepted spec must give a policy with valid bounds.
 
+use autoscaler_api::convert::Calendar;
 use autoscaler_api::{parse, policy, v1beta1};
 use autoscaler_core::Seconds;
 use kube::core::DynamicObject;
@@ -16,6 +17,13 @@ pub fn run(input: &[u8]) {
     let beta = v1beta1::Spec::parse(&object)
         .spec
         .and_then(|spec| spec.policy(|_| Seconds::new(300)));
+    if let (Ok(spec), Ok(policy)) = (v1beta1::Spec::parse(&object).spec, &beta) {
+        let now = "2027-03-28T00:30:00Z".parse().expect("the time is valid");
+        let scheduled = Calendar::new(&spec).schedules.at(now);
+        let (min, max) = scheduled.effective_bounds(policy.bounds);
+        assert!(min <= max && max <= policy.bounds.max(), "{scheduled:?}");
+        assert!(scheduled.changes_at().is_none_or(|at| at > now), "{scheduled:?}");
+    }
     for policy in [alpha, beta].into_iter().flatten() {
         assert!(policy.bounds.min() <= policy.bounds.max(), "{policy:?}");
     }

@@ -140,6 +140,7 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         corrected,
         limits,
         findings,
+        forecasts: _,
     } = &decision.trail;
     let mut words: Vec<String> = foreign_change.iter().map(|_| "foreign-change".to_owned()).collect();
     for metric in metrics {

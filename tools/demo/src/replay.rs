@@ -10,8 +10,7 @@ use crate::screen::{Tone, print_line};
 /// The plugin flags that match the demo's timing: kwok makes a pod Ready within a second.
 const PACE: [&str; 2] = ["--ready-after", "1s"];
 
-/// Replays both autoscalers with a changed setting. With `PICTURE=file.svg`, writes the last replay's plot to that
-/// file.
+/// Replays both autoscalers with a changed setting.
 pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
     // Wait until the last change has been evaluated and scraped.
     let settled = format!(
@@ -51,11 +50,6 @@ pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
             .args(words)
             .env_clear()
             .env("KUBECONFIG", cluster.plane.kubeconfig_path());
-        plugin.args(
-            std::env::var_os("PICTURE")
-                .into_iter()
-                .flat_map(|file| ["--svg".into(), file]),
-        );
         let output = plugin.kill_on_drop(true).output().await?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let stdout_text = String::from_utf8_lossy(&output.stdout);

@@ -12,13 +12,14 @@ const OPERATOR: &str = "crates/operator/src";
 const LAYERS: &str = "
     controller: reconcile report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
     reconcile: report act evaluate membership autoscaler context throttle own_metrics
-    report: act evaluate queueing status_store autoscaler context workload api_server own_metrics
+    report: act evaluate queueing status_store autoscaler forecasts context workload api_server own_metrics
     act: evaluate queueing status_store autoscaler context workload api_server own_metrics
-    evaluate: autoscaler context sources metrics_api workload api_server args
+    evaluate: autoscaler forecasts context sources metrics_api workload api_server args
     membership: status_store autoscaler context profiles workload api_server own_metrics clock
     queueing: autoscaler context api_server
     status_store: autoscaler context api_server
-    autoscaler: profiles sources metrics_api workload api_server args clock
+    autoscaler: forecasts profiles sources metrics_api workload api_server args clock
+    forecasts:
     context: throttle profiles member_client sources metrics_api workload api_server own_metrics args clock
     throttle:
     profiles: api_server clock

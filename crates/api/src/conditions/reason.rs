@@ -84,6 +84,10 @@ pub const EVENTS: &[(&str, &str)] = &[
         "An operation is blocked by a problem that you may have to fix. Always a Warning.",
     ),
     (
+        "the reason of SchedulesValid or ForecastAvailable",
+        "The status or the reason of that condition has changed. The event is Normal if the status is True, and Warning if it is False.",
+    ),
+    (
         SCALE_DOWN_BLOCKED_BY_METRIC,
         "A metric blocks scaling down, and other metrics can be read. If none can be read, the event for Ready reports that instead.",
     ),
@@ -134,7 +138,8 @@ reasons! {
 
     /// At least one metric can be read, and the operator uses it to scale the target.
     VALID_METRIC_FOUND = "ValidMetricFound", &[(Ready, True), (ScalingActive, True)], "";
-    /// The target is scaled to zero because there is no work. It scales up when a metric is above its activationValue.
+    /// The target is scaled to zero because there is no work, and scales up when a metric is above its activationValue.
+    /// Or a schedule sets maxReplicas to 0, and the target scales up when that period ends.
     ASLEEP = "Asleep", &[(Ready, True), (ScalingActive, True)],
         "To keep a replica, set minReplicas to 1. To keep the target at zero, set mode: Paused.";
     /// No stabilization window delays a change of the replica count. The `ScalingLimited` condition shows whether
@@ -193,6 +198,9 @@ reasons! {
     TOO_MANY_REPLICAS = "TooManyReplicas", LIMITED,
         "If the metrics recommend more, the workload may have too few replicas. Raise maxReplicas if the cluster has \
          room for them.";
+    /// A schedule sets a minimum above what the metrics recommend, or a maximum below it. The message names the
+    /// schedule and its end.
+    SCHEDULED = "Scheduled", LIMITED, "Wait until the period ends, or edit spec.schedules.";
     /// The policies of behavior.scaleUp do not allow a further scale-up now.
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \

@@ -9,12 +9,12 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{Metric, VERSION, obsolete};
-use crate::limits::MAX_METRICS;
+use super::{Forecast, Metric, Schedule, VERSION, obsolete};
+use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::schema::ONLY_OF_AN_HPA;
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
-const RULES: [(&str, &str, &str); 3] = [
+const RULES: [(&str, &str, &str); 6] = [
     (
         "!has(self.membership) || self.minReplicas > 0",
         "with membership the last member cannot leave: minReplicas must be at least 1",
@@ -29,6 +29,21 @@ const RULES: [(&str, &str, &str); 3] = [
         "self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) || !has(self.behavior.scaleUp.selectPolicy) || self.behavior.scaleUp.selectPolicy != 'Disabled'",
         "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled",
         ".behavior.scaleUp.selectPolicy",
+    ),
+    (
+        "!has(self.schedules) || size(self.schedules) == 0 || has(self.timeZone)",
+        "schedules need a timeZone, such as Europe/Berlin or UTC",
+        ".timeZone",
+    ),
+    (
+        "!has(self.schedules) || self.schedules.all(s, !has(s.minReplicas) || s.minReplicas <= self.maxReplicas)",
+        "the minReplicas of a schedule must not be larger than spec.maxReplicas",
+        ".schedules",
+    ),
+    (
+        "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)",
+        "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1",
+        ".schedules",
     ),
 ];
 
@@ -53,6 +68,16 @@ fn version(older: &Value) -> Value {
     spec["properties"]["minReplicas"]["minimum"] = json!(0);
     spec["properties"]["minReplicas"]["description"] = json!(MIN_REPLICAS);
     spec["properties"]["metrics"] = metrics();
+    spec["properties"]["timeZone"] = json!({"description": TIME_ZONE, "type": "string", "maxLength": MAX_TIME});
+    spec["properties"]["schedules"] = json!({
+        "description": SCHEDULES,
+        "type": "array",
+        "maxItems": MAX_SCHEDULES,
+        "items": schema_of::<Schedule>(),
+        "x-kubernetes-list-type": "map",
+        "x-kubernetes-list-map-keys": ["name"],
+    });
+    spec["properties"]["forecast"] = schema_of::<Forecast>();
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
     required.retain(|field| field != "metrics");
     let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));
@@ -100,6 +125,13 @@ const METRICS: &str = "The metrics to scale on: at most 8. Each metric recommend
     request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`\n\n\
     Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: \
     'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`";
+
+const TIME_ZONE: &str = "The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast uses it to \
+    compare the same time of day across daylight saving changes, and defaults to UTC.";
+
+const SCHEDULES: &str = "Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where \
+    periods overlap, the largest minimum and the smallest maximum apply.\n\n\
+    Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: \"08:00\", until: \"18:00\"}`";
 
 fn metrics() -> Value {
     let mut item = schema_of::<Metric>();

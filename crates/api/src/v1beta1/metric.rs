@@ -214,6 +214,23 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 impl Metric {
+    /// Returns why this metric cannot have a forecast, or `None` if it can. Only a total that does not depend on the
+    /// replica count can be forecast (R33).
+    pub fn forecast_obstacle(&self) -> Option<&'static str> {
+        let Some(prometheus) = &self.prometheus else {
+            return Some("it is not a PromQL query, and the metrics APIs keep no history");
+        };
+        if self.target.as_ref().is_none_or(|target| target.average_value.is_none()) {
+            Some("its target is a value, which depends on the replica count")
+        } else if prometheus.query.per_pod.is_some() {
+            Some("it has perPod, and the load of one pod depends on the replica count")
+        } else if prometheus.series.is_some() {
+            Some("it has series, and the history of all of its query's series would be too large")
+        } else {
+            None
+        }
+    }
+
     /// Returns the metric's PromQL query, if it has one.
     pub fn query(&self) -> Option<&PrometheusQuery> {
         self.prometheus.as_ref().map(|prometheus| &prometheus.query)

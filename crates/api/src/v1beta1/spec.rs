@@ -4,7 +4,7 @@ use autoscaler_core::{Policy, Seconds};
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 
-use super::{Metric, MetricAutoscalerSpec, named_metrics, parse_spec};
+use super::{Forecast, Metric, MetricAutoscalerSpec, Schedule, named_metrics, parse_spec};
 use crate::autoscaler::{fifteen, one};
 use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
 
@@ -45,6 +45,15 @@ pub struct Spec {
     /// Settings for scaling a clustered application by one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
+    /// The IANA time zone of the schedules and of the forecast's time of day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
+    /// Minimums and maximums that apply during certain periods.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub schedules: Vec<Schedule>,
+    /// Settings for adding replicas before a load that repeats daily.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forecast: Option<Forecast>,
 }
 
 impl Spec {
@@ -90,6 +99,9 @@ impl From<MetricAutoscalerSpec> for Spec {
             cooldown,
             fallback,
             membership,
+            time_zone: None,
+            schedules: Vec::new(),
+            forecast: None,
         }
     }
 }

@@ -1,22 +1,40 @@
-//! Applies `minReplicas` and `maxReplicas`.
+//! Applies `minReplicas` and `maxReplicas`, and the minimums and maximums of schedules.
 //!
 //! The recommendation is bounded before other limits apply, so no limit is reported for an impossible count. A current
 //! count outside the bounds is corrected at once. That does not depend on metrics, so no lock or outage stops it (R12).
+//! Only a scheduled maximum is different: it waits for the scaling policies and for rollouts (R32).
 
 use super::Pipeline;
 use crate::decision::{LimitCause, Rescale};
-use crate::{Limit, Replicas};
+use crate::history::Sleep;
+use crate::schedule::BoundKind;
+use crate::{Cause, Decision, Finding, Limit, Replicas};
 
 impl Pipeline<'_> {
     pub(super) fn bound(&mut self, wanted: Replicas) -> Replicas {
-        if self.base != self.current && !self.history.sleep.is_asleep() {
+        let bounds = self.policy.bounds;
+        let (min, max) = self.details.scheduled.effective_bounds(bounds);
+        let floor = self.details.scheduled.minimum_replicas(bounds);
+        let is_raised_by_schedule = self.current < floor && floor == self.base;
+        if self.base != self.current && !self.history.sleep.is_asleep() && !is_raised_by_schedule {
             self.trail.corrected = Some(Rescale {
                 from: self.current,
                 to: self.base,
             });
         }
-        let allowed = self.policy.bounds.clamp(wanted);
-        if wanted == Replicas::ZERO && self.policy.bounds.sleeps_after().is_some() {
+        let allowed = wanted.clamp(min, max);
+        if wanted < floor && floor == allowed {
+            self.note_schedule(BoundKind::Minimum, wanted, allowed);
+            return allowed;
+        }
+        if is_raised_by_schedule {
+            self.note_schedule(BoundKind::Minimum, self.current, floor);
+        }
+        if allowed == max && max < bounds.clamp(wanted) {
+            self.note_schedule(BoundKind::Maximum, wanted, allowed);
+            return allowed;
+        }
+        if wanted == Replicas::ZERO && bounds.sleeps_after().is_some() {
             // The scale-to-zero rule (R25) decides whether the last replica is removed, so the minimum of 1 is not
             // reported as a limit.
             return allowed;
@@ -32,5 +50,45 @@ impl Pipeline<'_> {
             cause,
             until: None,
         })
+    }
+
+    /// Decides for a target that has more replicas than a scheduled maximum allows. The decision does not depend on
+    /// metrics, so it needs no probe, and no stabilization window, cooldown or data check delays it.
+    pub(super) fn scale_down_to_schedule(mut self, max: Replicas) -> Decision {
+        self.history.sleep = Sleep::default();
+        self.trail.limits.clear();
+        self.trail.findings.retain(|finding| finding.limit.is_none());
+        self.note_schedule(BoundKind::Maximum, self.current, max);
+        let limited = self.limit_rate(max);
+        let allowed = match self.target_lock() {
+            Some(cause) => self.limited(Limit {
+                wanted: limited,
+                allowed: self.base,
+                cause,
+                until: None,
+            }),
+            None => limited,
+        };
+        let next_change = self.trail.limits.last().and_then(|limit| limit.until);
+        Decision {
+            needs_probe: false,
+            next_change,
+            ..self.finish(allowed)
+        }
+    }
+
+    /// Records that the scheduled minimum or maximum changes the count `from` to `to`.
+    pub(super) fn note_schedule(&mut self, kind: BoundKind, from: Replicas, to: Replicas) {
+        let scheduled = &self.details.scheduled;
+        let bound = match kind {
+            BoundKind::Minimum => scheduled.minimum(),
+            BoundKind::Maximum => scheduled.maximum(),
+        };
+        self.trail.findings.extend(bound.map(|bound| Finding {
+            metric: None,
+            cause: Cause::Schedule(bound.clone()),
+            since: None,
+            limit: Some(Rescale { from, to }),
+        }));
     }
 }

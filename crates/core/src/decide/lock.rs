@@ -28,12 +28,16 @@ impl Pipeline<'_> {
         }
     }
 
+    /// Returns the lock that does not depend on the metrics, if any: a rollout or clock skew.
+    pub(super) fn target_lock(&self) -> Option<LimitCause> {
+        let rollout = self.observation.rollout.filter(|rollout| self.rollout_blocks(rollout));
+        let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
+        rollout.map(LimitCause::Rollout).or(skew)
+    }
+
     fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {
-        if let Some(rollout) = self.observation.rollout.filter(|rollout| self.rollout_blocks(rollout)) {
-            return Some((LimitCause::Rollout(rollout), None));
-        }
-        if let Some(skew) = self.observation.clock_skew {
-            return Some((LimitCause::ClockSkew { skew }, None));
+        if let Some(cause) = self.target_lock() {
+            return Some((cause, None));
         }
         let gap = self.history.gaps.iter().find_map(|(metric, gap)| match gap {
             Gap::LocksUntil { until, suspected } => {

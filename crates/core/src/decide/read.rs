@@ -72,7 +72,7 @@ impl Pipeline<'_> {
 
         let proposals = steps.iter().enumerate();
         let best = proposals
-            .filter_map(|(index, step)| Some((index, step.proposal?.replicas)))
+            .filter_map(|(index, step)| Some((index, self.with_forecast(step)?)))
             // On a tie, the first metric in the spec wins.
             .reduce(|best, next| if next.1 > best.1 { next } else { best });
         let blocker = steps.iter().find_map(blocker_of);
@@ -90,6 +90,16 @@ impl Pipeline<'_> {
             proposal,
             may_scale_down: blocker.is_none() && proposal.is_some(),
         }
+    }
+
+    /// Ignores the metrics while a schedule switches the target off. Its pods then export no series, and that must not
+    /// count as an outage.
+    pub(super) fn forget_metrics(&mut self) {
+        self.trail.findings.clear();
+        self.history.unread_since = None;
+        self.history.not_fresh_since.clear();
+        self.history.estimated_since.clear();
+        self.history.sleep.idle_since = None;
     }
 
     fn read_one(&mut self, metric: &MetricPolicy) -> MetricStep {

@@ -83,11 +83,13 @@ impl Pipeline<'_> {
             may_scale_down,
         } = *merged;
         let wanted = proposal.unwrap_or(self.current).max(estimate);
+        // Record a scheduled minimum too, so that the scale-down window applies when it ends (R32).
+        let held = wanted.max(self.details.scheduled.minimum_replicas(self.policy.bounds));
         // If scaling down is blocked, merging has already raised the proposal to the current count (R14).
-        if wanted > self.current || !self.is_brief_failure() {
+        if held > self.current || !self.is_brief_failure() {
             self.history
                 .shrink
-                .record(wanted, self.now, self.policy.scale_down.window);
+                .record(held, self.now, self.policy.scale_down.window);
         } else {
             self.history.shrink.extend_open_to(self.now);
         }

@@ -10,6 +10,7 @@ use crate::decision::{Basis, MetricStep, Part, Proposal, Rescale};
 use crate::history::{LastReplica, Sleep};
 use crate::policy::Source;
 use crate::ratio::Ratio;
+use crate::schedule::BoundKind;
 use crate::{Decision, Direction, Limit, LimitCause, MetricPolicy, Quantity, RateUnit, Replicas, SelectPolicy, Target};
 
 const ONE: Replicas = Replicas::new(1);
@@ -28,10 +29,11 @@ enum Work {
 
 impl Pipeline<'_> {
     /// Returns whether 0 replicas means that the target is asleep, and not paused. It is asleep if the history says so,
-    /// or if the autoscaler is new and its minimum is 0.
+    /// or if the autoscaler is new and its minimum or a scheduled maximum is 0.
     pub(super) fn is_scaled_to_zero(&self) -> bool {
         let is_new = self.history.last_replicas.is_none();
-        self.history.sleep.is_asleep() || is_new && self.policy.bounds.sleeps_after().is_some()
+        let may_sleep = self.policy.bounds.sleeps_after().is_some() || self.details.scheduled.is_off();
+        self.history.sleep.is_asleep() || is_new && may_sleep
     }
 
     /// Decides for a target that is scaled to zero.
@@ -39,15 +41,31 @@ impl Pipeline<'_> {
     /// No window, cooldown, tolerance or probe delays the first replicas, because waking needlessly costs little.
     pub(super) fn wake(mut self) -> Decision {
         self.history.sleep = Sleep::beginning(self.history.sleep.since.unwrap_or(self.now));
-        let lowest = self.policy.bounds.lowest();
-        if lowest > Replicas::ZERO {
+        let (scheduled, bounds) = (&self.details.scheduled, self.policy.bounds);
+        if scheduled.is_off() {
+            self.forget_metrics();
+            self.note_schedule(BoundKind::Maximum, self.current, Replicas::ZERO);
+            return self.finish(Replicas::ZERO);
+        }
+        let (min, _) = scheduled.effective_bounds(bounds);
+        if scheduled.minimum_replicas(bounds) == min {
+            self.note_schedule(BoundKind::Minimum, self.current, min);
+            return self.finish(min);
+        }
+        if bounds.lowest() > Replicas::ZERO {
+            if min < bounds.min() {
+                self.note_schedule(BoundKind::Maximum, bounds.min(), min);
+            }
             self.trail.corrected = Some(Rescale {
                 from: self.current,
-                to: lowest,
+                to: min,
             });
-            return self.finish(lowest);
+            return self.finish(min);
         }
-        let wanted = self.read_and_merge().proposal.unwrap_or(Replicas::ZERO);
+        // A schedule removes the last replica without checking that a metric could wake the target. So start one
+        // replica, and let the usual rule decide whether it can go.
+        let least = Replicas::new(self.details.was_switched_off.into());
+        let wanted = self.read_and_merge().proposal.unwrap_or(Replicas::ZERO).max(least);
         if wanted == Replicas::ZERO {
             return self.finish(wanted);
         }
@@ -83,7 +101,8 @@ impl Pipeline<'_> {
     /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
     pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
-        let Some(after) = self.policy.bounds.sleeps_after() else {
+        let has_minimum = self.details.scheduled.minimum().is_some();
+        let Some(after) = self.policy.bounds.sleeps_after().filter(|_| !has_minimum) else {
             return false;
         };
         let steps = self.policy.metrics.iter().zip(&self.trail.metrics);
@@ -112,8 +131,10 @@ impl Pipeline<'_> {
         };
         let (above, load) = (target.activation()?, step.reading.value().unwrap_or_default());
         let estimated_since = self.history.estimated_since.get(&metric.name).copied();
+        let forecast = self.details.forecasts.get(&metric.name);
+        let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));
         Some(match step.blocks_since().or(estimated_since) {
-            _ if load > above || self.is_infinite(metric) => Work::Some,
+            _ if load > above || expects_work || self.is_infinite(metric) => Work::Some,
             Some(since) if since > self.brief_gap_cutoff() => Work::BrieflyUnknown,
             Some(_) => Work::Unknown,
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {

@@ -7,6 +7,7 @@ mod interruptions;
 mod limits;
 mod metrics;
 mod pace;
+mod planned;
 mod pods;
 mod sleep;
 mod windows;

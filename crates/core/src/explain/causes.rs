@@ -116,6 +116,7 @@ pub fn cause(cause: &Cause) -> String {
         Cause::CannotWake { reason } => format!(
             "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
+        Cause::Schedule(bound) => super::schedule(bound),
     }
 }
 

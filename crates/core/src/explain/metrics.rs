@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{causes, put, span, time};
+use super::{causes, planned, put, span, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
@@ -71,14 +71,15 @@ pub fn estimated(decision: &Decision) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// Describes one metric with the findings of its data checks. If the target is scaled to zero, describes instead
-/// whether the metric wakes the target (R25).
+/// Describes one metric with the findings of its data checks and its forecast. If the target is scaled to zero,
+/// describes instead whether the metric wakes the target (R25).
 pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
-    if decision.is_asleep() {
+    let text = if decision.is_asleep() {
         metric_at_zero(decision, step)
     } else {
         described(step, &findings(decision, step))
-    }
+    };
+    join([text].into_iter().chain(planned::forecast_of(decision, &step.metric)))
 }
 
 /// Describes all metrics of a decision, separated by semicolons.
@@ -336,7 +337,10 @@ pub fn targets(decision: &Decision) -> String {
     if decision.is_disabled() {
         return "<Paused>".to_owned();
     }
-    if decision.stays_asleep() && decision.merged().is_some() {
+    let is_off = decision
+        .schedule()
+        .is_some_and(|bound| bound.replicas == Replicas::ZERO);
+    if is_off || decision.stays_asleep() && decision.merged().is_some() {
         return "<Asleep>".to_owned();
     }
     let targets: Vec<String> = decision.metrics().map(target).collect();

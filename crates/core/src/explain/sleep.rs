@@ -14,6 +14,9 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
         .since
         .filter(|_| decision.desired == Replicas::ZERO);
     let since = time(since?);
+    if let Some(schedule) = super::scheduled(decision) {
+        return Some(format!("asleep since {since}: {schedule}"));
+    }
     Some(match decision.trail.asked {
         Asked::Unread { .. } => format!(
             "asleep since {since}, and work would go unnoticed: {}",
@@ -26,6 +29,15 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
             )
         }
     })
+}
+
+/// Describes a wake-up that no metric, minimum or fallback asks for. Only the end of a schedule causes one.
+pub(super) fn after_schedule(decision: &Decision) -> Option<String> {
+    let has_other_cause = decision.merged().is_some_and(|(_, wanted)| wanted > Replicas::ZERO)
+        || decision.floor().is_some()
+        || decision.schedule().is_some();
+    (decision.is_asleep() && decision.change().is_some() && !has_other_cause)
+        .then(|| "the schedule that switched the target off has ended".to_owned())
 }
 
 /// Describes a decision to scale to zero because there is no work. Returns `None` for any other decision.

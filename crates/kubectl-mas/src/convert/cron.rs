@@ -1,15 +1,12 @@
-//! Converts a KEDA `cron` trigger to a query. PromQL knows only UTC, so each scheduled period is widened to cover both
-//! standard time and daylight saving time in the trigger's time zone.
+//! Parses a KEDA `cron` trigger, and converts it to a query where `schedules` cannot replace it. PromQL knows only UTC,
+//! so the query widens each period to cover both standard time and daylight saving time in the trigger's time zone.
 
-use std::fs;
-use std::path::Path;
-
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-const DAY: i32 = 86_400;
-const WEEK: i32 = 7 * DAY;
+pub(super) const DAY: i32 = 86_400;
+pub(super) const WEEK: i32 = 7 * DAY;
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 /// The offset of the first Sunday after the Unix epoch, which was a Thursday.
@@ -34,6 +31,19 @@ pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Resul
     ))
 }
 
+/// Returns the periods of a trigger, each with its start in seconds since Sunday 00:00 and its length.
+pub(super) fn periods([start, end]: [&str; 2]) -> Result<Vec<(i32, i32)>> {
+    let starts = moments(start)?;
+    let period = |end: i32| (end - length(&starts, end), length(&starts, end));
+    Ok(moments(end)?.into_iter().map(period).collect())
+}
+
+/// Returns the seconds from the latest start until `end`.
+fn length(starts: &[i32], end: i32) -> i32 {
+    let lengths = starts.iter().map(|start| (end - start).rem_euclid(WEEK));
+    lengths.min().unwrap_or_default()
+}
+
 /// Builds a PromQL expression that is 1 during a scheduled period and 0 otherwise. `starts` and `ends` are seconds
 /// since Sunday 00:00.
 fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
@@ -43,11 +53,7 @@ fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
         WEEK
     };
     let window = |end: &i32| {
-        let length = starts
-            .iter()
-            .map(|start| (end - start).rem_euclid(WEEK))
-            .min()
-            .unwrap_or_default();
+        let length = length(starts, *end);
         let first = (FIRST_SUNDAY + end - length - east).rem_euclid(period);
         format!("(time() - {first}) % {period} < bool {}", length + east - west)
     };
@@ -59,7 +65,7 @@ fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
 }
 
 /// Parses a cron schedule into the times at which it fires, in seconds since Sunday 00:00.
-fn moments(schedule: &str) -> Result<Vec<i32>> {
+pub(super) fn moments(schedule: &str) -> Result<Vec<i32>> {
     let unsupported = || {
         format!(
             "cannot convert the schedule {schedule:?}: it must have a single time of day, and may restrict only the \
@@ -94,15 +100,9 @@ fn moments(schedule: &str) -> Result<Vec<i32>> {
 
 /// Returns a zone's smallest and largest UTC offset during the next year, in seconds.
 fn offsets(zone: &str) -> Result<(i32, i32)> {
-    if ["UTC", "Etc/UTC"].contains(&zone) {
-        return Ok((0, 0));
-    }
-    let unknown = || format!("the timezone {zone:?} is not in this machine's time zone database");
-    ensure!(!zone.contains('.') && !zone.starts_with('/'), unknown());
-    let rules = fs::read(Path::new("/usr/share/zoneinfo").join(zone))
+    let zone = TimeZone::get(zone)
         .ok()
-        .with_context(unknown)?;
-    let zone = TimeZone::tzif(zone, &rules).ok().with_context(unknown)?;
+        .with_context(|| format!("the timezone {zone:?} is unknown"))?;
     let offset = |week: i64| {
         zone.to_offset(Timestamp::now() + SignedDuration::from_hours(week * 7 * 24))
             .seconds()

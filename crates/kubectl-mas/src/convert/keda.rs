@@ -2,12 +2,14 @@
 //! mapping.
 
 use anyhow::{Context, Result, bail, ensure};
-use autoscaler_api::limits::MAX_METRIC_NAME;
+use autoscaler_api::limits::{MAX_METRIC_NAME, MAX_SCHEDULES};
 use autoscaler_core::Quantity;
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use super::cron;
 use super::draft::{Draft, is_label};
+use super::schedules::Week;
 
 const FIELDS: [&str; 9] = [
     "scaleTargetRef",
@@ -48,15 +50,16 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     );
     let least = count(spec, "minReplicaCount")?.unwrap_or(0);
     let most = count(spec, "maxReplicaCount")?.unwrap_or(100);
-    let (mut metrics, is_complete) = metrics(draft, spec)?;
     let idle = count(spec, "idleReplicaCount")?;
+    let would_sleep = least == 0 || idle == Some(0);
+    let (schedules, triggers) = split_triggers(spec, (least, most), would_sleep)?;
+    let (mut metrics, is_complete) = metrics(draft, &triggers)?;
     if idle.is_some_and(|idle| idle > 0) {
         draft.note(
             "/spec/minReplicas",
             "an idleReplicaCount above 0 has no equivalent, and was dropped",
         );
     }
-    let would_sleep = least == 0 || idle == Some(0);
     if would_sleep && !is_complete {
         draft.note("/spec/minReplicas", "scale to zero is off, and cooldownPeriod and activationThreshold were dropped: a dropped trigger could not wake the target");
     }
@@ -94,8 +97,90 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     for (name, value) in fields {
         draft.spec()[name] = value;
     }
+    set_schedules(draft, schedules);
     note_differences(draft, spec);
     Ok(())
+}
+
+fn set_schedules(draft: &mut Draft, schedules: Option<Schedules>) {
+    if let Some((zone, schedules)) = schedules {
+        if schedules.iter().any(|schedule| schedule["maxReplicas"] == 0) {
+            let text = "outside the cron periods the target is scaled to zero, as fast as behavior.scaleDown allows, and without cooldownPeriod";
+            draft.note("/spec/schedules", text);
+        }
+        draft.spec()["timeZone"] = zone.into();
+        draft.spec()["schedules"] = schedules.into();
+    }
+}
+
+/// A time zone and the schedules in it.
+type Schedules = (String, Vec<Value>);
+
+/// Converts those `cron` triggers to schedules for which that is exact, and returns them and the other triggers.
+///
+/// All schedules share the time zone of the first. Nothing is converted unless a metric remains, because the target
+/// could then never scale down.
+fn split_triggers(
+    spec: &Value,
+    (least, most): (u32, u32),
+    would_sleep: bool,
+) -> Result<(Option<Schedules>, Vec<&Value>)> {
+    let triggers = spec["triggers"].as_array().filter(|triggers| !triggers.is_empty());
+    let triggers: Vec<&Value> = triggers.context("it has no triggers")?.iter().collect();
+    // With `idleReplicaCount`, `minReplicaCount` applies only while a trigger is active.
+    let floor = if would_sleep { least } else { 0 };
+    let (mut zone, mut schedules, mut periods, mut others) = (None, Vec::new(), Vec::new(), Vec::new());
+    for (trigger, number) in triggers.iter().copied().zip(1..) {
+        match exact_cron(trigger).filter(|(own, ..)| own == zone.get_or_insert_with(|| own.clone())) {
+            Some((_, replicas, own)) => {
+                let name = trigger["name"]
+                    .as_str()
+                    .filter(|name| is_label(name) && name.len() <= MAX_METRIC_NAME - 3);
+                let name = name.map_or_else(|| format!("cron{number}"), str::to_owned);
+                schedules.extend(Week::new(&own).schedules(&name, "minReplicas", replicas.max(floor).min(most)));
+                periods.extend(own);
+            }
+            None => others.push(trigger),
+        }
+    }
+    // KEDA ignores CPU and memory when it decides whether to scale to zero.
+    let is_resource = |trigger: &&Value| trigger["type"] == "cpu" || trigger["type"] == "memory";
+    if would_sleep && others.iter().all(is_resource) {
+        schedules.extend(
+            Week::new(&periods)
+                .complement()
+                .schedules("outside.cron", "maxReplicas", 0),
+        );
+    }
+    let is_metric = |trigger: &&Value| {
+        trigger["type"]
+            .as_str()
+            .is_some_and(|kind| kind != "cron" && metric(kind, trigger).is_ok())
+    };
+    Ok(
+        match zone.filter(|_| others.iter().any(is_metric) && schedules.len() <= MAX_SCHEDULES) {
+            Some(zone) => (Some((zone, schedules)), others),
+            None => (None, triggers),
+        },
+    )
+}
+
+/// The time zone, the replicas and the periods of a `cron` trigger.
+type Cron = (String, u32, Vec<(i32, i32)>);
+
+/// Returns the settings of a `cron` trigger, if a schedule can replace it.
+fn exact_cron(trigger: &Value) -> Option<Cron> {
+    let metadata = Some(&trigger["metadata"]).filter(|_| trigger["type"] == "cron")?;
+    let [start, end, zone] = ["start", "end", "timezone"].map(|field| text(metadata, field).ok());
+    let zone = zone.filter(|zone| TimeZone::get(zone).is_ok())?;
+    let replicas = count(metadata, "desiredReplicas")
+        .ok()?
+        .filter(|replicas| *replicas > 0)?;
+    let periods = cron::periods([&start?, &end?]).ok()?;
+    periods
+        .iter()
+        .all(|(_, length)| *length > 0)
+        .then_some((zone, replicas, periods))
 }
 
 fn note_differences(draft: &mut Draft, spec: &Value) {
@@ -133,11 +218,7 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
 }
 
 /// Converts the supported triggers to metrics. Also returns whether all triggers are supported.
-fn metrics(draft: &mut Draft, spec: &Value) -> Result<(Vec<Value>, bool)> {
-    let triggers = spec["triggers"]
-        .as_array()
-        .filter(|triggers| !triggers.is_empty())
-        .context("it has no triggers")?;
+fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Value>, bool)> {
     let (mut metrics, mut unsupported) = (Vec::new(), Vec::new());
     for trigger in triggers {
         let place = format!("/spec/metrics/{}", metrics.len());

@@ -175,3 +175,44 @@ fn unconvertible_input_is_printed_unchanged_with_an_error(#[case] text: String, 
     assert_eq!(out.output, text);
     assert!(out.errors.len() == 1 && out.errors[0].contains(why), "{:?}", out.errors);
 }
+
+fn cron(zone: &str) -> String {
+    format!(
+        "{{type: cron, metadata: {{timezone: {zone}, start: 0 8 * * 1-5, end: 0 18 * * 1-5, desiredReplicas: '5'}}}}"
+    )
+}
+
+#[test]
+fn cron_trigger_beside_a_metric_becomes_a_schedule_in_the_first_time_zone() {
+    let spec = spec_of(&scaled_object(
+        "maxReplicaCount: 4",
+        &[QUEUE, &cron("Europe/Berlin"), &cron("UTC")],
+    ));
+    let days = ["Mon", "Tue", "Wed", "Thu", "Fri"];
+    let schedule = json!({"name": "cron2", "minReplicas": 4, "days": days, "from": "08:00", "until": "18:00"});
+    assert_eq!(
+        [&spec["timeZone"], &spec["schedules"]],
+        [&json!("Europe/Berlin"), &json!([schedule])]
+    );
+    assert_eq!(
+        (spec["metrics"].as_array().unwrap().len(), &spec["minReplicas"]),
+        (2, &json!(0))
+    );
+}
+
+#[test]
+fn cron_trigger_beside_cpu_switches_the_target_off_between_its_periods() {
+    let cpu = "{type: cpu, metricType: Utilization, metadata: {value: '60'}}";
+    let maximums = |more| {
+        let spec = spec_of(&scaled_object(more, &[cpu, &cron("Europe/Berlin")]));
+        let schedules = spec["schedules"].as_array().unwrap().iter();
+        schedules.filter(|schedule| schedule["maxReplicas"] == 0).count()
+    };
+    assert_eq!([maximums("minReplicaCount: 0"), maximums("minReplicaCount: 1")], [2, 0]);
+}
+
+#[test]
+fn scaled_object_with_only_cron_triggers_is_converted_to_queries() {
+    let spec = spec_of(&scaled_object("", &[&cron("Europe/Berlin")]));
+    assert!(spec["schedules"].is_null() && spec["metrics"][0]["prometheus"].is_object());
+}

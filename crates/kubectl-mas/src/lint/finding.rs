@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::manifest::Manifest;
@@ -28,6 +27,8 @@ pub(super) enum Rule {
     TwoWriters,
     StaleSamples,
     ProbeFailed,
+    ForecastOfQueue,
+    NoForecast,
 }
 
 #[derive(Debug)]
@@ -95,10 +96,7 @@ impl Mistake {
     /// manifest, because the conversion generated it.
     pub(super) fn locate_in_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
         self.place = if manifest.kind() == SCALED_OBJECT {
-            let index = manifest.object["spec"]["triggers"]
-                .as_array()?
-                .iter()
-                .position(|trigger| is_source_of(trigger, metric))?;
+            let index = metric.trigger_in(&manifest.object)?;
             self.better = self.better.map(|better| for_keda(&better));
             if self.rule == Rule::OrVectorZero {
                 "or vector(0) turns a failed scrape into no load, which scales down; KEDA does the same unless you set ignoreNullValues: \"false\"".clone_into(&mut self.message);
@@ -121,13 +119,6 @@ impl Mistake {
             format!("/spec/metrics/{}{}", metric.index, self.place)
         };
         Some(self.locate(manifest))
-    }
-}
-
-fn is_source_of(trigger: &Value, metric: &Metric) -> bool {
-    match &metric.query {
-        Some(query) => trigger["metadata"]["query"].as_str().map(str::trim) == Some(query.text()),
-        None => metric.resource().is_some_and(|(name, _)| trigger["type"] == name),
     }
 }
 

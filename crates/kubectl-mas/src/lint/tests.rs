@@ -185,3 +185,31 @@ async fn lint_warns_about_a_datadog_metric_without_the_always_active_annotation(
     assert_eq!((found.len(), count, warnings.len()), (0, 1, expected), "{warnings:?}");
     assert!(warnings.iter().all(|warning| warning.contains(annotation)));
 }
+
+#[rstest]
+#[case::queue(
+    "sum(jobs_waiting)",
+    "averageValue",
+    "forecast: {readyAfterSeconds: 60}",
+    Some("12 ForecastOfQueue")
+)]
+#[case::rate("sum(rate(a_total[4m]))", "averageValue", "forecast: {readyAfterSeconds: 60}", None)]
+#[case::no_total("avg(a)", "value", "forecast: {readyAfterSeconds: 60}", Some("14 NoForecast"))]
+#[case::time_zone("sum(a)", "averageValue", "timeZone: Mars/Olympus", Some("14 Invalid"))]
+#[tokio::test]
+async fn lint_reports_an_unsuitable_forecast_and_an_unknown_time_zone(
+    #[case] query: &str,
+    #[case] target: &str,
+    #[case] more: &str,
+    #[case] expected: Option<&str>,
+) {
+    let found = linted(&format!("{}  {more}\n", web(query, target))).await;
+    assert_eq!(found.len(), usize::from(expected.is_some()), "{found:?}");
+    assert!(
+        found
+            .iter()
+            .zip(expected)
+            .all(|(found, expected)| found.starts_with(expected)),
+        "{found:?}"
+    );
+}

@@ -32,7 +32,7 @@ pub(super) fn list(choice: &Choice, real: &Score, suggests: bool) -> Vec<String>
     }
     caveats.extend(ALWAYS.map(str::to_owned));
     let short = figure(real.short_minutes);
-    caveats.push(format!("How much load saturated pods did not serve. In the {short} minutes with too few replicas, the load may have been higher than was measured."));
+    caveats.push(format!("How much load saturated pods did not serve. In the {short} overloaded minutes, the load may have been higher than was measured."));
     caveats
 }
 

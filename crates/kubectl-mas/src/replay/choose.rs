@@ -29,6 +29,11 @@ impl Choice {
         [&self.present].into_iter().chain(&self.changed)
     }
 
+    /// Returns the autoscaler that suggestions start from.
+    pub(super) fn base(&self) -> &Autoscaler {
+        self.changed.as_ref().unwrap_or(&self.present)
+    }
+
     pub(super) fn policies(&self) -> Vec<&Policy> {
         self.all().map(|autoscaler| &autoscaler.policy).collect()
     }

@@ -8,6 +8,7 @@ use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
 
 use super::choose::Choice;
+use super::forecasts::is_total_load;
 use super::queries::{Hints, Queries};
 use super::ranges::Ranges;
 use super::record;
@@ -48,6 +49,7 @@ impl<'a> Gatherer<'a> {
         choice: &Choice,
         since: usize,
         ready_after: Option<SignedDuration>,
+        suggests: bool,
     ) -> Result<(Timeline, Vec<Loads>)> {
         self.hints
             .check(choice.all().flat_map(|autoscaler| &autoscaler.metrics))?;
@@ -57,7 +59,11 @@ impl<'a> Gatherer<'a> {
         self.record = record;
         let mut loads = Vec::new();
         for autoscaler in choice.all() {
-            loads.push(self.loads(autoscaler).await?);
+            let mut own = self.loads(autoscaler).await?;
+            if suggests || autoscaler.spec.forecast.is_some() {
+                self.add_earlier_week(autoscaler, &mut own).await;
+            }
+            loads.push(own);
         }
         let (grid, scraping) = (self.ranges.grid, self.scraping(choice, &loads).await?);
         let first = self.first_with_data(&choice.present, &loads[0], &scraping)?;
@@ -83,9 +89,39 @@ impl<'a> Gatherer<'a> {
             record,
             scraping,
             ready_after,
+            stopped_after: SignedDuration::ZERO,
+            capacity: 100,
             missing,
         };
         Ok((timeline, loads))
+    }
+
+    /// Adds the week before the grid to each load that may get a forecast. The replay goes on without that week, because
+    /// Prometheus often keeps no more than the replayed period.
+    async fn add_earlier_week(&mut self, autoscaler: &Autoscaler, loads: &mut Loads) {
+        let grid = self.ranges.grid.week_before();
+        let mut earlier = Gatherer::new(self.ranges.with_grid(grid), self.hints);
+        for metric in autoscaler
+            .metrics
+            .iter()
+            .filter(|it| it.supports_forecast || is_total_load(it))
+        {
+            match (
+                earlier.load(self.queries(autoscaler), metric).await,
+                loads.get_mut(metric.name()),
+            ) {
+                (Ok(week), Some(load)) => {
+                    let samples = week.totals.iter().enumerate();
+                    let sample = |(step, sample): (usize, &Sample)| Some((grid.time(step), sample.as_f64()?));
+                    load.earlier = samples.filter_map(sample).collect();
+                }
+                (Err(error), _) => self.missing.push(format!(
+                    "A forecast of metric {} has no history before the replayed period: {error:#}.",
+                    metric.name()
+                )),
+                (Ok(_), None) => {}
+            }
+        }
     }
 
     /// Returns for each step whether Prometheus had any scrape targets. The query is expensive on a large Prometheus,
@@ -165,6 +201,7 @@ impl<'a> Gatherer<'a> {
         {
             return Ok(Load {
                 totals,
+                earlier: Vec::new(),
                 sharing: Sharing::Total,
                 spans,
                 is_checked: metric.spec.is_checked(),
@@ -185,6 +222,7 @@ impl<'a> Gatherer<'a> {
         }
         Ok(Load {
             totals,
+            earlier: Vec::new(),
             sharing: Sharing::Mean,
             spans,
             is_checked: metric.spec.is_checked(),
@@ -246,6 +284,7 @@ impl<'a> Gatherer<'a> {
         }
         Load {
             totals,
+            earlier: Vec::new(),
             sharing: Sharing::PerPod,
             spans,
             is_checked: metric.spec.is_checked(),

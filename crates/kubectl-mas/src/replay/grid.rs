@@ -1,6 +1,7 @@
 //! The time grid of a replay: evenly spaced steps.
 
 use anyhow::{Result, ensure};
+use autoscaler_core::forecast::LONGEST_HISTORY;
 use autoscaler_core::{Policy, Seconds};
 use jiff::{SignedDuration, Timestamp};
 
@@ -62,6 +63,17 @@ impl Grid {
         }
     }
 
+    /// Returns the whole minutes before this grid that a forecast at its first step can read.
+    pub(super) fn week_before(self) -> Self {
+        let minutes = LONGEST_HISTORY.as_mins() + 1;
+        Self {
+            start: (self.start.div_euclid(60) + 1 - minutes) * 60,
+            step: 60,
+            steps: usize::try_from(minutes).unwrap_or_default(),
+            phase: SignedDuration::ZERO,
+        }
+    }
+
     pub(super) fn second(self, step: usize) -> i64 {
         self.start + i64::try_from(step).unwrap_or_default() * i64::from(self.step)
     }
@@ -82,6 +94,11 @@ impl Grid {
     pub(super) fn steps_in(self, duration: SignedDuration) -> usize {
         let steps = duration.as_secs().unsigned_abs().div_ceil(self.step.into());
         usize::try_from(steps).unwrap_or(usize::MAX)
+    }
+
+    /// Returns the number of steps in a duration, rounded down.
+    pub(super) fn whole_steps_in(self, duration: SignedDuration) -> usize {
+        usize::try_from(duration.as_secs() / i64::from(self.step)).unwrap_or_default()
     }
 
     pub(super) fn minutes(self, steps: f64) -> f64 {

@@ -1,5 +1,5 @@
-//! Computes how many replicas the load required at each step, assuming that one replica can handle the current target
-//! value. Every replay is scored against these numbers.
+//! Computes how many replicas the load required at each step. One replica can serve the current target value, times
+//! `--capacity`. Every replay is scored against these numbers.
 
 use autoscaler_core::ratio::Ratio;
 use autoscaler_core::{MetricPolicy, Policy, Quantity, Replicas, TargetKind, WhenMissing, WhenNan};
@@ -21,6 +21,9 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<
         let (mut most, mut has_work) = (None::<Need>, policy.bounds.sleeps_after().is_none());
         for metric in &policy.metrics {
             let load = loads.get(&metric.name)?;
+            // A rate shows the load of half its range ago. Scoring by the late value would reward settings that follow
+            // every swing of the query.
+            let step = (step + timeline.grid.whole_steps_in(load.spans / 2)).min(timeline.grid.steps - 1);
             let sample = load.totals[step];
             if sample == Sample::Missing && metric.when_missing == WhenMissing::Ignore {
                 continue;
@@ -36,6 +39,7 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<
                 TargetKind::Utilization => Quantity::from_nanos(target.amount().nanos() / 100),
                 TargetKind::Value | TargetKind::AverageValue => target.amount(),
             };
+            let each = Quantity::from_nanos(each.nanos() * i128::from(timeline.capacity) / 100);
             let ratio = Ratio::new(total, each);
             let need = Need {
                 load: ratio.as_f64(),

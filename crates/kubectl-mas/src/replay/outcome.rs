@@ -1,6 +1,7 @@
 //! The complete result of a replay, as `-o json` prints it after the conclusion.
 
 use anyhow::{Result, ensure};
+use autoscaler_api::convert::Calendar;
 use autoscaler_core::Bounds;
 use jiff::Timestamp;
 
@@ -8,7 +9,8 @@ use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
-use super::holdout::{Search, search_and_validate};
+use super::forecasts::{first_step, forecasts};
+use super::holdout::{Data, Search};
 use super::need::{Need, needs};
 use super::score::Score;
 use super::simulate::simulate;
@@ -17,6 +19,7 @@ use super::trust::Trust;
 use crate::autoscaler::Autoscaler;
 
 use crate::setting::Setting;
+use crate::time::clock;
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -29,6 +32,8 @@ pub(super) struct Outcome {
     pub(super) until: Timestamp,
     pub(super) interval_seconds: u32,
     pub(super) ready_after_seconds: i64,
+    pub(super) stopped_after_seconds: i64,
+    pub(super) capacity_percent: u32,
     pub(super) trust: Option<Trust>,
     pub(super) recorded: Option<Run>,
     pub(super) present: Run,
@@ -70,11 +75,24 @@ impl Outcome {
             timeline.missing.join(" ")
         );
 
-        let replay = |autoscaler: &Autoscaler, loads| {
-            let replica_counts = simulate(&autoscaler.policy, loads, timeline, &needs, timeline.counted.end);
+        let mut missing = timeline.missing.clone();
+        let mut replay = |autoscaler: &Autoscaler, loads| {
+            let forecasts = forecasts(autoscaler, loads, timeline);
+            missing.extend(unused_parts(autoscaler, first_step(&forecasts), timeline));
+            let replica_counts = simulate(autoscaler, (loads, &forecasts), timeline, &needs, timeline.counted.end);
             replica_counts.map(|replica_counts| Run::new(replica_counts, autoscaler.policy.bounds, timeline, &needs))
         };
         let (present, last) = (replay(&choice.present, &loads[0])?, &loads[loads.len() - 1]);
+        let changed = choice.changed.as_ref().map(|it| replay(it, last)).transpose()?;
+        missing.dedup();
+        let data = Data {
+            choice,
+            loads: last,
+            timeline,
+            needs: &needs,
+            present: &present.replica_counts,
+        };
+        let search = suggests.then(|| data.search_and_validate()).transpose()?;
         let trust = Trust::new(&present.replica_counts, timeline, policy.interval);
         let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {
@@ -84,19 +102,15 @@ impl Outcome {
             until: timeline.grid.time(timeline.counted.end),
             interval_seconds: policy.interval.get(),
             ready_after_seconds: timeline.ready_after.as_secs(),
+            stopped_after_seconds: timeline.stopped_after.as_secs(),
+            capacity_percent: timeline.capacity,
             trust,
             recorded: record.map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &needs)),
             settings: choice.settings.clone(),
-            changed: choice
-                .changed
-                .as_ref()
-                .map(|changed| replay(changed, last))
-                .transpose()?,
-            search: suggests
-                .then(|| search_and_validate(choice, (last, timeline, &needs), &present.replica_counts))
-                .transpose()?,
+            changed,
+            search,
             present,
-            missing: timeline.missing.clone(),
+            missing,
             cannot_know: Vec::new(),
             needs,
         };
@@ -105,6 +119,23 @@ impl Outcome {
 
         Ok(outcome)
     }
+}
+
+/// Returns a message for each schedule that is invalid, and for a forecast that begins late or never.
+fn unused_parts(autoscaler: &Autoscaler, first_forecast: Option<usize>, timeline: &Timeline) -> Vec<String> {
+    let errors = Calendar::new(&autoscaler.spec).errors;
+    let forecast = match first_forecast {
+        _ if autoscaler.spec.forecast.is_none() => None,
+        None if autoscaler.metrics.iter().all(|metric| !metric.supports_forecast) => {
+            Some("No metric can have a forecast: kubectl mas lint says why.".to_owned())
+        }
+        None => Some("There is no forecast, because it needs two days of history.".to_owned()),
+        Some(first) => (first > timeline.counted.start).then(|| {
+            let time = clock(timeline.grid.time(first));
+            format!("There is no forecast before {time}, because it needs two days of history.")
+        }),
+    };
+    errors.iter().map(|error| format!("{error}.")).chain(forecast).collect()
 }
 
 impl Identity {
@@ -123,7 +154,7 @@ impl Run {
         let count = |step: usize| replica_counts[step].map(|size| size.replicas);
         let is_new = |step: &usize| *step == timeline.counted.start || count(*step) != count(step - 1);
         Self {
-            score: Score::new(&replica_counts, needs, bounds, timeline.grid, timeline.counted.clone()),
+            score: Score::new(&replica_counts, needs, bounds, timeline, timeline.counted.clone()),
             replicas: timeline
                 .counted
                 .clone()

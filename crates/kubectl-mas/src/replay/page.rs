@@ -1,5 +1,7 @@
 //! Renders the outcome as a self-contained HTML page, without scripts, fonts or other external resources.
 
+use std::ops::Range;
+
 use anyhow::Result;
 
 use super::outcome::Outcome;
@@ -8,35 +10,45 @@ use super::summary::Block;
 use super::timeline::Timeline;
 
 const STYLE: &str = include_str!("page.css");
+const LEGEND: &str = "Each line shows the mean, and its band the lowest and the highest value. The marks below the \
+    plot show overloaded minutes, in the color of their line. Times are in UTC.";
 
 pub(super) fn page(outcome: &Outcome, timeline: &Timeline, blocks: &[Block]) -> Result<String> {
-    // Draw the plot at two widths, because the labels of a wide plot are unreadable on a phone.
-    let (wide, narrow) = (
-        plot::plot(outcome, timeline, WIDE)?,
-        plot::plot(outcome, timeline, NARROW)?,
-    );
-    let html = |block: &Block| match block {
-        Block::Conclusion(text) => format!("<p class=conclusion>{}</p>\n", escaped(text)),
-        Block::Plot => format!(
-            "<figure role=img aria-label='The load and the replicas over time'><div class=wide>{wide}</div><div class=narrow>{narrow}</div></figure>\n"
-        ),
-        Block::Heading(text) => element("h2", text),
-        Block::Text(text) => element("p", text),
-        Block::Table(rows) => format!(
-            "<table>\n{}</table>\n",
-            rows.iter().enumerate().map(row).collect::<String>()
-        ),
-        Block::Command(text) => element("pre", text),
-        Block::List(items) => format!(
-            "<ul>\n{}</ul>\n",
-            items.iter().map(|item| element("li", item)).collect::<String>()
-        ),
+    // Draw each plot at two widths, because the labels of a wide plot are unreadable on a phone.
+    let figure = |steps: Range<usize>, caption: &str| {
+        let [wide, narrow] = [WIDE, NARROW].map(|size| plot::plot(outcome, timeline, steps.clone(), size));
+        anyhow::Ok(format!(
+            "<figure><div role=img aria-label='The load and the replicas over time'><div class=wide>{}</div>\
+             <div class=narrow>{}</div></div><figcaption>{caption}</figcaption></figure>\n",
+            wide?, narrow?
+        ))
+    };
+    let html = |block: &Block| {
+        anyhow::Ok(match block {
+            Block::Conclusion(text) => format!("<p class=conclusion>{}</p>\n", escaped(text)),
+            Block::Plot => figure(timeline.counted.clone(), LEGEND)?,
+            Block::CloseUp(moment) => match plot::close_up(timeline, *moment) {
+                Some(steps) => figure(steps, "The hours around the largest shortage.")?,
+                None => String::new(),
+            },
+            Block::Heading(text) => element("h2", text),
+            Block::Text(text) => element("p", text),
+            Block::Table(rows) => format!(
+                "<table>\n{}</table>\n",
+                rows.iter().enumerate().map(row).collect::<String>()
+            ),
+            Block::Command(text) => element("pre", text),
+            Block::List(items) => format!(
+                "<ul>\n{}</ul>\n",
+                items.iter().map(|item| element("li", item)).collect::<String>()
+            ),
+        })
     };
     let title = escaped(&format!(
         "Replay of {}/{}",
         outcome.autoscaler.namespace, outcome.autoscaler.name
     ));
-    let body: String = blocks.iter().map(html).collect();
+    let body: String = blocks.iter().map(html).collect::<Result<_>>()?;
     Ok(format!(
         "<!doctype html>\n<html lang=en>\n<meta charset=utf-8>\n<meta name=viewport content='width=device-width, initial-scale=1'>\n\
          <title>{title}</title>\n<style>\n{STYLE}</style>\n<h1>{title}</h1>\n{body}</html>\n"

@@ -40,6 +40,11 @@ impl<'a> Ranges<'a> {
         }
     }
 
+    /// Returns a client of the same Prometheus for another grid.
+    pub(super) fn with_grid(&self, grid: Grid) -> Self {
+        Self::new(self.archive, self.namespace, grid)
+    }
+
     /// Runs the query, and returns one sample for each step.
     pub(super) async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
         let (grid, bar) = (self.grid, progress(&format!("reading {about}"), self.grid.steps));

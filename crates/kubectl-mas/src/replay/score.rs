@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::grid::Grid;
 use super::need::Need;
-use super::timeline::{ReplicaCount, changes, to_f64};
+use super::timeline::{ReplicaCount, Timeline, changes, to_f64};
 
 /// The time within which a change in the opposite direction counts as a flap.
 const FLAP: SignedDuration = SignedDuration::from_mins(10);
@@ -17,8 +17,9 @@ const FLAP: SignedDuration = SignedDuration::from_mins(10);
 #[serde(rename_all = "camelCase")]
 pub(super) struct Score {
     pub(super) minutes: f64,
+    /// The cost, which includes pods that are starting or stopping.
     pub(super) pod_hours: f64,
-    /// The minutes with fewer Ready replicas than the load required.
+    /// The overloaded minutes: those with fewer Ready replicas than the load required.
     pub(super) short_minutes: f64,
     /// The missing replicas, multiplied by the minutes for which they were missing.
     pub(super) short_pod_minutes: f64,
@@ -40,9 +41,12 @@ impl Score {
         replica_counts: &[Option<ReplicaCount>],
         needs: &[Option<Need>],
         bounds: Bounds,
-        grid: Grid,
+        timeline: &Timeline,
         steps: Range<usize>,
     ) -> Self {
+        let grid = timeline.grid;
+        let removed = changes(replica_counts, steps.clone()).map(|(_, from, to)| f64::from(from.saturating_sub(to)));
+        let stopping_hours = removed.sum::<f64>() * timeline.stopped_after.as_secs_f64() / 3_600.0;
         // Pods cost money even while their number is not recorded, so fill each gap with the last known count. Fill a
         // gap at the start with the first known count.
         let first = replica_counts[steps.clone()].iter().flatten().next().copied();
@@ -58,7 +62,7 @@ impl Score {
             .filter(|need| need.replicas > bounds.max().get());
         let mut score = Self {
             minutes: grid.minutes(to_f64(steps.len())),
-            pod_hours: grid.minutes(known().map(f64::from).sum()) / 60.0,
+            pod_hours: grid.minutes(known().map(f64::from).sum()) / 60.0 + stopping_hours,
             minutes_at_minimum: at(bounds.lowest().get()),
             minutes_at_maximum: at(bounds.max().get()),
             minutes_at_zero: at(0),

@@ -1,16 +1,20 @@
 //! Runs the operator's decision code at each past interval, with simulated pods that take time to become Ready.
 
 use anyhow::{Result, ensure};
+use autoscaler_api::convert::Calendar;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::policy::Source;
+use autoscaler_core::schedule::Schedules;
 use autoscaler_core::{
     Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, MetricPolicy, MetricReading, Observation,
-    PartialCause, Policy, Quantity, Reading, Replicas, Standing, decide_with,
+    PartialCause, Quantity, Reading, Replicas, Standing, decide_with,
 };
 use jiff::Timestamp;
 
+use super::forecasts::Forecasts;
 use super::need::Need;
 use super::timeline::{Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
+use crate::autoscaler::Autoscaler;
 
 /// The maximum number of replicas in a replay. The limit exists because a replay keeps one object in memory for each
 /// pod.
@@ -19,13 +23,14 @@ const MAX_REPLICAS: u32 = 10_000;
 /// Simulates the replica counts up to step `end`. Before the scored period, it copies the recorded counts, so that
 /// every replay starts from the workload's real replica count.
 pub(super) fn simulate(
-    policy: &Policy,
-    loads: &Loads,
+    autoscaler: &Autoscaler,
+    (loads, forecasts): (&Loads, &Forecasts),
     timeline: &Timeline,
     needs: &[Option<Need>],
     end: usize,
 ) -> Result<ReplicaCounts> {
     let (mut replica_counts, grid) = (vec![None; end], timeline.grid);
+    let policy = &autoscaler.policy;
     // Start at one replica or more unless `minReplicas` is 0, because a zero set by another writer pauses scaling
     // (R12).
     let lowest = policy.bounds.lowest().min(Replicas::new(1));
@@ -40,7 +45,7 @@ pub(super) fn simulate(
         .next()
         .map_or(0, |need| need.replicas);
     let first = recorded(timeline.first).or(recorded(timeline.counted.start));
-    let mut world = World::new(policy, loads, timeline);
+    let mut world = World::new(autoscaler, loads, timeline);
     world.resize(
         first.unwrap_or(policy.bounds.clamp(Replicas::new(needed))),
         Timestamp::UNIX_EPOCH,
@@ -49,8 +54,9 @@ pub(super) fn simulate(
     for (step, size) in replica_counts.iter_mut().enumerate().skip(timeline.first) {
         let (now, from) = (grid.time(step), world.observation.replicas);
         let mut to = from;
-        if (step - timeline.first).is_multiple_of(every) {
+        if world.update_schedules(now, history.sleep.since) || (step - timeline.first).is_multiple_of(every) {
             world.observe(step, now);
+            world.set_forecasts(forecasts, step);
             let decision = decide_with(policy, &world.observation, &world.details, &history, now);
             (to, history) = (decision.desired, decision.history);
         }
@@ -82,12 +88,15 @@ struct World<'a> {
     metrics: Vec<(&'a MetricPolicy, &'a Load)>,
     observation: Observation,
     details: Details,
+    schedules: Schedules,
+    /// The next time at which a schedule starts or ends.
+    schedules_change: Option<Timestamp>,
     /// The number of Ready pods. They are the oldest, and come first in the list.
     ready: usize,
 }
 
 impl<'a> World<'a> {
-    fn new(policy: &'a Policy, loads: &'a Loads, timeline: &'a Timeline) -> Self {
+    fn new(Autoscaler { policy, spec, .. }: &'a Autoscaler, loads: &'a Loads, timeline: &'a Timeline) -> Self {
         let metrics: Vec<_> = policy
             .metrics
             .iter()
@@ -115,6 +124,8 @@ impl<'a> World<'a> {
             metrics,
             observation,
             details,
+            schedules: Calendar::new(spec).schedules,
+            schedules_change: Some(Timestamp::MIN),
             ready: 0,
         }
     }
@@ -188,6 +199,27 @@ impl<'a> World<'a> {
         Replicas::saturating(self.ready as i128)
     }
 
+    /// Returns whether a schedule has started or ended. The operator then decides at once.
+    fn update_schedules(&mut self, now: Timestamp, asleep_since: Option<Timestamp>) -> bool {
+        let has_changed = self.schedules_change.is_some_and(|at| at <= now);
+        self.details.was_switched_off = has_changed && asleep_since.is_some_and(|at| self.schedules.at(at).is_off());
+        if has_changed {
+            self.details.scheduled = self.schedules.at(now);
+            self.schedules_change = self.details.scheduled.changes_at();
+        }
+        has_changed
+    }
+
+    fn set_forecasts(&mut self, forecasts: &Forecasts, step: usize) {
+        for (metric, steps) in forecasts {
+            match (steps[step], self.details.forecasts.get_mut(metric)) {
+                (Some(forecast), Some(known)) => *known = forecast,
+                (Some(forecast), None) => drop(self.details.forecasts.insert(metric.clone(), forecast)),
+                (None, _) => drop(self.details.forecasts.remove(metric)),
+            }
+        }
+    }
+
     fn observe(&mut self, step: usize, now: Timestamp) {
         let ready = self.start_pods(now);
         self.observation.ready = Some(ready);
@@ -219,7 +251,7 @@ impl<'a> World<'a> {
 
 /// Converts a sample to a reading. A replay cannot probe past data. So after a gap, a query with a range is assumed to
 /// return too low a value until its range is full of samples again (R2).
-fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl Fn() -> bool) -> Reading {
+pub(super) fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl Fn() -> bool) -> Reading {
     let evidence = if has_range {
         Evidence::Unprobeable
     } else {

@@ -1,5 +1,5 @@
-//! Searches for cheaper settings that do not increase the time with too few replicas ("short minutes"). The search sees
-//! only the first two thirds of the data.
+//! Searches for cheaper settings that stay within the limits for overload and flapping, and defines what is worth
+//! suggesting. The search sees only the first two thirds of the data.
 
 mod knobs;
 
@@ -12,41 +12,49 @@ use super::score::Score;
 
 use crate::setting::Setting;
 
-/// The goals of the search, tried in order until three have a result. The last goal accepts as many overloaded minutes
-/// as the current settings have, in case no setting can reduce them.
-const GOALS: [Goal; 6] = [
+/// The smallest saving that is worth a patch, in percent of the pod-hours.
+pub(super) const SMALLEST_SAVING: f64 = 1.0;
+/// The saving, in percent of the pod-hours, from which a little more overload is accepted.
+const LARGE_SAVING: f64 = 10.0;
+/// The overload that a large saving may add: this fraction of the time, and of the pod-minutes.
+const EXTRA_OVERLOAD: f64 = 0.005;
+/// A suggestion may have this many times today's flaps, or `FLAPS_A_DAY` if that is more.
+const FLAP_FACTOR: f64 = 1.5;
+const FLAPS_A_DAY: f64 = 3.0;
+
+/// The goals of the search. Each gives at most one candidate, because among many candidates one would pass the check on
+/// the last third of the data by chance. The goals are stricter than that check, because settings that only just pass
+/// on this data would fail in about half of all other weeks.
+const GOALS: [Goal; 3] = [
     Goal {
-        short: 0.98,
-        keeps: Keeps::Nothing,
+        overload: 0.95,
+        extra: 0.0,
+        keeps_targets: false,
     },
     Goal {
-        short: 0.97,
-        keeps: Keeps::Targets,
+        overload: 1.0,
+        extra: 0.5 * EXTRA_OVERLOAD,
+        keeps_targets: true,
     },
     Goal {
-        short: 0.95,
-        keeps: Keeps::Flaps,
-    },
-    Goal {
-        short: 0.9,
-        keeps: Keeps::Targets,
-    },
-    Goal {
-        short: 0.85,
-        keeps: Keeps::Nothing,
-    },
-    Goal {
-        short: 1.0,
-        keeps: Keeps::Nothing,
+        overload: 0.85,
+        extra: 0.5 * EXTRA_OVERLOAD,
+        keeps_targets: false,
     },
 ];
 
-/// The maximum number of candidate settings. With more, one of them would pass the check on the last third of the data
-/// by chance.
-const MAX_CANDIDATES: usize = 3;
-
 /// The number of times that the search goes through all the spec fields that it may change.
 const ROUNDS: usize = 2;
+
+/// Returns whether settings with this score are better than those with the score `current`.
+pub(super) fn is_worth_suggesting(score: &Score, current: &Score) -> bool {
+    let goal = Goal {
+        overload: 1.0,
+        extra: EXTRA_OVERLOAD,
+        keeps_targets: false,
+    };
+    score.saving(current) >= SMALLEST_SAVING && goal.is_met(score, current, FLAP_FACTOR)
+}
 
 /// Returns up to three distinct candidates, and the number of settings tried. `replay` returns `None` for invalid
 /// settings.
@@ -64,9 +72,6 @@ pub(super) fn search(
     let bar = progress("trying settings", GOALS.len() * ROUNDS * search.knobs.count());
     let mut found = Vec::new();
     for goal in GOALS {
-        if found.len() == MAX_CANDIDATES {
-            break;
-        }
         let best = search
             .descend(goal, || bar.inc(1))
             .map(|best| search.knobs.settings(&best));
@@ -77,20 +82,27 @@ pub(super) fn search(
 
 #[derive(Debug, Clone, Copy)]
 struct Goal {
-    /// The allowed time with too few replicas, as a fraction of that time with the current settings. Most goals are
-    /// below 1, because settings that are only equally good on this data would be worse in about half of all other
-    /// weeks.
-    short: f64,
-    keeps: Keeps,
+    /// The allowed overloaded time, as a fraction of that time with the current settings.
+    overload: f64,
+    /// The further overload that is allowed for a large saving, as a fraction of the time and of the pod-minutes.
+    extra: f64,
+    /// Whether to keep the target values and the tolerances. Other target values might suit only the load of this
+    /// period, and older clusters have no `tolerance` in an HPA.
+    keeps_targets: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Keeps {
-    Nothing,
-    /// Keep the metrics' target values, because different values might suit only the load levels of this period.
-    Targets,
-    /// Allow no more flaps (quick reversals of the scaling direction) than the current settings have.
-    Flaps,
+impl Goal {
+    fn is_met(self, score: &Score, current: &Score, flap_factor: f64) -> bool {
+        let extra = if score.saving(current) >= LARGE_SAVING {
+            self.extra
+        } else {
+            0.0
+        };
+        let few_flaps = FLAPS_A_DAY * (current.minutes / 1_440.0).max(1.0);
+        score.short_minutes <= current.short_minutes * self.overload + extra * current.minutes
+            && score.short_pod_minutes <= current.short_pod_minutes + extra * 60.0 * current.pod_hours
+            && f64::from(score.flaps) <= (flap_factor * f64::from(current.flaps)).max(few_flaps)
+    }
 }
 
 struct Descent<F> {
@@ -108,29 +120,29 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         let mut best = self.with_best_target(start.clone(), goal);
         for knob in (0..self.knobs.count()).cycle().take(ROUNDS * self.knobs.count()) {
             let from = best.as_ref().map_or(&start, |(position, _)| position).clone();
-            for position in self.knobs.turned(&from, knob) {
+            for position in self.knobs.turned(&from, knob, goal.keeps_targets) {
                 let found = self.with_best_target(position, goal);
-                // Accept a change only if it saves at least 0.05%.
+                // Accept a change only if it saves at least 0.3%, which keeps the patch short.
                 if found
                     .as_ref()
-                    .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best * 0.9995))
+                    .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best * 0.997))
                 {
                     best = found;
                 }
             }
             tick();
         }
-        best.filter(|(_, cost)| *cost < self.current.pod_hours)
+        best.filter(|(_, cost)| *cost <= self.current.pod_hours * (1.0 - SMALLEST_SAVING / 100.0))
             .map(|(position, _)| position)
     }
 
     /// Returns `position` with the highest target values that meet the goal, and its cost. Assumes that higher target
-    /// values cost less, but cause more time with too few replicas.
+    /// values cost less, but cause more overload.
     fn with_best_target(&mut self, mut position: Position, goal: Goal) -> Option<(Position, f64)> {
-        if goal.keeps == Keeps::Targets {
+        if goal.keeps_targets {
             return self.cost(&position, goal).map(|cost| (position, cost));
         }
-        let (mut fits, mut fails) = (*Knobs::PERCENT.start() - 1, *Knobs::PERCENT.end() + 1);
+        let (mut fits, mut fails) = (*self.knobs.percent.start() - 1, *self.knobs.percent.end() + 1);
         let (mut stride, mut best) = (1, None::<(Position, f64)>);
         while fails - fits > 1 {
             let cost = self.cost(&position, goal);
@@ -156,14 +168,12 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         best
     }
 
-    /// Returns the pod-hours that these settings cost. Returns `None` if they miss the goal, or if their total shortage
-    /// of replicas, in pod-minutes, exceeds that of the current settings.
+    /// Returns the pod-hours that these settings cost, or `None` if they miss the goal.
     fn cost(&mut self, position: &Position, goal: Goal) -> Option<f64> {
         let tried = self.tried.entry(self.knobs.settings(position));
         let score = (*tried.or_insert_with_key(|settings| (self.replay)(settings)))?;
-        let fits = score.short_minutes <= self.current.short_minutes * goal.short
-            && (goal.keeps != Keeps::Flaps || score.flaps <= self.current.flaps)
-            && score.short_pod_minutes <= self.current.short_pod_minutes;
-        fits.then_some(score.pod_hours)
+        // Leave a margin for the flaps, as `GOALS` does for the overload.
+        goal.is_met(&score, &self.current, 0.9 * FLAP_FACTOR)
+            .then_some(score.pod_hours)
     }
 }

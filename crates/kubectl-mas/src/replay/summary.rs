@@ -2,15 +2,16 @@
 
 use autoscaler_api::KIND;
 
+use jiff::Timestamp;
 use serde::Serialize;
-use serde_json::json;
 
 use super::holdout::{Search, Suggestion};
 use super::outcome::{Identity, Outcome};
 use super::score::Score;
+use super::suggest::SMALLEST_SAVING;
 use super::trust::{EVALUATIONS_OFF, Trust};
 use crate::setting::Setting;
-use crate::text::{figure, quoted};
+use crate::text::figure;
 use crate::time::clock;
 
 const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
@@ -19,6 +20,8 @@ const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
 pub(super) enum Block {
     Conclusion(String),
     Plot,
+    /// A plot of the hours around a moment.
+    CloseUp(Timestamp),
     Heading(&'static str),
     Text(String),
     /// A table whose first row and first column are headings.
@@ -58,9 +61,9 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
                 against(&best.score, &search.present)
             ),
             None if search.rejected.is_empty() => format!(
-                "the present settings are good for their cost: none of {} alternatives was cheaper without exceeding their {} minutes with too few replicas",
+                "the present settings are good: none of {} alternatives{} saved {SMALLEST_SAVING}% without more overload or flapping",
                 search.tried,
-                figure(present.short_minutes)
+                if search.with_forecast.is_some() { " without a forecast" } else { "" }
             ),
             None => {
                 "keep the present settings: the candidates that won on the first two thirds of the data lost on the last third"
@@ -69,7 +72,7 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
         },
         (None, Some(changed)) => format!("{} {}", change(outcome), against(&changed.score, present)),
         (None, None) => format!(
-            "the present settings cost {} pod-hours, with too few replicas for {} of {} minutes",
+            "the present settings cost {} pod-hours, and were overloaded for {} of {} minutes",
             figure(present.pod_hours),
             figure(present.short_minutes),
             figure(present.minutes)
@@ -108,7 +111,12 @@ fn against(score: &Score, present: &Score) -> String {
         ),
     };
     let [short, before] = [score, present].map(|score| figure(score.short_minutes));
-    format!("would have cost {cost}, with too few replicas for {short} minutes instead of {before}")
+    let flaps =
+        (score.flaps > present.flaps).then(|| format!(", and {} flaps instead of {}", score.flaps, present.flaps));
+    let changes = (score.changes > present.changes)
+        .then(|| format!(", and {} changes instead of {}", score.changes, present.changes));
+    let more = flaps.or(changes).unwrap_or_default();
+    format!("would have cost {cost}, with {short} overloaded minutes instead of {before}{more}")
 }
 
 pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
@@ -116,6 +124,8 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
         present_autoscaler: Identity { kind, namespace, name },
         interval_seconds,
         ready_after_seconds,
+        stopped_after_seconds,
+        capacity_percent,
         ..
     } = outcome;
     let (since, until) = (clock(outcome.since), clock(outcome.until));
@@ -133,15 +143,18 @@ pub(super) fn blocks(outcome: &Outcome) -> Vec<Block> {
     blocks.extend([
         Block::Plot,
         Block::Text(format!(
-            "From {since} to {until} UTC, with a decision every {interval_seconds} s, and pods that are Ready after {ready_after_seconds} s. \
+            "From {since} to {until} UTC, with a decision every {interval_seconds} s. A pod is Ready after {ready_after_seconds} s, \
+             stops in {stopped_after_seconds} s, and can serve {capacity_percent}% of today's target value (--capacity). \
              Present: the settings of {kind} {namespace}/{name}.{}",
             changed.unwrap_or_default()
         )),
         table(runs.into_iter().filter_map(|(title, run)| Some((title.to_owned(), run?.score))).collect()),
     ]);
     blocks.extend(worst_moment(&outcome.present.score));
+    blocks.extend(outcome.present.score.most_short_at.map(Block::CloseUp));
     if let Some(search) = &outcome.search {
-        blocks.extend(search_blocks(search, &outcome.autoscaler));
+        blocks.extend(search_blocks(search, outcome));
+        blocks.extend(forecast_blocks(search, &outcome.autoscaler));
     }
     if !outcome.missing.is_empty() {
         blocks.extend([Block::Heading("Missing data"), Block::List(outcome.missing.clone())]);
@@ -166,6 +179,17 @@ fn trust_text(trust: &Trust) -> String {
         "A replay of the present settings reproduces {matched_changes} of the {recorded_changes} recorded changes, within {EVALUATIONS_OFF} \
          evaluations and one scrape interval ({scrape_interval_seconds} s). It has the recorded replica count {same}% of the time, and is off by {off}% on average ({source})."
     );
+    if trust.cost_difference_percent.abs() >= 0.5 {
+        let sign = if trust.cost_difference_percent > 0.0 {
+            "more"
+        } else {
+            "fewer"
+        };
+        text = format!(
+            "{text} It has {}% {sign} pod-hours.",
+            figure(trust.cost_difference_percent.abs())
+        );
+    }
     if trust.recorded_percent < 95.0 {
         text = format!("{text} Replicas are recorded for only {recorded}% of the time.");
     }
@@ -179,7 +203,8 @@ fn trust_text(trust: &Trust) -> String {
     text
 }
 
-fn search_blocks(search: &Search, autoscaler: &Identity) -> Vec<Block> {
+fn search_blocks(search: &Search, outcome: &Outcome) -> Vec<Block> {
+    let autoscaler = &outcome.autoscaler;
     let Search {
         tried,
         present,
@@ -211,17 +236,9 @@ fn search_blocks(search: &Search, autoscaler: &Identity) -> Vec<Block> {
         ));
     }
     for (suggestion, number) in suggestions.iter().zip(1..) {
-        let (what, risks) = (describe(suggestion), risks(&suggestion.score, present));
-        blocks.extend([
-            Block::Text(format!("{number}. {what}.{risks}")),
-            command(suggestion, autoscaler),
-        ]);
-    }
-    if !suggestions.is_empty() && autoscaler.kind != KIND {
-        blocks.push(Block::Text(format!(
-            "The patches apply to the {KIND} that kubectl mas convert creates from this {}.",
-            autoscaler.kind
-        )));
+        let (what, risks) = (describe(suggestion), risks(suggestion, present, outcome));
+        blocks.push(Block::Text(format!("{number}. {what}.{risks}")));
+        blocks.extend(suggestion.command.clone().map(Block::Command));
     }
     blocks.extend(
         rejected
@@ -231,11 +248,41 @@ fn search_blocks(search: &Search, autoscaler: &Identity) -> Vec<Block> {
     blocks
 }
 
-fn command(suggestion: &Suggestion, Identity { namespace, name, .. }: &Identity) -> Block {
-    let [namespace, name, patch] = [namespace, name, &json!(suggestion.patch).to_string()].map(|word| quoted(word));
-    Block::Command(format!(
-        "kubectl patch mas {name} -n {namespace} --type=json -p {patch}"
-    ))
+/// Says what a forecast would add, unless the suggestions already include one.
+fn forecast_blocks(search: &Search, Identity { kind, .. }: &Identity) -> Vec<Block> {
+    let best = search
+        .suggestions
+        .first()
+        .map_or(0.0, |it| it.score.saving(&search.present));
+    let better = search
+        .with_forecast
+        .as_ref()
+        .filter(|it| it.score.saving(&search.present) >= best + SMALLEST_SAVING);
+    let has_one = |it: &Suggestion| {
+        it.settings
+            .iter()
+            .any(|setting| setting.steps().next() == Some("forecast"))
+    };
+    let text = match (search.no_forecast, better) {
+        (Some(why), _) => format!("The search did not try a forecast: {why}."),
+        (None, None) if search.suggestions.iter().any(has_one) => return Vec::new(),
+        (None, None) => "The search found nothing to gain from adding or removing a forecast.".to_owned(),
+        (None, Some(it)) => {
+            let convert = (kind != KIND).then(|| format!("a {KIND} (see kubectl mas convert)"));
+            let query = it
+                .command
+                .is_none()
+                .then(|| "a query of the total load (see docs/guide/forecast.md)".to_owned());
+            let needs: Vec<String> = convert.into_iter().chain(query).collect();
+            let (settings, result) = (listed(&it.settings), against(&it.score, &search.present));
+            format!("{settings} {result}. This needs {}.", needs.join(" and "))
+        }
+    };
+    let command = better.and_then(|it| it.command.clone()).map(Block::Command);
+    [Block::Heading("With a forecast"), Block::Text(text)]
+        .into_iter()
+        .chain(command)
+        .collect()
 }
 
 fn worst_moment(score: &Score) -> Option<Block> {
@@ -253,22 +300,46 @@ fn worst_moment(score: &Score) -> Option<Block> {
     )))
 }
 
-/// Lists the figures in which `score` is worse than the score of the current settings.
-fn risks(score: &Score, present: &Score) -> String {
-    let counts = |score: &Score| [score.changes, score.flaps, score.most_short];
-    let all = ["changes", "flaps", "replicas short at worst"]
-        .into_iter()
-        .zip(counts(score))
-        .zip(counts(present));
-    let worse = all.filter(|((_, count), current)| count > current);
-    let worse: Vec<_> = worse
-        .map(|((what, count), current)| format!("{count} {what} instead of {current}"))
-        .collect();
-    if worse.is_empty() {
-        String::new()
-    } else {
-        format!(" It risks {}.", worse.join(", "))
-    }
+/// Returns the sentences that a user should read before applying a suggestion.
+fn risks(
+    Suggestion {
+        score,
+        settings,
+        patches_original,
+        ..
+    }: &Suggestion,
+    present: &Score,
+    outcome: &Outcome,
+) -> String {
+    let kind = &outcome.autoscaler.kind;
+    let error = outcome
+        .recorded
+        .as_ref()
+        .map(|it| outcome.present.score.saving(&it.score).abs());
+    let sentences = [
+        (score.short_minutes > present.short_minutes).then(|| {
+            let extra = figure(100.0 * (score.short_minutes - present.short_minutes) / present.minutes);
+            format!(" It is overloaded for a further {extra}% of the time.")
+        }),
+        (score.most_short > present.most_short).then(|| {
+            format!(
+                " At worst it lacks {} replicas instead of {}.",
+                score.most_short, present.most_short
+            )
+        }),
+        error.filter(|error| *error > score.saving(present)).map(|error| {
+            format!(
+                " The saving is uncertain: the replay differs from the recorded pod-hours by {}%.",
+                figure(error)
+            )
+        }),
+        (!patches_original)
+            .then(|| format!(" The patch is for the {KIND} that kubectl mas convert creates from this {kind}.")),
+        (*patches_original && kind != KIND && settings.iter().any(Setting::is_tolerance)).then(|| {
+            " The field tolerance needs Kubernetes 1.35, or the feature gate HPAConfigurableTolerance.".to_owned()
+        }),
+    ];
+    sentences.into_iter().flatten().collect()
 }
 
 fn table(scores: Vec<(String, Score)>) -> Block {
@@ -280,11 +351,11 @@ fn table(scores: Vec<(String, Score)>) -> Block {
     };
     let rows = [
         row("pod-hours", &|it| it.pod_hours),
-        row("minutes with too few replicas", &|it| it.short_minutes),
-        row("too few by, on average", &|it| {
+        row("overloaded minutes", &|it| it.short_minutes),
+        row("replicas lacking, on average", &|it| {
             it.short_pod_minutes / it.short_minutes.max(f64::MIN_POSITIVE)
         }),
-        row("too few by, at worst", &|it| it.most_short.into()),
+        row("replicas lacking, at worst", &|it| it.most_short.into()),
         row(&format!("changes{unit}"), &|it| f64::from(it.changes) / days),
         row(&format!("flaps{unit}"), &|it| f64::from(it.flaps) / days),
         row("minutes at the minimum", &|it| it.minutes_at_minimum),

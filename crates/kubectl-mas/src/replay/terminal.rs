@@ -16,7 +16,7 @@ pub(super) fn text(blocks: &[Block]) -> String {
     };
     let lines = |block: &Block| match block {
         Block::Conclusion(text) => wrapped(text, "", ""),
-        Block::Plot => String::new(),
+        Block::Plot | Block::CloseUp(_) => String::new(),
         Block::Heading(heading) => format!("\n{heading}:\n"),
         Block::Text(text) => format!("\n{}", wrapped(text, "", "")),
         Block::Table(rows) => {

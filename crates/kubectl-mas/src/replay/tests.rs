@@ -1,6 +1,8 @@
 //! Tests the replay on fixed data, from the simulation to the summary. `tests/apiserver/plugin` tests it against a real
 //! Prometheus.
 
+mod planning;
+
 use autoscaler_core::Quantity;
 use jiff::SignedDuration;
 use rstest::rstest;
@@ -13,7 +15,7 @@ use super::timeline::{Load, Loads, Record, ReplicaCount, ReplicaCounts, Sample, 
 use super::{page, summary, terminal};
 use crate::manifest::Manifest;
 
-fn manifest(kind: &str, name: &str, more: &Value) -> Manifest {
+pub(super) fn manifest(kind: &str, name: &str, more: &Value) -> Manifest {
     let metric = json!({"name": "load", "prometheus": {"query": "sum(load)"}, "target": {"averageValue": 10}});
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
     let mut spec = json!({"scaleTargetRef": target, "maxReplicas": 10, "metrics": [metric]});
@@ -56,6 +58,8 @@ impl Case {
             record: None,
             scraping: Vec::new(),
             ready_after: SignedDuration::from_secs(30),
+            stopped_after: SignedDuration::ZERO,
+            capacity: 100,
             missing: Vec::new(),
         };
         let choice = choose(&[manifest("MetricAutoscaler", "web", more)], None, &settings).unwrap();
@@ -64,6 +68,7 @@ impl Case {
             timeline,
             load: Load {
                 totals,
+                earlier: Vec::new(),
                 sharing: Sharing::Total,
                 spans: SignedDuration::ZERO,
                 is_checked: true,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use autoscaler_core::{Quantity, Seconds};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::grid::Grid;
 
@@ -28,6 +28,8 @@ pub(super) enum Sample {
 #[derive(Debug, Clone)]
 pub(super) struct Load {
     pub(super) totals: Vec<Sample>,
+    /// The values at each minute of the week before the grid, if a forecast needs them.
+    pub(super) earlier: Vec<(Timestamp, f64)>,
     pub(super) sharing: Sharing,
     /// The time range that each value covers.
     pub(super) spans: SignedDuration,
@@ -80,6 +82,10 @@ pub(super) struct Timeline {
     /// (R4).
     pub(super) scraping: Vec<bool>,
     pub(super) ready_after: SignedDuration,
+    /// The time for which a removed pod still costs.
+    pub(super) stopped_after: SignedDuration,
+    /// The load that one pod can serve, in percent of the current target value.
+    pub(super) capacity: u32,
     /// Messages about data that is missing or incomplete.
     pub(super) missing: Vec<String>,
 }

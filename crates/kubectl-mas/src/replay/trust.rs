@@ -13,6 +13,8 @@ pub(super) const EVALUATIONS_OFF: usize = 2;
 
 /// A replay is trusted only if it deviates from the recorded replica counts by at most this percentage on average.
 const MAX_DEVIATION: f64 = 5.0;
+/// A replay is trusted only if its pod-hours differ from the recorded ones by at most this percentage.
+const MAX_COST_DIFFERENCE: f64 = 2.0;
 /// A replay is trusted only if replica counts were recorded for at least this percentage of the time.
 const MIN_COVERAGE: f64 = 50.0;
 
@@ -32,6 +34,8 @@ pub(super) struct Trust {
     /// The percentage of the recorded time in which the replay has the same replica count.
     pub(super) same_size_percent: f64,
     pub(super) deviation_percent: f64,
+    /// The percentage by which the replay costs more than the record, apart from changes that are only early or late.
+    pub(super) cost_difference_percent: f64,
 }
 
 impl Trust {
@@ -45,28 +49,31 @@ impl Trust {
         let near = |step: usize| step.saturating_sub(slack + lag)..replayed.len().min(step + slack + 1);
         let off = |step: usize| {
             let recorded = record.replica_counts[step]?.replicas;
-            let off = replayed[near(step)]
+            let nearest = replayed[near(step)]
                 .iter()
                 .flatten()
-                .map(|size| size.replicas.abs_diff(recorded))
-                .min()?;
-            Some((f64::from(recorded), f64::from(off)))
+                .map(|size| size.replicas)
+                .min_by_key(|replicas| replicas.abs_diff(recorded))?;
+            Some((f64::from(recorded), f64::from(nearest) - f64::from(recorded)))
         };
         let offs: Vec<_> = timeline.counted.clone().filter_map(off).collect();
-        let (replicas, off) = offs
+        let replicas = offs
             .iter()
-            .copied()
-            .reduce(|sum, next| (sum.0 + next.0, sum.1 + next.1))?;
+            .map(|(replicas, _)| *replicas)
+            .reduce(|sum, next| sum + next)?;
+        let percent =
+            |of: fn(f64) -> f64| 100.0 * offs.iter().map(|(_, off)| of(*off)).sum::<f64>() / replicas.max(1.0);
+        let (deviation_percent, cost_difference_percent) = (percent(f64::abs), percent(|off| off));
         let recorded: Vec<_> = changes(&record.replica_counts, timeline.counted.clone()).collect();
         let is_missed = |(step, _, to): &&(usize, u32, u32)| changes(replayed, near(*step)).all(|(.., own)| own != *to);
         let missed: Vec<_> = recorded.iter().filter(is_missed).collect();
-        let deviation_percent = 100.0 * off / replicas.max(1.0);
         let recorded_percent = 100.0 * to_f64(offs.len()) / to_f64(timeline.counted.len());
-        // Almost any replay is close to a nearly constant replica count, so also require a similar number of changes.
+        // Almost any replay is close to a nearly constant replica count, so also require similar changes.
         let own = changes(replayed, timeline.counted.clone()).count();
-        let moves_alike = !recorded.is_empty() && own <= 2 * recorded.len() && recorded.len() <= 2 * own;
+        let moves_alike = !recorded.is_empty() && own <= 2 * recorded.len() && 2 * missed.len() <= recorded.len();
+        let is_close = deviation_percent <= MAX_DEVIATION && cost_difference_percent.abs() <= MAX_COST_DIFFERENCE;
         Some(Self {
-            trusted: deviation_percent <= MAX_DEVIATION && recorded_percent >= MIN_COVERAGE && moves_alike,
+            trusted: is_close && recorded_percent >= MIN_COVERAGE && moves_alike,
             source: record.source,
             scrape_interval_seconds: record.scrape_interval.as_secs(),
             recorded_changes: recorded.len(),
@@ -75,6 +82,7 @@ impl Trust {
             recorded_percent,
             same_size_percent: 100.0 * to_f64(offs.iter().filter(|(_, off)| *off == 0.0).count()) / to_f64(offs.len()),
             deviation_percent,
+            cost_difference_percent,
         })
     }
 }

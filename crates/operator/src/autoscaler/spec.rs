@@ -1,12 +1,15 @@
 //! Compiles a spec into a policy for the core and queries for Prometheus, within the operator's own limits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::convert::Calendar;
 use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
 use autoscaler_api::{Mode, SpecError};
+use autoscaler_core::schedule::Scheduled;
 use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::args::MaxMode;
 use crate::metrics_api::ApiMetric;
@@ -51,6 +54,40 @@ pub(crate) struct CompiledSpec {
     pub flaws: Vec<String>,
     /// Notes about settings that the operator overrides. They appear at the end of the summary.
     pub notes: Vec<String>,
+    /// The schedules and the forecast's settings, if the spec has any.
+    pub planning: Option<Arc<Planning>>,
+}
+
+/// The schedules and the forecast's settings of a spec.
+#[derive(Debug)]
+pub(crate) struct Planning {
+    pub calendar: Calendar,
+    /// Whether the spec has a time zone or schedules.
+    pub has_times: bool,
+    pub has_forecast: bool,
+    /// With `spec.forecast`, each metric that cannot have a forecast, and the reason.
+    obstacles: Vec<(String, &'static str)>,
+}
+
+impl Planning {
+    fn new(spec: &Spec) -> Option<Self> {
+        let has_times = spec.time_zone.is_some() || !spec.schedules.is_empty();
+        let has_forecast = spec.forecast.is_some();
+        let obstacle =
+            |(name, metric): (String, Metric)| Some((name, metric.forecast_obstacle().filter(|_| has_forecast)?));
+        (has_times || has_forecast).then(|| Self {
+            calendar: Calendar::new(spec),
+            has_times,
+            has_forecast,
+            obstacles: spec.named_metrics().into_iter().filter_map(obstacle).collect(),
+        })
+    }
+
+    /// Returns why the named metric cannot have the forecast that the spec asks for.
+    pub(crate) fn obstacle(&self, metric: &str) -> Option<&'static str> {
+        let found = self.obstacles.iter().find(|(name, _)| name == metric);
+        found.map(|(_, why)| *why)
+    }
 }
 
 /// One metric of the spec, by the kind of its source.
@@ -108,7 +145,14 @@ impl CompiledSpec {
             metrics,
             interval,
             notes: clamped.into_iter().collect(),
+            planning: Planning::new(spec).map(Arc::new),
         })
+    }
+
+    /// Returns the state of the schedules at `now`.
+    pub(crate) fn scheduled(&self, now: Timestamp) -> Scheduled {
+        let planning = self.planning.as_ref();
+        planning.map(|it| it.calendar.schedules.at(now)).unwrap_or_default()
     }
 
     /// Returns the metrics that are PromQL queries.

@@ -10,6 +10,7 @@ use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::act::Acted;
@@ -114,6 +115,7 @@ impl<'a> Worker<'a> {
                 .next_tick(Duration::ZERO)
                 .min(began.plus(self.autoscaler.interval()));
             self.autoscaler.queue_entry.renew(until);
+            let began_at = self.autoscaler.now(clock);
             let outcome = self.take(Turn::Evaluate).await;
             let took = clock
                 .boot()
@@ -121,6 +123,9 @@ impl<'a> Worker<'a> {
                 .saturating_sub(self.autoscaler.queue_entry.waited);
             metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
             due = self.next_evaluation();
+            due = self
+                .next_schedule_change(began_at)
+                .map_or(due, |change| due.min(change.max(earliest)));
             deadline.due(due, self.autoscaler.interval());
         }
     }
@@ -183,6 +188,17 @@ impl<'a> Worker<'a> {
                 .and(queue_entry.until)
                 .unwrap_or_else(|| self.next_tick(queue_entry.waited))
         }
+    }
+
+    /// Returns when a schedule first starts or ends after `since`. The autoscaler is then evaluated, however long its
+    /// interval is.
+    fn next_schedule_change(&mut self, since: Timestamp) -> Option<BootTime> {
+        let change = self.autoscaler.spec.as_ref().ok()?.scheduled(since).changes_at();
+        let left = change
+            .filter(|_| self.panics == 0)?
+            .duration_since(self.autoscaler.now(&self.context.clock));
+        let pause = Duration::try_from(left).unwrap_or_default() + Duration::from_millis(TICK_GRANULARITY_MS);
+        Some(self.context.clock.boot().plus(pause))
     }
 
     /// Returns the next scheduled evaluation time. Autoscalers that send the same query get the same times. `waited` is

@@ -16,6 +16,7 @@ use crate::autoscaler::memory::Memory;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::context::Context;
+use crate::forecasts::Unavailable;
 use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::pods::{PodsError, TargetPod, TargetPods};
@@ -55,6 +56,8 @@ pub(crate) struct Seen {
     pub observation: Observation,
     /// Further inputs of the decision, such as the findings of the data checks.
     pub details: Details,
+    /// The metrics that could have a forecast but have none, with the reason.
+    pub missing_forecasts: Vec<(String, Unavailable)>,
     /// The pods whose metrics count, if a metric needs them. Never write to these pods, because they might not belong
     /// to the target (R10).
     pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
@@ -222,6 +225,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     Ok(Seen {
         observation,
         details: Details::default(),
+        missing_forecasts: Vec::new(),
         pods,
         history: needs_history.then(|| Box::new(memory.history.clone())),
         sources: memory.sources.clone(),
@@ -283,7 +287,7 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
         return;
     }
     let is_known = history.sleep.is_asleep() || history.last_replicas == target.replicas;
-    if is_known || spec.policy.bounds.sleeps_after().is_none() {
+    if is_known || spec.policy.bounds.sleeps_after().is_none() && !spec.scheduled(input.now).is_off() {
         return;
     }
     let me = input.contender();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use autoscaler_core::forecast::Forecast;
 use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Bounds, Replicas};
 use jiff::Timestamp;
@@ -66,6 +67,8 @@ pub(crate) struct ReadingGauges {
     pub value: Option<f64>,
     /// The metric's target value, or `None` if the metric's type is unknown.
     pub target: Option<f64>,
+    /// The metric's forecast. It is boxed, because most metrics have none.
+    pub forecast: Option<Box<Forecast>>,
 }
 
 /// A condition of an autoscaler.
@@ -164,6 +167,14 @@ impl Collector for Live {
         let help = "Target value that the value of a metric is compared with";
         numbers(gauge(&mut encoder, "reading_target", help)?, &objects, |reading| {
             reading.target
+        })?;
+        let help = "Forecast of a query's total, including its margin. Absent if the metric has no forecast";
+        numbers(gauge(&mut encoder, "forecast_value", help)?, &objects, |reading| {
+            Some(reading.forecast.as_ref()?.total().as_f64())
+        })?;
+        let help = "Median error of the forecasts of the last two hours, in the unit of the query";
+        numbers(gauge(&mut encoder, "forecast_error", help)?, &objects, |reading| {
+            Some(reading.forecast.as_ref()?.margin.as_f64())
         })?;
         let help = "1 for the current status and reason of a condition";
         conditions(gauge(&mut encoder, "condition", help)?, &objects)?;

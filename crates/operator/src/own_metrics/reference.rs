@@ -64,7 +64,7 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
     (
         "kind",
         "`query`: the query of an autoscaler. `probe`: a check of the age and coverage of its series. `proof`: a check whether a \
-         missing result means no load",
+         missing result means no load. `history`: a range query for a forecast",
     ),
     (
         "operation",
@@ -152,6 +152,7 @@ fn record_one_of_each(metrics: &Metrics) {
             class: ReadingClass::Fresh,
             value: Some(1.0),
             target: Some(1.0),
+            forecast: Some(Box::default()),
         }],
         conditions: vec![ConditionGauge {
             condition: text("Ready"),

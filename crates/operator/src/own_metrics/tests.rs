@@ -31,6 +31,7 @@ fn reading(metric: &str, class: ReadingClass, value: Option<f64>) -> ReadingGaug
         class,
         value,
         target: Some(100.0),
+        forecast: None,
     }
 }
 
@@ -97,6 +98,8 @@ fn metric_names_and_types_are_stable() {
         "metric_autoscaler_reading_state gauge",
         "metric_autoscaler_reading_value gauge",
         "metric_autoscaler_reading_target gauge",
+        "metric_autoscaler_forecast_value gauge",
+        "metric_autoscaler_forecast_error gauge",
         "metric_autoscaler_condition gauge",
         "metric_autoscaler_operation_phase gauge",
         "metric_autoscaler_operation_age_seconds gauge",

@@ -2,6 +2,7 @@
 
 mod change;
 mod conditions;
+mod planning;
 
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS};
@@ -30,6 +31,7 @@ pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> M
         Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &autoscaler.status, decided, effect),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
+    planning::update(&mut status, autoscaler, acted, now);
     set_membership(&mut status, autoscaler, now);
     status.observed_generation = Some(autoscaler.snapshot.generation);
     status.observed_at = Some(time(now));
@@ -199,11 +201,15 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
         unprobeable(seen, step),
         divided_twice(seen, step),
         not_picked(seen, step),
+        planning::no_forecast(seen, &step.metric),
     ];
     let messages: Vec<String> = messages.into_iter().chain(notes.into_iter().flatten()).collect();
     let reason = (!messages.is_empty()).then(|| clip(messages.join("; "), MAX_METRIC_REASON));
+    let forecast = seen.details.forecasts.get(&step.metric);
     MetricStatus {
         name: step.metric.clone(),
+        prediction: forecast.map(|forecast| forecast.total().to_string()),
+        prediction_error: forecast.map(|forecast| forecast.margin.to_string()),
         proposal: step.proposal.map(|proposal| proposal.replicas.as_i32()),
         reading: step.reading.class().as_str().to_owned(),
         reason,

@@ -10,6 +10,7 @@ use autoscaler_promql::{Observer, Outcome, PlannedQuery, Prometheus, RequestKind
 use tokio::time::Instant;
 
 mod fake;
+mod forecast_history;
 mod historical;
 mod probing;
 mod requests;

@@ -1,6 +1,7 @@
 //! Generates `docs/reference/reasons.md` from the API crate's table of condition reasons.
 
 use autoscaler_api::conditions::ConditionType;
+use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_api::conditions::reason::{EVENTS, Entry, TABLE};
 
 const INTRODUCTION: &str = "\
@@ -17,8 +18,12 @@ autoscaler can emit a burst of 25 events, and then one every five minutes.
 ";
 
 pub(super) fn markdown() -> String {
-    let conditions = ConditionType::ALL.map(condition).concat();
-    let reasons: String = TABLE.iter().map(reason).collect();
+    let features = FeatureCondition::ALL
+        .iter()
+        .map(|of| format!("| `{}` | {} | True |\n", of.as_str(), of.meaning()));
+    let conditions: String = ConditionType::ALL.map(condition).into_iter().chain(features).collect();
+    let of_features = feature::TABLE.iter().map(feature_reason);
+    let reasons: String = TABLE.iter().map(reason).chain(of_features).collect();
     let events: String = EVENTS.iter().map(event).collect();
     format!(
         "{INTRODUCTION}\n## Conditions\n\n| type | meaning | healthy status |\n|---|---|---|\n{conditions}\n\
@@ -52,6 +57,14 @@ fn reason(entry: &Entry) -> String {
         "| `{reason}` | {} | {} | {action} |\n",
         stands_in.join(", "),
         meaning.join(" ")
+    )
+}
+
+fn feature_reason(entry: &FeatureReason) -> String {
+    let (condition, status) = (entry.condition.as_str(), entry.status.as_str());
+    format!(
+        "| `{}` | {condition}={status} | {} | {} |\n",
+        entry.reason, entry.meaning, entry.action
     )
 }
 

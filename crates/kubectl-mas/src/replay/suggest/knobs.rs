@@ -2,11 +2,17 @@
 
 use std::ops::RangeInclusive;
 
+use autoscaler_api::v1beta1::Schedule;
 use autoscaler_core::{Quantity, ScalingRules, SelectPolicy};
 use serde_json::{Value, json};
 
 use crate::autoscaler::Autoscaler;
+use crate::convert::SCALED_OBJECT;
+use crate::metric::Metric;
+use crate::replay::need::Need;
 use crate::setting::{Setting, field};
+
+const WINDOW: &str = "behavior.scaleDown.stabilizationWindowSeconds";
 
 /// The highest utilization target, in percent, that the search may suggest as an increase.
 const HIGHEST_UTILIZATION: f64 = 90.0;
@@ -17,6 +23,8 @@ pub(in crate::replay) struct Knobs {
     values: Vec<Vec<Setting>>,
     /// The field path and the current amount of each metric's target value.
     targets: Vec<(String, String)>,
+    /// The target values to try, in percent of their current amounts.
+    pub(super) percent: RangeInclusive<i32>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,10 +36,13 @@ pub(super) struct Position {
 }
 
 impl Knobs {
-    pub(super) const PERCENT: RangeInclusive<i32> = 50..=115;
-
     /// Lists the spec fields that the search may change. Omits the fields that the user has fixed with `--set`.
-    pub(in crate::replay) fn new(autoscaler: &Autoscaler, set: &[Setting]) -> Self {
+    pub(in crate::replay) fn new(
+        autoscaler: &Autoscaler,
+        set: &[Setting],
+        needs: &[Option<Need>],
+        capacity: u32,
+    ) -> Self {
         let policy = &autoscaler.policy;
         let (up, down, min) = (&policy.scale_up, &policy.scale_down, policy.bounds.lowest().get());
         let others = |field: &str, current: u32, values: &[u32]| {
@@ -39,25 +50,15 @@ impl Knobs {
             others.map(|value| Setting::new(field, value)).collect::<Vec<_>>()
         };
         let tolerances = |field: &str, rules: &ScalingRules| {
-            let others = ["0", "0.03", "0.06", "0.08", "0.09", "0.095", "0.1"]
+            let others = ["0.02", "0.05", "0.08", "0.1"]
                 .into_iter()
                 .filter(|value| value.parse::<Quantity>().ok() != Some(rules.tolerance));
             others.map(|value| Setting::new(field, value)).collect()
         };
-        // Never lower `minReplicas` below 2, because those replicas provide availability. Never change it with
-        // `spec.membership`, because it may protect a quorum.
-        let minimums = [2, min / 2, min.saturating_sub(1), min + 1].into_iter();
-        let minimums: Vec<u32> = minimums
-            .filter(|other| *other >= min.min(2) && min > 0 && autoscaler.spec.membership.is_none())
-            .collect();
         let mut values = vec![
-            others(
-                "behavior.scaleDown.stabilizationWindowSeconds",
-                down.window.get(),
-                &[0, 30, 60, 120, 180, 300, 600, 1200],
-            ),
+            others(WINDOW, down.window.get(), &[60, 120, 180, 300, 600, 900, 1800]),
             tolerances("behavior.scaleUp.tolerance", up),
-            others("minReplicas", min, &minimums),
+            others("minReplicas", min, &minimums(autoscaler, needs)),
             others(
                 "behavior.scaleUp.stabilizationWindowSeconds",
                 up.window.get(),
@@ -82,7 +83,12 @@ impl Knobs {
         values.retain(|values| values.first().is_some_and(is_free));
         let mut targets = targets(autoscaler);
         targets.retain(|(field, amount)| is_free(&Setting::new(field, amount)));
-        Self { values, targets }
+        let percent = 50..=i32::try_from(capacity).unwrap_or_default().max(115);
+        Self {
+            values,
+            targets,
+            percent,
+        }
     }
 
     pub(super) fn count(&self) -> usize {
@@ -98,15 +104,32 @@ impl Knobs {
     }
 
     /// Returns a copy of `from` for each other value of the spec field `knob`. The value in the current spec comes
-    /// first.
-    pub(super) fn turned(&self, from: &Position, knob: usize) -> Vec<Position> {
+    /// first. With `keeps_targets`, the tolerances stay too.
+    pub(super) fn turned(&self, from: &Position, knob: usize, keeps_targets: bool) -> Vec<Position> {
+        if keeps_targets && self.values[knob][0].is_tolerance() {
+            return Vec::new();
+        }
         let values = [None].into_iter().chain((0..self.values[knob].len()).map(Some));
         let with = |value| {
             let mut position = from.clone();
             position.values[knob] = value;
             position
         };
-        values.filter(|value| *value != from.values[knob]).map(with).collect()
+        let mut positions: Vec<_> = values.filter(|value| *value != from.values[knob]).map(with).collect();
+        // A lower minimum often flaps too much on its own, and a longer window on its own saves nothing. So also try
+        // each minimum together with the longest window.
+        if self.is_about(knob, "minReplicas") && self.is_about(0, WINDOW) {
+            let mut calmer = positions.clone();
+            for position in &mut calmer {
+                position.values[0] = Some(self.values[0].len() - 1);
+            }
+            positions.extend(calmer);
+        }
+        positions
+    }
+
+    fn is_about(&self, knob: usize, field: &str) -> bool {
+        self.values[knob][0].overlaps(&Setting::new(field, ""))
     }
 
     /// Returns the settings that turn the current spec into the one that `position` describes.
@@ -127,6 +150,30 @@ impl Knobs {
     }
 }
 
+/// Returns the values of `minReplicas` to try: some below the current one, and the replicas that the load needs most of
+/// the time. Never goes below 2, because those replicas provide availability. Returns none with `spec.membership`,
+/// because the minimum may protect a quorum.
+fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>]) -> Vec<u32> {
+    let (min, max) = (
+        autoscaler.policy.bounds.lowest().get(),
+        autoscaler.policy.bounds.max().get(),
+    );
+    // KEDA scales to zero between its cron periods only while `minReplicaCount` is 0.
+    let is_off = |schedule: &Schedule| schedule.max_replicas == Some(0);
+    let sleeps = min == 0 || autoscaler.kind == SCALED_OBJECT && autoscaler.spec.schedules.iter().any(is_off);
+    if sleeps || autoscaler.spec.membership.is_some() {
+        return Vec::new();
+    }
+    let mut needed: Vec<u32> = needs.iter().flatten().map(|need| need.replicas).collect();
+    needed.sort_unstable();
+    let usual = [4, 2].map(|part| needed.get(needed.len() / part).copied().unwrap_or(min));
+    let mut all = [&[2, min / 2, min - 1, min + 1][..], &usual].concat();
+    all.retain(|other| (min.min(2)..=max).contains(other));
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
 fn policies(field: &str, current: &ScalingRules, values: &[&[(&str, u32, u32)]]) -> Vec<Setting> {
     let policy =
         |(kind, value, period): &(&str, u32, u32)| json!({"type": kind, "value": value, "periodSeconds": period});
@@ -136,11 +183,17 @@ fn policies(field: &str, current: &ScalingRules, values: &[&[(&str, u32, u32)]])
         .collect()
 }
 
-/// Returns the field path and the amount of each metric's target value. Skips queries that depend only on the time,
-/// because they return replica counts, not load.
+/// Returns the field path and the amount of each metric's target value. Skips queries that depend only on the time
+/// and those that `convert` generated, because they return replica counts, not load.
 fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     let mut targets = Vec::new();
-    for metric in autoscaler.metrics.iter().filter(|metric| !metric.is_a_schedule()) {
+    let is_generated =
+        |metric: &Metric| autoscaler.kind == SCALED_OBJECT && metric.trigger_in(&autoscaler.original).is_none();
+    for metric in autoscaler
+        .metrics
+        .iter()
+        .filter(|metric| !metric.is_a_schedule() && !is_generated(metric))
+    {
         if let Some((pointer, amount)) = metric.written_target() {
             let amount = amount.as_str().map_or_else(|| amount.to_string(), str::to_owned);
             targets.push((field(&format!("/spec/metrics/{}{pointer}", metric.index)), amount));

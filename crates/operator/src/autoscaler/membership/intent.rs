@@ -8,6 +8,7 @@ use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Idle, Stop, Wish, Work};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds};
+use jiff::Timestamp;
 
 use super::MembershipState;
 use crate::api_server::snapshot::Snapshot;
@@ -54,6 +55,15 @@ impl Intent {
             stop: stop(snapshot),
             bounds: policy.map(|policy| (policy.bounds.min(), policy.bounds.max())),
             cooldown: policy.map_or(Seconds::ZERO, |policy| policy.cooldown.down),
+        }
+    }
+
+    /// Replaces the bounds with those that the schedules leave at `now` (R32).
+    pub(crate) fn scheduled(self, spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Self {
+        let effective = |spec: &CompiledSpec| spec.scheduled(now).effective_bounds(spec.policy.bounds);
+        Self {
+            bounds: spec.as_ref().ok().map(effective),
+            ..self
         }
     }
 

@@ -4,7 +4,7 @@
 //! until the stored status is a minute old: a value that has moved by more than 10%, and a new message for a problem
 //! whose reason is unchanged.
 
-use autoscaler_api::conditions::{ConditionType, reason};
+use autoscaler_api::conditions::{ConditionType, Status, reason};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::Quantity;
 use autoscaler_core::reading::ReadingClass;
@@ -25,6 +25,7 @@ pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAut
 /// the author of a new field must decide whether that field triggers a write.
 fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
     let MetricAutoscalerStatus {
+        active_schedules,
         asleep_since,
         conditions,
         current_metrics,
@@ -37,6 +38,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         last_scale_time,
         membership,
         next_change_time,
+        next_schedule,
         not_ready_since,
         observed_at: _,
         observed_generation,
@@ -48,6 +50,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         targets: _,
     } = status;
     MetricAutoscalerStatus {
+        active_schedules: active_schedules.clone(),
         asleep_since: asleep_since.clone(),
         conditions: conditions.iter().map(significant_condition_fields).collect(),
         current_metrics: current_metrics.iter().map(significant_metric_fields).collect(),
@@ -60,6 +63,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         last_scale_time: last_scale_time.clone(),
         membership: membership.clone(),
         next_change_time: next_change_time.clone(),
+        next_schedule: next_schedule.clone(),
         not_ready_since: not_ready_since.clone(),
         observed_at: None,
         observed_generation: *observed_generation,
@@ -92,10 +96,12 @@ fn significant_condition_fields(condition: &Condition) -> Condition {
     }
 }
 
-/// Returns the metric without its value, proposal and reason, which trigger a write only after `VALUE_AGE`.
+/// Returns the metric without its values, proposal and reason, which trigger a write only after `VALUE_AGE`.
 fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
     let MetricStatus {
         name,
+        prediction: _,
+        prediction_error: _,
         proposal: _,
         reading,
         reason: _,
@@ -106,6 +112,8 @@ fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
     } = metric;
     MetricStatus {
         name: name.clone(),
+        prediction: None,
+        prediction_error: None,
         proposal: None,
         reading: reading.clone(),
         reason: None,
@@ -126,22 +134,17 @@ fn is_old(stored: &MetricAutoscalerStatus, now: Timestamp) -> bool {
 }
 
 fn any_value_moved(stored: &[MetricStatus], next: &[MetricStatus]) -> bool {
-    stored
-        .iter()
-        .zip(next)
-        .any(|(stored, next)| match (quantity(stored), quantity(next)) {
-            (Some(before), Some(after)) => differs_by_a_tenth(before, after),
-            (before, after) => before != after,
-        })
+    let values = |metric: &MetricStatus| [&metric.value, &metric.prediction].map(|value| value.as_ref()?.parse().ok());
+    let mut pairs = stored.iter().flat_map(values).zip(next.iter().flat_map(values));
+    pairs.any(|pair| match pair {
+        (Some(before), Some(after)) => differs_by_a_tenth(before, after),
+        (before, after) => before != after,
+    })
 }
 
 fn differs_by_a_tenth(before: Quantity, after: Quantity) -> bool {
     let off = after.nanos().saturating_sub(before.nanos()).saturating_abs();
     off.saturating_mul(10) > before.nanos().saturating_abs()
-}
-
-fn quantity(metric: &MetricStatus) -> Option<Quantity> {
-    metric.value.as_ref()?.parse().ok()
 }
 
 /// Returns whether the message of a problem has changed, for example to name a different conflicting autoscaler or a
@@ -176,7 +179,7 @@ fn summary_has_problem_details(status: &MetricAutoscalerStatus) -> bool {
 
 fn is_problem(condition: &Condition) -> bool {
     let of = ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
-    of.is_none_or(|of| of.good().as_str() != condition.status)
+    of.map_or(Status::True, ConditionType::good).as_str() != condition.status
 }
 
 /// Returns whether two messages differ, comparing them word by word. Numbers differ only if they are more than 10%

@@ -9,6 +9,7 @@
 //!
 //! The full explanation of a decision is in `status.summary`.
 
+use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{
     ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
@@ -33,7 +34,7 @@ use crate::workload::scale_target::TargetError;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConditionChange {
     /// The condition's type.
-    pub condition: ConditionType,
+    pub condition: &'static str,
     /// The new reason.
     pub reason: String,
     /// The new message.
@@ -58,13 +59,19 @@ impl ConditionChange {
             .iter()
             .any(|condition| named(condition) == Some(ConditionType::Ready) && good(condition, ConditionType::Ready));
         let change = |condition: &Condition| {
-            let of = named(condition)?;
+            let (name, good, causes_event) = if let Some(of) = named(condition) {
+                (of.as_str(), good(condition, of), causes_event(of, condition, is_ready))
+            } else {
+                let of = FeatureCondition::ALL.iter().find(|of| of.as_str() == condition.type_)?;
+                let has = |status: Status| condition.status == status.as_str();
+                (of.as_str(), has(Status::True), !has(Status::Unknown))
+            };
             Some(Self {
-                condition: of,
+                condition: name,
                 reason: condition.reason.clone(),
                 message: condition.message.clone(),
-                good: good(condition, of),
-                causes_event: causes_event(of, condition, is_ready),
+                good,
+                causes_event,
             })
         };
         after.iter().filter(changed).filter_map(change).collect()
@@ -261,6 +268,9 @@ fn usable_metrics(decision: &Decision) -> String {
         .into_iter()
         .filter_map(list)
         .collect();
+    if lists.is_empty() {
+        return "a minimum or a schedule determines the replicas, so the metrics are not used".to_owned();
+    }
     lists.join("; ")
 }
 
@@ -357,6 +367,12 @@ fn scaling_limited(decided: &Decided) -> Finding {
     if decision.is_disabled() {
         return (Status::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
     }
+    let is_delayed = decision.limits().any(|limit| limit_reason(limit).is_some());
+    if let Some(schedule) =
+        explain::scheduled(decision).filter(|_| !is_delayed && explain::blocking(decision).is_none())
+    {
+        return (Status::True, reason::SCHEDULED, schedule);
+    }
     if let Some(floor) = decision.floor() {
         let message = format!("fallback.minReplicas ({floor}) applies, because no metric is usable");
         return (Status::True, reason::FALLBACK_ACTIVE, message);
@@ -364,7 +380,8 @@ fn scaling_limited(decided: &Decided) -> Finding {
     if let Asked::Unread { .. } = decision.trail.asked {
         // A replica count outside the bounds is corrected even without a usable metric.
         let unread = || (Status::True, reason::NO_USABLE_METRIC, explain::unread(decision));
-        return corrected(decision).unwrap_or_else(unread);
+        let scheduled = explain::scheduled(decision).map(|schedule| (Status::True, reason::SCHEDULED, schedule));
+        return corrected(decision).or(scheduled).unwrap_or_else(unread);
     }
     // Do not report `minReplicas` or `maxReplicas` while a stabilization window keeps the replica count from reaching
     // that bound.

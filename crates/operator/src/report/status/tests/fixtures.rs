@@ -87,6 +87,7 @@ pub(super) fn decided_at<const N: usize>(
     let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
     let namespace = "default".to_owned();
     let seen = Seen {
+        missing_forecasts: Vec::new(),
         history: None,
         details: autoscaler_core::Details::default(),
         pods: Ok(None),

@@ -1,0 +1,304 @@
+//! Converts `spec.schedules`, `spec.timeZone` and `spec.forecast` to the types of the core.
+//!
+//! A wrong replica count makes the spec invalid. A wrong time or time zone only disables the schedules that it affects,
+//! because the metrics must go on scaling (R32).
+
+use autoscaler_core::Replicas;
+use autoscaler_core::forecast::Horizon;
+use autoscaler_core::schedule::{Periods, Schedule, Schedules};
+use jiff::civil::{Date, DateTime, Time, Weekday};
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
+
+use super::in_range;
+use crate::limits::{MAX_EXCEPTIONS, MAX_READY_AFTER_SECONDS, MAX_SCHEDULES};
+use crate::{SpecError, v1beta1};
+
+const DAYS: [&str; 7] = [
+    "monday",
+    "tuesday",
+    "wednesday",
+    "thursday",
+    "friday",
+    "saturday",
+    "sunday",
+];
+
+/// The parts of a spec that depend on the time of day.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Calendar {
+    /// The valid schedules.
+    pub schedules: Schedules,
+    /// The errors in the time zone and in the other schedules, which are ignored.
+    pub errors: Vec<SpecError>,
+    zone: TimeZone,
+    /// The time from the evaluation before a rise until the pods must be Ready, if the spec has a forecast.
+    ahead: Option<SignedDuration>,
+}
+
+impl Calendar {
+    /// Parses the spec's time zone and schedules. A forecast uses UTC if the time zone is missing or unknown.
+    pub fn new(spec: &v1beta1::Spec) -> Self {
+        let (mut list, mut errors) = (Vec::new(), Vec::new());
+        let zone = time_zone(spec).map_err(|error| errors.push(error)).ok();
+        for (index, written) in spec.schedules.iter().enumerate() {
+            let Some(zone) = &zone else { break };
+            let [min, max] = [written.min_replicas, written.max_replicas].map(|count| count.map(Replicas::from));
+            match periods(written, zone) {
+                Ok(periods) => list.push(Schedule::new(&written.name, min, max, periods)),
+                Err((field, why)) => errors.push(SpecError::new(
+                    format!("spec.schedules[{index}].{field}"),
+                    format!("{why}; schedule {} is ignored", written.name),
+                )),
+            }
+        }
+        let seconds = spec.forecast.as_ref().map(|forecast| forecast.ready_after_seconds);
+        let ready_after = seconds.map(|seconds| SignedDuration::from_secs(seconds.into()));
+        let zone = zone.unwrap_or(TimeZone::UTC);
+        Self {
+            schedules: Schedules::new(zone.clone(), list, ready_after.unwrap_or_default()),
+            errors,
+            zone,
+            // The forecast itself allows for an interval of up to one minute.
+            ahead: ready_after
+                .map(|time| time + SignedDuration::from_mins((i64::from(spec.interval_seconds) - 1) / 60)),
+        }
+    }
+
+    /// Returns the settings of the forecast for a query with this range, or `None` without `spec.forecast`.
+    pub fn horizon(&self, range: SignedDuration) -> Option<Horizon> {
+        Some(Horizon::new(self.ahead?, range, self.zone.clone()))
+    }
+}
+
+/// Checks the rules that the CRD also enforces.
+pub(super) fn validate(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+    if let Some(forecast) = &spec.forecast {
+        let path = "spec.forecast.readyAfterSeconds";
+        in_range(path, forecast.ready_after_seconds, 0, MAX_READY_AFTER_SECONDS)?;
+    }
+    if spec.schedules.len() > MAX_SCHEDULES {
+        let message = format!("must have at most {MAX_SCHEDULES} schedules");
+        return Err(SpecError::new("spec.schedules", message));
+    }
+    for (index, schedule) in spec.schedules.iter().enumerate() {
+        let path = |field: &str| format!("spec.schedules[{index}]{field}");
+        let (min, max) = (schedule.min_replicas, schedule.max_replicas);
+        if let Some(max) = max {
+            in_range(&path(".maxReplicas"), max, spec.membership.is_some().into(), i32::MAX)?;
+        }
+        if let Some(min) = min {
+            in_range(
+                &path(".minReplicas"),
+                min,
+                1,
+                spec.max_replicas.min(max.unwrap_or(i32::MAX)),
+            )?;
+        }
+        let (field, message) = if min.or(max).is_none() {
+            ("", "needs minReplicas, maxReplicas or both".to_owned())
+        } else if spec.schedules[..index].iter().any(|other| other.name == schedule.name) {
+            (".name", "must be unique in the list".to_owned())
+        } else if schedule.except.len() > MAX_EXCEPTIONS {
+            (".except", format!("must have at most {MAX_EXCEPTIONS} dates"))
+        } else {
+            continue;
+        };
+        return Err(SpecError::new(path(field), message));
+    }
+    Ok(())
+}
+
+fn time_zone(spec: &v1beta1::Spec) -> Result<TimeZone, SpecError> {
+    let error = |why: String| {
+        let effect = if spec.schedules.is_empty() {
+            "the operator uses UTC"
+        } else {
+            "all schedules are ignored"
+        };
+        let message = format!("{why}: write a name such as Europe/Berlin or UTC; {effect}");
+        SpecError::new("spec.timeZone", message)
+    };
+    match spec.time_zone.as_deref() {
+        None if spec.schedules.is_empty() => Ok(TimeZone::UTC),
+        None => Err(error("is required with schedules".to_owned())),
+        Some(name) => TimeZone::get(&name.trim().replace(' ', "_"))
+            .ok()
+            .filter(|zone| !zone.is_unknown())
+            .ok_or_else(|| error(format!("{name:?} is not in the IANA time zone database"))),
+    }
+}
+
+/// Parses the times of a schedule. The error has the name of the wrong field.
+fn periods(schedule: &v1beta1::Schedule, zone: &TimeZone) -> Result<Periods, (&'static str, String)> {
+    let wrong = |field, text: &str, expected: &str| (field, format!("{text:?} is not {expected}"));
+    if let Some(from) = time_of_day(&schedule.from) {
+        if schedule.from.trim().starts_with("24") {
+            return Err(wrong(
+                "from",
+                &schedule.from,
+                "a start: write \"00:00\", and the next day in days",
+            ));
+        }
+        let until = time_of_day(&schedule.until);
+        let date = |text: &String| {
+            let date = text.trim().parse::<Date>();
+            date.map_err(|_| wrong("except", text, "a date such as \"2027-01-01\""))
+        };
+        let mut days = Vec::new();
+        for text in &schedule.days {
+            days.extend(weekdays(text).ok_or_else(|| wrong("days", text, "a day such as Mon, or Mon-Fri"))?);
+        }
+        if days.is_empty() {
+            days.extend(Weekday::Monday.cycle_forward().take(7));
+        }
+        return Ok(Periods::Weekly {
+            days,
+            from,
+            until: until.ok_or_else(|| wrong("until", &schedule.until, "a time of day such as \"18:00\""))?,
+            except: schedule.except.iter().map(date).collect::<Result<_, _>>()?,
+        });
+    }
+    let dated = "a date and a time such as \"2027-03-01T09:00\"";
+    let either = format!("a time of day such as \"08:00\", or {dated}");
+    let (from, _) = instants(&schedule.from, zone).ok_or_else(|| wrong("from", &schedule.from, &either))?;
+    let (_, until) = instants(&schedule.until, zone).ok_or_else(|| wrong("until", &schedule.until, dated))?;
+    for (field, list) in [("days", &schedule.days), ("except", &schedule.except)] {
+        if !list.is_empty() {
+            return Err((field, "cannot be used if from has a date".to_owned()));
+        }
+    }
+    if until <= from {
+        return Err(wrong("until", &schedule.until, "after from"));
+    }
+    Ok(Periods::Once { from, until })
+}
+
+/// Parses a time such as `8:00`, `08:00:30` or `24:00`.
+fn time_of_day(text: &str) -> Option<Time> {
+    let number = |(index, part): (usize, &str)| {
+        let is_digits = part.bytes().all(|byte| byte.is_ascii_digit()) && (index == 0 || part.len() == 2);
+        part.parse().ok().filter(|_| is_digits)
+    };
+    let parts: Vec<i8> = text.trim().split(':').enumerate().map(number).collect::<Option<_>>()?;
+    match parts[..] {
+        [24, 0] | [24, 0, 0] => Some(Time::midnight()),
+        [hour, minute] => Time::new(hour, minute, 0, 0).ok(),
+        [hour, minute, second] => Time::new(hour, minute, second, 0).ok(),
+        _ => None,
+    }
+}
+
+/// Parses a date with a time, and returns the earlier and the later instant that it can mean. They differ only where
+/// daylight saving time skips or repeats the time. An explicit UTC offset overrides the time zone.
+fn instants(text: &str, zone: &TimeZone) -> Option<(Timestamp, Timestamp)> {
+    let text = text.trim();
+    if let Ok(instant) = text.parse() {
+        return Some((instant, instant));
+    }
+    // A date alone is rejected, because it is unclear whether the period includes that day.
+    let (date, time) = text.split_once(['T', 't', ' '])?;
+    let date: Date = date.parse().ok()?;
+    let date = if time.trim().starts_with("24") {
+        date.tomorrow().ok()?
+    } else {
+        date
+    };
+    let local = zone.to_ambiguous_timestamp(DateTime::from_parts(date, time_of_day(time)?));
+    local.earlier().ok().zip(local.later().ok())
+}
+
+/// Parses a day or a range of days. A day is its English name, or at least the first three letters of it.
+fn weekdays(text: &str) -> Option<impl Iterator<Item = Weekday>> {
+    let day = |text: &str| {
+        let text = text.trim().to_ascii_lowercase();
+        DAYS.iter().position(|day| text.len() >= 3 && day.starts_with(&text))
+    };
+    let (first, last) = text.split_once(['-', '–']).unwrap_or((text, text));
+    let (first, last) = day(first).zip(day(last))?;
+    Some(
+        Weekday::Monday
+            .cycle_forward()
+            .skip(first)
+            .take((last + 7 - first) % 7 + 1),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use autoscaler_core::Seconds;
+    use rstest::rstest;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn spec(zone: &str, changes: &Value) -> v1beta1::Spec {
+        let mut office = json!({"name": "office", "minReplicas": 5, "from": "08:00", "until": "18:00"});
+        for (field, value) in changes.as_object().unwrap() {
+            office[field] = value.clone();
+        }
+        let night = json!({"name": "night", "maxReplicas": 0, "from": "22:00", "until": "06:00"});
+        let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
+        let spec = json!({"scaleTargetRef": target, "maxReplicas": 10, "timeZone": zone, "schedules": [office, night]});
+        serde_json::from_value(spec).unwrap()
+    }
+
+    #[rstest]
+    #[case(json!({"from": " 8:00", "until": "18:00:00"}), json!({}))]
+    #[case(json!({"days": ["mon-SUN"]}), json!({}))]
+    #[case(json!({"until": "24:00"}), json!({"until": "00:00"}))]
+    #[case(json!({"days": ["Friday - Mon", "TUES"]}), json!({"days": ["Fri", "Sat", "Sun", "Mon", "Tue"]}))]
+    #[case(
+        json!({"from": "2027-03-01 9:00", "until": "2027-03-01T24:00"}),
+        json!({"from": "2027-03-01T14:00:00Z", "until": "2027-03-02T00:00"})
+    )]
+    fn r32_common_spellings_give_the_same_schedule(#[case] typed: Value, #[case] clean: Value) {
+        let typed = Calendar::new(&spec(" america/new york", &typed));
+        assert_eq!(typed.errors, []);
+        assert_eq!(typed, Calendar::new(&spec("America/New_York", &clean)));
+    }
+
+    #[test]
+    fn r32_malformed_time_disables_only_its_schedule_and_names_the_field() {
+        let mistakes = [
+            json!({"from": "8am"}),
+            json!({"from": "24:00"}),
+            json!({"until": "25:00"}),
+            json!({"until": "2027-03-01T09:00"}),
+            json!({"days": ["Mo"]}),
+            json!({"except": ["01.01.2027"]}),
+            json!({"from": "2027-03-01", "until": "2027-03-02"}),
+            json!({"from": "2027-03-01T09:00"}),
+            json!({"from": "2027-03-01T09:00", "until": "2027-03-01T08:00"}),
+            json!({"from": "2027-03-01T09:00", "until": "2027-03-09T08:00", "days": ["Mon"]}),
+        ];
+        let errors = mistakes.map(|changes| {
+            let spec = spec("UTC", &changes);
+            assert!(spec.policy(|_| Seconds::ZERO).is_ok());
+            let Calendar { schedules, errors, .. } = Calendar::new(&spec);
+            assert!(schedules.at("2027-03-01T23:00Z".parse().unwrap()).is_off());
+            errors[0].to_string()
+        });
+        insta::assert_snapshot!(errors.join("\n"));
+    }
+
+    #[rstest]
+    #[case("Europe/Berln")]
+    #[case("Etc/Unknown")]
+    #[case("../etc/passwd")]
+    fn r32_unknown_time_zone_disables_all_schedules(#[case] zone: &str) {
+        let calendar = Calendar::new(&spec(zone, &json!({})));
+        assert_eq!(calendar.schedules.at(Timestamp::UNIX_EPOCH).changes_at(), None);
+        assert_eq!(calendar.errors[0].path, "spec.timeZone");
+    }
+
+    #[rstest]
+    #[case(json!({"minReplicas": 11}), "spec.schedules[0].minReplicas")]
+    #[case(json!({"maxReplicas": 4}), "spec.schedules[0].minReplicas")]
+    #[case(json!({"minReplicas": null}), "spec.schedules[0]")]
+    #[case(json!({"name": "night"}), "spec.schedules[1].name")]
+    fn r32_wrong_replica_count_or_name_makes_the_spec_invalid(#[case] changes: Value, #[case] path: &str) {
+        assert_eq!(spec("UTC", &changes).policy(|_| Seconds::ZERO).unwrap_err().path, path);
+    }
+}

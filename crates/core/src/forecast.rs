@@ -1,0 +1,269 @@
+//! Forecasts the highest load until a new pod would be Ready (R33). The operator and the replay share this code.
+//!
+//! The forecast is the present load, plus the rise that followed this time of day on three of the last seven days, plus
+//! the usual error. With `y` as the metric's value in each minute, and `H` as the lead in minutes:
+//!
+//! ```text
+//! level(t)    = the mean of y over the last 15 minutes
+//! peak(t)     = the maximum of y in (t, t + H]
+//! rise(t)     = the upper tertile of peak - level, at the same local time on the last 7 days
+//! expected(t) = the larger of level(t) + rise(t) and y(t)
+//! error(t)    = |peak(t - H) - expected(t - H)|
+//! forecast(t) = expected(t) + the median of error over the last 120 minutes
+//! ```
+//!
+//! The margin is a median, because a mean would add pods after every single spike.
+
+mod minutes;
+
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Span, Timestamp};
+
+pub use self::minutes::Minutes;
+use self::minutes::{minute_of, start_of};
+use crate::{MetricPolicy, Quantity, Reading, Replicas, Target, WhenMissing, WhenNan};
+
+/// The number of earlier days that a forecast uses.
+pub const DAYS: u8 = 7;
+/// The number of earlier days that must have data.
+const FEWEST_DAYS: u8 = 2;
+/// The time for which a [`Forecaster`] can forecast after it has learned from the history.
+pub const LIFETIME: SignedDuration = SignedDuration::from_mins(LIFETIME_MINUTES);
+/// The longest period that [`Horizon::history_period`] returns.
+pub const LONGEST_HISTORY: SignedDuration = SignedDuration::from_mins(WEEK_MINUTES + recent_minutes(LONGEST_LEAD));
+
+/// The length of a week in which daylight saving time ends.
+const WEEK_MINUTES: i64 = (7 * 24 + 1) * 60;
+const LIFETIME_MINUTES: i64 = 14 * 60;
+const LEVEL_MINUTES: i64 = 15;
+const ERROR_MINUTES: i64 = 120;
+/// The longest lead, which keeps the history below the 11,000 points that Prometheus returns for one query.
+const LONGEST_LEAD: i64 = 120;
+
+/// The expected load of one metric.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Forecast {
+    /// The present load.
+    pub level: Quantity,
+    /// The rise that followed this time on earlier days. It is negative if the load fell.
+    pub rise: Quantity,
+    /// The median error of the forecasts of the last two hours.
+    pub margin: Quantity,
+    /// The number of earlier days that have data for this time.
+    pub days: u8,
+}
+
+/// The forecast that a decision used for one metric.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ForecastStep {
+    /// The metric's name.
+    pub metric: String,
+    /// The forecast.
+    pub forecast: Forecast,
+    /// The replica count that the forecast recommends.
+    pub replicas: Replicas,
+}
+
+/// The reason why a [`Forecaster`] has no forecast.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NoForecast {
+    /// Fewer than two earlier days have data for this time of day.
+    TooFewDays,
+    /// The metric has had no value for 15 minutes.
+    NoRecentValue,
+    /// The forecaster is older than [`LIFETIME`], and must learn again.
+    Expired,
+}
+
+/// The settings of one metric's forecast.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Horizon {
+    /// The number of minutes to look ahead.
+    lead: i64,
+    zone: TimeZone,
+}
+
+/// The state of one metric's forecast: the rises of the coming hours, and the values of the last hours.
+///
+/// It takes about 6 KiB. The week of history is dropped after learning, because the operator may hold 10,000 of these.
+#[derive(Debug, Clone)]
+pub struct Forecaster {
+    lead: i64,
+    rises: Minutes,
+    /// For each minute of `rises`, the number of earlier days that have data.
+    days: Box<[u8]>,
+    recent: Minutes,
+}
+
+impl Forecast {
+    /// Creates a forecast from its parts.
+    pub const fn new(level: Quantity, rise: Quantity, margin: Quantity, days: u8) -> Self {
+        Self {
+            level,
+            rise,
+            margin,
+            days,
+        }
+    }
+
+    /// Returns the load to provide replicas for, including the margin.
+    pub fn total(self) -> Quantity {
+        Quantity::from_nanos(self.expected().nanos() + self.margin.nanos())
+    }
+
+    /// Returns the number of earlier days on which the load rose by at least `rise`.
+    pub const fn days_with_rise(self) -> u8 {
+        self.days - rank(self.days)
+    }
+
+    /// Returns whether work is expected. The margin does not count, because it would keep an idle target awake.
+    pub(crate) fn is_work(self, target: Target) -> bool {
+        target.activation().is_some_and(|above| self.expected() > above)
+    }
+
+    fn expected(self) -> Quantity {
+        Quantity::from_nanos(self.level.nanos() + self.rise.nanos()).or_zero_if_negative()
+    }
+}
+
+impl Horizon {
+    /// Creates the settings for pods that are Ready after `ready_after`, and a query whose range is `range`.
+    ///
+    /// Two extra minutes allow for the scrape, the evaluation interval and the history's step. A rate lags by half its
+    /// range.
+    pub fn new(ready_after: SignedDuration, range: SignedDuration, zone: TimeZone) -> Self {
+        let lead = (ready_after.as_mins() + 2 + range.as_mins() / 2).clamp(1, LONGEST_LEAD);
+        Self { lead, zone }
+    }
+
+    /// Returns the first and the last whole minute of the history that [`Forecaster::learn`] uses at `now`.
+    pub fn history_period(&self, now: Timestamp) -> (Timestamp, Timestamp) {
+        let length = WEEK_MINUTES + recent_minutes(self.lead);
+        (start_of(minute_of(now) - length), start_of(minute_of(now)))
+    }
+
+    /// Returns the rise that followed the same local time on earlier days, and the number of days with data.
+    fn rise(&self, history: &Minutes, minute: i64, now: i64) -> (Option<f32>, u8) {
+        let time = start_of(minute).to_zoned(self.zone.clone());
+        let rise = |days: u8| {
+            let then = minute_of(time.checked_sub(Span::new().days(days)).ok()?.timestamp());
+            let rise = peak(history, then, self.lead)? - level(history, then)?;
+            (then + self.lead <= now).then_some(rise)
+        };
+        let mut rises: Vec<f32> = (1..=DAYS).filter_map(rise).collect();
+        rises.sort_unstable_by(f32::total_cmp);
+        let days = u8::try_from(rises.len()).unwrap_or(DAYS);
+        ((days >= FEWEST_DAYS).then(|| rises[usize::from(rank(days))]), days)
+    }
+}
+
+impl Forecaster {
+    /// Learns from a metric's history. Values after `now` are ignored.
+    pub fn learn(horizon: &Horizon, history: &Minutes, now: Timestamp) -> Self {
+        let (now, lead) = (minute_of(now), horizon.lead);
+        let first = now - ERROR_MINUTES - lead;
+        let (rises, days): (Vec<_>, Vec<_>) = (first..=now + LIFETIME_MINUTES)
+            .map(|minute| horizon.rise(history, minute, now))
+            .unzip();
+        let recent = now - recent_minutes(lead)..=now;
+        Self {
+            lead,
+            rises: Minutes::from_values(first, rises),
+            days: days.into(),
+            recent: Minutes::from_values(*recent.start(), recent.map(|minute| history.get(minute))),
+        }
+    }
+
+    /// Returns whether the history has enough days for any time of the coming hours.
+    pub fn has_history(&self) -> bool {
+        self.days.iter().any(|days| *days >= FEWEST_DAYS)
+    }
+
+    /// Records a reading if it is the first with a value in its minute, and returns the forecast at `now`.
+    pub fn forecast(
+        &mut self,
+        metric: &MetricPolicy,
+        reading: &Reading,
+        now: Timestamp,
+    ) -> Result<Forecast, NoForecast> {
+        let now = minute_of(now);
+        let days = self.rises.index(now).map(|index| self.days[index]);
+        let days = days.ok_or(NoForecast::Expired)?;
+        self.recent.advance_to(now);
+        if let Some(load) = load(metric, reading) {
+            self.recent.set_if_missing(now, load.as_f64());
+        }
+        if days < FEWEST_DAYS {
+            return Err(NoForecast::TooFewDays);
+        }
+        let (level, rise) = self.level_and_rise(now).ok_or(NoForecast::NoRecentValue)?;
+        let error = |minute: i64| {
+            let then = minute - self.lead;
+            let (level, rise) = self.level_and_rise(then)?;
+            Some((peak(&self.recent, then, self.lead)? - level - rise).abs())
+        };
+        let mut errors: Vec<f32> = (now - ERROR_MINUTES + 1..=now).filter_map(error).collect();
+        let margin = match errors.len() {
+            0 => 0.0,
+            count => *errors.select_nth_unstable_by((count - 1) / 2, f32::total_cmp).1,
+        };
+        let [level, rise, margin] = rounded([level, rise, margin]);
+        Ok(Forecast::new(level, rise, margin, days))
+    }
+
+    /// Returns the two parts of the expected load. If the newest value already exceeds their sum, returns that value.
+    fn level_and_rise(&self, minute: i64) -> Option<(f32, f32)> {
+        let (level, rise) = (level(&self.recent, minute)?, self.rises.get(minute)?);
+        let newest = self.recent.get(minute).unwrap_or(0.0);
+        Some(if newest > level + rise {
+            (newest, 0.0)
+        } else {
+            (level, rise)
+        })
+    }
+}
+
+/// Returns the load that a reading stands for, as a decision would count it.
+fn load(metric: &MetricPolicy, reading: &Reading) -> Option<Quantity> {
+    let is_zero = match reading {
+        Reading::Missing { source_proven: true } => metric.when_missing == WhenMissing::Zero,
+        Reading::NotANumber { source_proven: true } => metric.when_nan == WhenNan::Zero,
+        _ => false,
+    };
+    reading.value().or(is_zero.then_some(Quantity::ZERO))
+}
+
+/// Returns the number of past minutes that one forecast reads.
+const fn recent_minutes(lead: i64) -> i64 {
+    ERROR_MINUTES + lead + LEVEL_MINUTES
+}
+
+/// Returns the index of the upper tertile among this many sorted values.
+const fn rank(days: u8) -> u8 {
+    2 * days.saturating_sub(1) / 3
+}
+
+fn level(values: &Minutes, minute: i64) -> Option<f32> {
+    let known = values.known(minute - LEVEL_MINUTES + 1..=minute);
+    let (sum, count) = known.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
+    (count > 0.0).then_some(sum / count)
+}
+
+fn peak(values: &Minutes, minute: i64, lead: i64) -> Option<f32> {
+    values.known(minute + 1..=minute + lead).reduce(f32::max)
+}
+
+/// Rounds the parts of a forecast to four digits of the largest. Otherwise the error of a float would add a replica to
+/// a load that is an exact multiple of the target value.
+fn rounded(parts: [f32; 3]) -> [Quantity; 3] {
+    let nanos = parts.map(|part| Quantity::from_f64(part.into()).unwrap_or_default().nanos());
+    let largest = nanos.iter().map(|nanos| nanos.abs()).max().unwrap_or_default();
+    let unit = 10_i128.pow(largest.checked_ilog10().unwrap_or_default().saturating_sub(3));
+    nanos.map(|nanos| Quantity::from_nanos((nanos + unit / 2).div_euclid(unit) * unit))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,38 @@
+//! Finds mistakes in schedules, and metrics that do not suit a forecast.
+
+use autoscaler_api::convert::Calendar;
+
+use super::finding::{Mistake, QUERY, Rule};
+use crate::autoscaler::Autoscaler;
+use crate::metric::Metric;
+use crate::setting::pointer;
+
+pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mistake> {
+    let errors = Calendar::new(spec).errors.into_iter();
+    let mut mistakes: Vec<_> = errors
+        .map(|error| Mistake::new(Rule::Invalid, pointer(&error.path), error.message))
+        .collect();
+    if spec.forecast.is_none() {
+        return mistakes;
+    }
+    let with_forecast = || metrics.iter().filter(|metric| metric.supports_forecast);
+    if with_forecast().all(Metric::is_a_queue) {
+        let message = "a queue's length is a poor input for a forecast, because a good forecast keeps the queue short, \
+                       and so removes the rise that it learns from";
+        let better = "add a metric of the arrival rate, such as sum(rate(jobs_enqueued_total[2m])), with the rate that \
+                      one replica can process as its averageValue";
+        for metric in with_forecast() {
+            let place = format!("/spec/metrics/{}{QUERY}", metric.index);
+            mistakes.push(Mistake::new(Rule::ForecastOfQueue, place, message).better(better.to_owned()));
+        }
+    }
+    let why = |metric: &Metric| {
+        let obstacle = metric.spec.forecast_obstacle()?;
+        Some(format!("metric {} has no forecast, because {obstacle}", metric.name()))
+    };
+    if let Some(reasons) = metrics.iter().map(why).collect::<Option<Vec<_>>>() {
+        let better = "add a query of the total load with averageValue, as docs/guide/forecast.md shows";
+        mistakes.push(Mistake::new(Rule::NoForecast, "/spec/forecast", reasons.join("; ")).better(better.to_owned()));
+    }
+    mistakes
+}

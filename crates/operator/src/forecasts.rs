@@ -1,0 +1,154 @@
+//! Keeps the forecasts of one autoscaler up to date (R33). A background task fetches each query's history, so that a
+//! slow range query never delays an evaluation. Nothing is stored, because the source has the history.
+
+use std::sync::Arc;
+
+use autoscaler_core::forecast::{Forecast, Forecaster, Horizon, LIFETIME, Minutes, NoForecast};
+use autoscaler_core::{Failure, FailureClass, MetricPolicy, Reading};
+use autoscaler_promql::{PlannedQuery, Prometheus};
+use futures::FutureExt;
+use jiff::{SignedDuration, Timestamp};
+use tokio_util::task::AbortOnDropHandle;
+
+/// The age at which a history is fetched again. That leaves two hours for retries before the forecaster expires.
+const REFRESH: SignedDuration = LIFETIME.saturating_sub(SignedDuration::from_hours(2));
+/// The age at which a history with too few days is fetched again, because the source may have been restored meanwhile.
+const REFRESH_IF_SHORT: SignedDuration = SignedDuration::from_hours(1);
+/// The delay before the first retry of a failed range query. It doubles with each failure.
+const FIRST_RETRY_DELAY: SignedDuration = SignedDuration::from_secs(5);
+const MAX_RETRY_DELAY: SignedDuration = SignedDuration::from_mins(15);
+
+/// The reason why a metric has no forecast at the moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Unavailable {
+    /// The range query has not finished yet.
+    Loading,
+    /// The range query failed.
+    Failed(Failure),
+    /// The history has too few days.
+    TooFewDays,
+    /// The metric has had no value for 15 minutes.
+    NoRecentValue,
+}
+
+/// The inputs of one metric's forecast.
+pub(crate) struct Request<'a> {
+    pub policy: &'a MetricPolicy,
+    pub query: &'a PlannedQuery,
+    pub horizon: Horizon,
+    pub client: Result<Arc<Prometheus>, Failure>,
+    pub reading: &'a Reading,
+}
+
+/// The forecasts of one autoscaler.
+#[derive(Debug, Default)]
+pub(crate) struct Forecasts {
+    metrics: Vec<MetricForecast>,
+    /// The identities of the sources that the histories came from.
+    sources: Vec<String>,
+}
+
+#[derive(Debug)]
+struct MetricForecast {
+    /// The settings that the history depends on. An edit of other fields, such as the target value, keeps the forecast.
+    key: (MetricPolicy, Arc<str>, Horizon),
+    forecaster: Option<Forecaster>,
+    fetch: Option<AbortOnDropHandle<Result<Forecaster, Failure>>>,
+    /// The time at which the last fetch ended.
+    fetched: Option<Timestamp>,
+    /// The error of the last fetch, and the delay before the next.
+    failure: Option<(Failure, SignedDuration)>,
+}
+
+impl Forecasts {
+    /// Returns the forecast of each requested metric by name, and starts the range queries that are due. Drops the
+    /// state of all other metrics.
+    pub(crate) fn update<'a>(
+        &mut self,
+        requests: impl Iterator<Item = Request<'a>>,
+        sources: &[String],
+        now: Timestamp,
+    ) -> Vec<(String, Result<Forecast, Unavailable>)> {
+        let mut known = std::mem::take(&mut self.metrics);
+        if self.sources != sources {
+            known.clear();
+            self.sources = sources.to_vec();
+        }
+        let mut results = Vec::new();
+        for request in requests {
+            let policy = MetricPolicy {
+                target: None,
+                ..request.policy.clone()
+            };
+            let key = (policy, request.query.text().into(), request.horizon.clone());
+            let mut metric = match known.iter().position(|metric| metric.key == key) {
+                Some(index) => known.swap_remove(index),
+                None => MetricForecast {
+                    key,
+                    forecaster: None,
+                    fetch: None,
+                    fetched: None,
+                    failure: None,
+                },
+            };
+            results.push((request.policy.name.clone(), metric.update(request, now)));
+            self.metrics.reserve_exact(1);
+            self.metrics.push(metric);
+        }
+        results
+    }
+}
+
+impl MetricForecast {
+    fn update(&mut self, request: Request<'_>, now: Timestamp) -> Result<Forecast, Unavailable> {
+        self.collect_fetch(now);
+        let forecaster = self.forecaster.as_mut();
+        let forecast = forecaster.map(|forecaster| forecaster.forecast(request.policy, request.reading, now));
+        let wait = match (&self.failure, forecast) {
+            (Some((_, delay)), _) => *delay,
+            (None, Some(Err(NoForecast::Expired))) => SignedDuration::ZERO,
+            (None, _) if self.forecaster.as_ref().is_some_and(Forecaster::has_history) => REFRESH,
+            (None, _) => REFRESH_IF_SHORT,
+        };
+        if self.fetch.is_none() && self.fetched.is_none_or(|at| now.duration_since(at).abs() >= wait) {
+            self.fetch = Some(start_fetch(request, now));
+        }
+        match (forecast, &self.failure) {
+            (Some(Ok(forecast)), _) => Ok(forecast),
+            (Some(Err(NoForecast::NoRecentValue)), _) => Err(Unavailable::NoRecentValue),
+            (_, Some((failure, _))) => Err(Unavailable::Failed(failure.clone())),
+            (Some(Err(NoForecast::TooFewDays)), None) => Err(Unavailable::TooFewDays),
+            (_, None) => Err(Unavailable::Loading),
+        }
+    }
+
+    /// Takes the result of the background task, if it has finished. A failure keeps the previous forecaster.
+    fn collect_fetch(&mut self, now: Timestamp) {
+        let finished = self.fetch.take_if(|fetch| fetch.is_finished());
+        let Some(result) = finished.and_then(|fetch| tokio::task::unconstrained(fetch).now_or_never()) else {
+            return;
+        };
+        self.fetched = Some(now);
+        match result.unwrap_or(Err(Failure::of(FailureClass::Internal))) {
+            Ok(forecaster) => (self.forecaster, self.failure) = (Some(forecaster), None),
+            Err(failure) => {
+                let delay = self.failure.as_ref().map_or(FIRST_RETRY_DELAY, |(_, delay)| *delay * 2);
+                self.failure = Some((failure, delay.min(MAX_RETRY_DELAY)));
+            }
+        }
+    }
+}
+
+fn start_fetch(request: Request<'_>, now: Timestamp) -> AbortOnDropHandle<Result<Forecaster, Failure>> {
+    let (policy, query) = (request.policy.clone(), request.query.clone());
+    let Request { horizon, client, .. } = request;
+    AbortOnDropHandle::new(tokio::spawn(async move {
+        let period = horizon.history_period(now);
+        let samples = client?.history(&query, period).await?;
+        Ok(Forecaster::learn(
+            &horizon,
+            &Minutes::new(&policy, period, samples),
+            now,
+        ))
+    }))
+}

@@ -1,0 +1,90 @@
+//! Reports the schedules and the forecasts in the status (R32, R33).
+
+use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_core::explain;
+use jiff::Timestamp;
+
+use crate::act::Acted;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::spec::Planning;
+use crate::evaluate::observe::Seen;
+use crate::forecasts::Unavailable;
+
+/// Sets the schedule fields and the two conditions.
+pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+    let planning = autoscaler.spec.as_ref().ok().and_then(|spec| spec.planning.as_deref());
+    let scheduled = planning.map(|it| it.calendar.schedules.at(now)).unwrap_or_default();
+    status.active_schedules = scheduled.active.iter().map(explain::schedule).collect();
+    status.next_schedule = scheduled.next.as_ref().map(explain::next_schedule);
+    let mut set = |condition: FeatureCondition, verdict| {
+        condition.set(
+            &mut status.conditions,
+            verdict,
+            Some(autoscaler.snapshot.generation),
+            now,
+        );
+    };
+    set(FeatureCondition::SchedulesValid, planning.and_then(schedules_valid));
+    match acted {
+        Acted::Decided { decided, .. } => set(FeatureCondition::ForecastAvailable, forecast_available(&decided.seen)),
+        // Keep the condition, because a brief problem must not restart the timer of its alert.
+        Acted::Blocked { blocked, .. } if blocked.is_transient => {}
+        Acted::Blocked { .. } => set(FeatureCondition::ForecastAvailable, None),
+    }
+}
+
+/// Returns why a metric has no forecast, if the spec asks for one.
+pub(super) fn no_forecast(seen: &Seen, metric: &str) -> Option<String> {
+    let obstacle = seen.spec.planning.as_ref()?.obstacle(metric).map(str::to_owned);
+    let mut missing = seen.missing_forecasts.iter();
+    let why = obstacle.or_else(|| missing.find(|(name, _)| name == metric).map(|(_, why)| describe(why).1))?;
+    Some(format!("metric {metric} has no forecast, because {why}"))
+}
+
+fn schedules_valid(planning: &Planning) -> Option<(FeatureReason, String)> {
+    let errors: Vec<String> = planning.calendar.errors.iter().map(ToString::to_string).collect();
+    if !errors.is_empty() {
+        return Some((feature::INVALID_SCHEDULE, errors.join("; ")));
+    }
+    let message = "the time zone and all schedules are valid";
+    planning
+        .has_times
+        .then(|| (feature::VALID_SCHEDULES, message.to_owned()))
+}
+
+/// Returns no condition while a schedule switches the target off, because its metrics then have no value.
+fn forecast_available(seen: &Seen) -> Option<(FeatureReason, String)> {
+    let planning = seen.spec.planning.as_ref()?;
+    if !planning.has_forecast || seen.details.scheduled.is_off() {
+        return None;
+    }
+    let reason = match seen.missing_forecasts.first() {
+        Some((_, why)) => describe(why).0,
+        None if seen.details.forecasts.is_empty() => feature::NO_FORECASTABLE_METRIC,
+        None => feature::FORECAST_COMPUTED,
+    };
+    let parts = seen.spec.metrics.iter().map(|metric| {
+        no_forecast(seen, metric.name()).unwrap_or_else(|| format!("metric {} has a forecast", metric.name()))
+    });
+    Some((reason, parts.collect::<Vec<_>>().join("; ")))
+}
+
+fn describe(why: &Unavailable) -> (FeatureReason, String) {
+    let (reason, text) = match why {
+        Unavailable::Loading => (feature::LOADING_HISTORY, "the operator is still fetching its history"),
+        Unavailable::TooFewDays => (
+            feature::NOT_ENOUGH_HISTORY,
+            "fewer than 2 of the last 7 days have data for this time of day",
+        ),
+        Unavailable::NoRecentValue => (feature::NOT_ENOUGH_HISTORY, "it has had no value for 15 minutes"),
+        Unavailable::Failed(failure) => {
+            let text = format!(
+                "the range query for its history failed: {}",
+                explain::why_failed(failure)
+            );
+            return (feature::HISTORY_QUERY_FAILED, text);
+        }
+    };
+    (reason, text.to_owned())
+}
