@@ -21,7 +21,7 @@ use jiff::{SignedDuration, Span, Timestamp};
 
 pub use self::minutes::Minutes;
 use self::minutes::{minute_of, start_of};
-use crate::{MetricPolicy, Quantity, Reading, Replicas, Target, WhenMissing, WhenNan};
+use crate::{MetricPolicy, Quantity, Reading, Replicas, Target};
 
 /// The number of earlier days that a forecast uses.
 pub const DAYS: u8 = 7;
@@ -193,7 +193,7 @@ impl Forecaster {
         let days = self.rises.index(now).map(|index| self.days[index]);
         let days = days.ok_or(NoForecast::Expired)?;
         self.recent.advance_to(now);
-        if let Some(load) = load(metric, reading) {
+        if let Some(load) = metric.load(reading) {
             self.recent.set_if_missing(now, load.as_f64());
         }
         if days < FEWEST_DAYS {
@@ -224,16 +224,6 @@ impl Forecaster {
             (level, rise)
         })
     }
-}
-
-/// Returns the load that a reading stands for, as a decision would count it.
-fn load(metric: &MetricPolicy, reading: &Reading) -> Option<Quantity> {
-    let is_zero = match reading {
-        Reading::Missing { source_proven: true } => metric.when_missing == WhenMissing::Zero,
-        Reading::NotANumber { source_proven: true } => metric.when_nan == WhenNan::Zero,
-        _ => false,
-    };
-    reading.value().or(is_zero.then_some(Quantity::ZERO))
 }
 
 /// Returns the number of past minutes that one forecast reads.

@@ -6,7 +6,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::replicas::Rescale;
-use crate::{Quantity, Replicas, Seconds};
+use crate::{Quantity, Reading, Replicas, Seconds};
 
 /// A validated policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,6 +177,19 @@ pub struct MetricPolicy {
     pub look_back: Seconds,
     /// The rule that decides when a new pod's samples count in full. Only per-pod metrics use it.
     pub warm_up: WarmUp,
+}
+
+impl MetricPolicy {
+    /// Returns the load that a reading stands for. A reading without a value counts as 0 if `whenMissing` or `whenNaN`
+    /// is `Zero`, and the source is known to work (R4).
+    pub fn load(&self, reading: &Reading) -> Option<Quantity> {
+        let is_zero = match reading {
+            Reading::Missing { source_proven: true } => self.when_missing == WhenMissing::Zero,
+            Reading::NotANumber { source_proven: true } => self.when_nan == WhenNan::Zero,
+            _ => false,
+        };
+        reading.value().or(is_zero.then_some(Quantity::ZERO))
+    }
 }
 
 /// A metric's target value: a kind of comparison and a positive amount.

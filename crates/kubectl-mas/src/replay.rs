@@ -69,15 +69,8 @@ pub(crate) struct Arguments {
     /// Search for cheaper settings: a forecast, the target values, the minimum and the windows
     #[arg(long)]
     suggest: bool,
-    /// The time that a new pod needs to become Ready [default: the recorded average, or 30s]
-    #[arg(long, value_parser = time::duration, value_name = "DURATION")]
-    ready_after: Option<SignedDuration>,
-    /// The time for which a removed pod still costs, because it is stopping
-    #[arg(long, default_value = "30s", value_parser = time::duration, value_name = "DURATION")]
-    stopped_after: SignedDuration,
-    /// The load that one pod can really serve, in percent of today's target value. A higher load counts as overload
-    #[arg(long, default_value = "100", value_parser = percent, value_name = "PERCENT")]
-    capacity: u32,
+    #[command(flatten)]
+    assumed: Assumptions,
     #[command(flatten)]
     hints: Hints,
     /// Also write the report as an HTML page with a plot
@@ -93,6 +86,20 @@ pub(crate) struct Arguments {
     prometheus: prometheus::Flags,
 }
 
+// What the replay assumes about a pod. This is no doc comment, because clap would show it as the command's help.
+#[derive(Debug, Clone, Copy, clap::Args)]
+struct Assumptions {
+    /// The time that a new pod needs to become Ready [default: the recorded average, or 30s]
+    #[arg(long, value_parser = time::duration, value_name = "DURATION")]
+    ready_after: Option<SignedDuration>,
+    /// The time for which a removed pod still costs, because it is stopping
+    #[arg(long, default_value = "30s", value_parser = time::duration, value_name = "DURATION")]
+    stopped_after: SignedDuration,
+    /// The load that one pod can really serve, in percent of today's target value. A higher load counts as overload
+    #[arg(long, default_value = "100", value_parser = percent, value_name = "PERCENT")]
+    capacity: u32,
+}
+
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let archive = arguments.prometheus.open()?;
     let archive = archive.context("replay needs the URL of Prometheus, such as --prometheus http://localhost:9090")?;
@@ -106,9 +113,8 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let (grid, since) = Grid::around(since, until, &choice.policies())?;
     let grid = grid.in_phase_with(choice.present.last_change());
     let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
-    let data = gatherer.gather(&choice, since, arguments.ready_after, arguments.suggest);
-    let (mut timeline, loads) = data.await?;
-    (timeline.stopped_after, timeline.capacity) = (arguments.stopped_after, arguments.capacity);
+    let data = gatherer.gather(&choice, since, arguments.assumed, arguments.suggest);
+    let (timeline, loads) = data.await?;
     let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
     let blocks = summary::blocks(&outcome);
     out.output = match arguments.output {

@@ -74,8 +74,8 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
-        let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec);
-        let intent = intent_of(undecided.scheduled(&autoscaler.spec, acted.at()), &acted);
+        let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
+        let intent = intent_of(undecided, &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
         Box::pin(reconcile_members(context, autoscaler)).await;
         return report(context, autoscaler, acted).await;

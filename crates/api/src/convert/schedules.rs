@@ -260,6 +260,18 @@ mod tests {
     }
 
     #[test]
+    fn r33_forecast_looks_further_ahead_with_a_long_interval() {
+        let horizon = |ready_after: i32, interval: i32| {
+            let mut spec = spec("UTC", &json!({}));
+            spec.interval_seconds = interval;
+            spec.forecast = serde_json::from_value(json!({"readyAfterSeconds": ready_after})).unwrap();
+            Calendar::new(&spec).horizon(SignedDuration::ZERO).unwrap()
+        };
+        assert_eq!(horizon(300, 15), horizon(300, 60));
+        assert_eq!(horizon(300, 660), horizon(900, 60));
+    }
+
+    #[test]
     fn r32_malformed_time_disables_only_its_schedule_and_names_the_field() {
         let mistakes = [
             json!({"from": "8am"}),

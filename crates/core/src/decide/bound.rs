@@ -60,15 +60,7 @@ impl Pipeline<'_> {
         self.trail.findings.retain(|finding| finding.limit.is_none());
         self.note_schedule(BoundKind::Maximum, self.current, max);
         let limited = self.limit_rate(max);
-        let allowed = match self.target_lock() {
-            Some(cause) => self.limited(Limit {
-                wanted: limited,
-                allowed: self.base,
-                cause,
-                until: None,
-            }),
-            None => limited,
-        };
+        let allowed = self.lock_for_target(limited);
         let next_change = self.trail.limits.last().and_then(|limit| limit.until);
         Decision {
             needs_probe: false,

@@ -14,10 +14,16 @@ use crate::{Direction, Limit, Replicas, Rollout};
 
 impl Pipeline<'_> {
     pub(super) fn lock(&mut self, wanted: Replicas) -> Replicas {
-        if self.direction_to(wanted) != Some(Direction::Down) {
-            return wanted;
-        }
-        match self.scale_down_lock() {
+        self.apply_lock(wanted, self.scale_down_lock())
+    }
+
+    /// Applies only the locks that do not depend on the metrics.
+    pub(super) fn lock_for_target(&mut self, wanted: Replicas) -> Replicas {
+        self.apply_lock(wanted, self.target_lock().map(|cause| (cause, None)))
+    }
+
+    fn apply_lock(&mut self, wanted: Replicas, lock: Option<(LimitCause, Option<Timestamp>)>) -> Replicas {
+        match lock.filter(|_| self.direction_to(wanted) == Some(Direction::Down)) {
             Some((cause, until)) => self.limited(Limit {
                 wanted,
                 allowed: self.base,
@@ -29,7 +35,7 @@ impl Pipeline<'_> {
     }
 
     /// Returns the lock that does not depend on the metrics, if any: a rollout or clock skew.
-    pub(super) fn target_lock(&self) -> Option<LimitCause> {
+    fn target_lock(&self) -> Option<LimitCause> {
         let rollout = self.observation.rollout.filter(|rollout| self.rollout_blocks(rollout));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
         rollout.map(LimitCause::Rollout).or(skew)

@@ -10,7 +10,7 @@ use crate::per_pod::{PodCounts, PodMetric, PodMetricError, PodProposal};
 use crate::reading::ReadingClass;
 use crate::{
     Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, MetricPolicy, MetricReading, Observation,
-    Quantity, Question, Reading, Replicas, WhenMissing, WhenNan,
+    Quantity, Question, Reading, Replicas, WhenMissing,
 };
 
 /// The combined recommendation of all metrics.
@@ -99,7 +99,6 @@ impl Pipeline<'_> {
         self.history.unread_since = None;
         self.history.not_fresh_since.clear();
         self.history.estimated_since.clear();
-        self.history.sleep.idle_since = None;
     }
 
     fn read_one(&mut self, metric: &MetricPolicy) -> MetricStep {
@@ -211,26 +210,15 @@ impl Pipeline<'_> {
 
     /// Returns the load that a reading represents, and the reading's role in the decision.
     fn load_of(&mut self, metric: &MetricPolicy, reading: &Reading) -> (Option<Quantity>, Part) {
-        let zero = match reading {
-            Reading::Missing { source_proven } => match metric.when_missing {
-                WhenMissing::Ignore => {
-                    self.history.not_fresh_since.remove(&metric.name);
-                    return (None, Part::Ignored);
-                }
-                WhenMissing::Zero => *source_proven,
-                WhenMissing::Hold => false,
-            },
-            Reading::NotANumber { source_proven } => metric.when_nan == WhenNan::Zero && *source_proven,
-            Reading::Fresh { .. }
-            | Reading::Stale { .. }
-            | Reading::TooMany { .. }
-            | Reading::Partial { .. }
-            | Reading::Failed(_) => false,
-        };
-        if (zero || reading.class() == ReadingClass::Fresh) && !self.is_infinite(metric) {
+        if matches!(reading, Reading::Missing { .. }) && metric.when_missing == WhenMissing::Ignore {
             self.history.not_fresh_since.remove(&metric.name);
-            let part = if zero { Part::AssumedZero } else { Part::Counts };
-            return (Some(reading.value().unwrap_or(Quantity::ZERO)), part);
+            return (None, Part::Ignored);
+        }
+        let load = metric.load(reading);
+        let is_assumed = load != reading.value();
+        if (is_assumed || reading.class() == ReadingClass::Fresh) && !self.is_infinite(metric) {
+            self.history.not_fresh_since.remove(&metric.name);
+            return (load, if is_assumed { Part::AssumedZero } else { Part::Counts });
         }
         let since = *self
             .history

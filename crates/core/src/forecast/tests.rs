@@ -5,7 +5,7 @@ use rstest::rstest;
 
 use super::*;
 use crate::per_pod::WarmUp;
-use crate::{Evidence, Seconds, TargetKind, explain};
+use crate::{Evidence, Seconds, TargetKind, WhenMissing, WhenNan, explain};
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 

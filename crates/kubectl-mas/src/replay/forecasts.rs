@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use autoscaler_api::convert::Calendar;
 use autoscaler_core::forecast::{Forecast, Forecaster, Minutes, NoForecast};
 use autoscaler_core::policy::Source;
-use autoscaler_core::{Quantity, Target, TargetKind};
+use autoscaler_core::{Target, TargetKind};
+use jiff::Timestamp;
 
+use super::grid::Grid;
+use super::need::load_per_replica;
 use super::simulate::reading;
 use super::timeline::{Load, Loads, Sample, Sharing, Timeline};
 use crate::autoscaler::Autoscaler;
@@ -22,8 +25,7 @@ pub(super) fn forecasts(autoscaler: &Autoscaler, loads: &Loads, timeline: &Timel
     let of = |metric: &Metric| {
         let (load, grid) = (loads.get(metric.name())?, timeline.grid);
         let horizon = calendar.horizon(load.spans).filter(|_| metric.supports_forecast)?;
-        let samples = load.totals.iter().enumerate();
-        let samples = samples.filter_map(|(step, sample)| Some((grid.time(step), sample.as_f64()?)));
+        let samples = history_points(&load.totals, grid);
         let period = (horizon.history_period(grid.time(0)).0, grid.time(grid.steps));
         let history = Minutes::new(&metric.policy, period, load.earlier.iter().copied().chain(samples));
         let mut forecaster = Forecaster::learn(&horizon, &history, grid.time(0));
@@ -70,10 +72,7 @@ pub(super) fn with_queries_of_totals(mut autoscaler: Autoscaler) -> Autoscaler {
         let Some(old) = policy.target.filter(|_| metric.supports_forecast) else {
             continue;
         };
-        // The load of a utilization is in units of one pod's request.
-        let divisor = if old.kind() == TargetKind::Utilization { 100 } else { 1 };
-        let amount = Quantity::from_nanos(old.amount().nanos() / divisor);
-        let target = Target::new(&policy.name, TargetKind::AverageValue, amount).unwrap_or(old);
+        let target = Target::new(&policy.name, TargetKind::AverageValue, load_per_replica(old)).unwrap_or(old);
         policy.target = Some(old.activation().map_or(target, |above| target.with_activation(above)));
     }
     autoscaler
@@ -89,14 +88,15 @@ pub(super) fn loads_as_totals(autoscaler: &Autoscaler, loads: &Loads) -> Loads {
     loads
 }
 
-impl Sample {
-    /// Returns the value for a forecast's history. An unreliable value becomes +Inf, which never counts as 0.
-    pub(super) fn as_f64(self) -> Option<f64> {
-        match self {
-            Self::Number(number) => Some(number.as_f64()),
-            Self::NotANumber => Some(f64::NAN),
-            Self::Partial(_) | Self::Infinite | Self::Several | Self::Unknown => Some(f64::INFINITY),
-            Self::Missing => None,
-        }
-    }
+/// Converts samples to the points of a forecast's history. An unreliable value becomes +Inf, which never counts as 0.
+pub(super) fn history_points(samples: &[Sample], grid: Grid) -> impl Iterator<Item = (Timestamp, f64)> {
+    samples.iter().enumerate().filter_map(move |(step, sample)| {
+        let value = match sample {
+            Sample::Number(number) => number.as_f64(),
+            Sample::NotANumber => f64::NAN,
+            Sample::Partial(_) | Sample::Infinite | Sample::Several | Sample::Unknown => f64::INFINITY,
+            Sample::Missing => return None,
+        };
+        Some((grid.time(step), value))
+    })
 }

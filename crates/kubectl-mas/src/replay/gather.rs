@@ -7,8 +7,9 @@ use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
 use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
 
+use super::Assumptions;
 use super::choose::Choice;
-use super::forecasts::is_total_load;
+use super::forecasts::{history_points, is_total_load};
 use super::queries::{Hints, Queries};
 use super::ranges::Ranges;
 use super::record;
@@ -48,20 +49,21 @@ impl<'a> Gatherer<'a> {
         mut self,
         choice: &Choice,
         since: usize,
-        ready_after: Option<SignedDuration>,
+        assumed: Assumptions,
         suggests: bool,
     ) -> Result<(Timeline, Vec<Loads>)> {
         self.hints
             .check(choice.all().flat_map(|autoscaler| &autoscaler.metrics))?;
         let queries = self.queries(&choice.present).replica_counts(&choice.named.name);
-        let pace = (choice.named.policy.interval, ready_after);
+        let pace = (choice.named.policy.interval, assumed.ready_after);
         let (record, ready_after) = record::read(&mut self.ranges, &queries, pace, &mut self.missing).await?;
         self.record = record;
         let mut loads = Vec::new();
+        let mut earlier = Gatherer::new(self.ranges.with_grid(self.ranges.grid.week_before()), self.hints);
         for autoscaler in choice.all() {
             let mut own = self.loads(autoscaler).await?;
             if suggests || autoscaler.spec.forecast.is_some() {
-                self.add_earlier_week(autoscaler, &mut own).await;
+                self.missing.extend(earlier.add_history(autoscaler, &mut own).await);
             }
             loads.push(own);
         }
@@ -89,39 +91,30 @@ impl<'a> Gatherer<'a> {
             record,
             scraping,
             ready_after,
-            stopped_after: SignedDuration::ZERO,
-            capacity: 100,
+            stopped_after: assumed.stopped_after,
+            capacity: assumed.capacity,
             missing,
         };
         Ok((timeline, loads))
     }
 
-    /// Adds the week before the grid to each load that may get a forecast. The replay goes on without that week, because
-    /// Prometheus often keeps no more than the replayed period.
-    async fn add_earlier_week(&mut self, autoscaler: &Autoscaler, loads: &mut Loads) {
-        let grid = self.ranges.grid.week_before();
-        let mut earlier = Gatherer::new(self.ranges.with_grid(grid), self.hints);
-        for metric in autoscaler
-            .metrics
-            .iter()
-            .filter(|it| it.supports_forecast || is_total_load(it))
-        {
-            match (
-                earlier.load(self.queries(autoscaler), metric).await,
-                loads.get_mut(metric.name()),
-            ) {
-                (Ok(week), Some(load)) => {
-                    let samples = week.totals.iter().enumerate();
-                    let sample = |(step, sample): (usize, &Sample)| Some((grid.time(step), sample.as_f64()?));
-                    load.earlier = samples.filter_map(sample).collect();
-                }
-                (Err(error), _) => self.missing.push(format!(
+    /// Adds this gatherer's period as history to each load that may get a forecast. Returns a message for each failure.
+    /// The replay goes on without that history, because Prometheus often keeps no more than the replayed period.
+    async fn add_history(&mut self, autoscaler: &Autoscaler, loads: &mut Loads) -> Vec<String> {
+        let mut failures = Vec::new();
+        let metrics = autoscaler.metrics.iter();
+        for metric in metrics.filter(|it| it.supports_forecast || is_total_load(it)) {
+            let week = self.load(self.queries(autoscaler), metric).await;
+            match (week, loads.get_mut(metric.name())) {
+                (Ok(week), Some(load)) => load.earlier = history_points(&week.totals, self.ranges.grid).collect(),
+                (Err(error), _) => failures.push(format!(
                     "A forecast of metric {} has no history before the replayed period: {error:#}.",
                     metric.name()
                 )),
                 (Ok(_), None) => {}
             }
         }
+        failures
     }
 
     /// Returns for each step whether Prometheus had any scrape targets. The query is expensive on a large Prometheus,

@@ -2,8 +2,9 @@
 //! `--capacity`. Every replay is scored against these numbers.
 
 use autoscaler_core::ratio::Ratio;
-use autoscaler_core::{MetricPolicy, Policy, Quantity, Replicas, TargetKind, WhenMissing, WhenNan};
+use autoscaler_core::{Policy, Quantity, Replicas, Target, TargetKind, WhenMissing};
 
+use super::simulate::reading;
 use super::timeline::{Loads, Sample, Timeline};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -28,18 +29,11 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<
             if sample == Sample::Missing && metric.when_missing == WhenMissing::Ignore {
                 continue;
             }
-            let (total, target) = (
-                total(sample, metric, || {
-                    !load.is_checked || timeline.is_absence_reliable(step, metric.look_back)
-                })?,
-                metric.target?,
-            );
+            let is_absence_reliable = || !load.is_checked || timeline.is_absence_reliable(step, metric.look_back);
+            let total = metric.load(&reading(sample, false, is_absence_reliable));
+            let (total, target) = (total.filter(|_| !matches!(sample, Sample::Partial(_)))?, metric.target?);
             has_work |= target.activation().is_some_and(|above| total > above);
-            let each = match target.kind() {
-                TargetKind::Utilization => Quantity::from_nanos(target.amount().nanos() / 100),
-                TargetKind::Value | TargetKind::AverageValue => target.amount(),
-            };
-            let each = Quantity::from_nanos(each.nanos() * i128::from(timeline.capacity) / 100);
+            let each = Quantity::from_nanos(load_per_replica(target).nanos() * i128::from(timeline.capacity) / 100);
             let ratio = Ratio::new(total, each);
             let need = Need {
                 load: ratio.as_f64(),
@@ -52,12 +46,11 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<
     (0..timeline.grid.steps).map(at).collect()
 }
 
-fn total(sample: Sample, metric: &MetricPolicy, is_absence_reliable: impl Fn() -> bool) -> Option<Quantity> {
-    let is_zero = match sample {
-        Sample::Number(total) => return Some(total),
-        Sample::Missing => metric.when_missing == WhenMissing::Zero,
-        Sample::NotANumber => metric.when_nan == WhenNan::Zero,
-        Sample::Partial(_) | Sample::Infinite | Sample::Several | Sample::Unknown => false,
-    };
-    (is_zero && is_absence_reliable()).then_some(Quantity::ZERO)
+/// Returns the load that a target value allows for one replica. The load of a utilization is in units of one pod's
+/// request.
+pub(super) fn load_per_replica(target: Target) -> Quantity {
+    match target.kind() {
+        TargetKind::Utilization => Quantity::from_nanos(target.amount().nanos() / 100),
+        TargetKind::Value | TargetKind::AverageValue => target.amount(),
+    }
 }

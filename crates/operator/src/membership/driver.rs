@@ -37,7 +37,7 @@ pub(crate) fn resume(
         .operation()
         .is_some_and(|operation| !operation.can_be_called_off());
     if membership.intent().is_none() && is_final {
-        membership.set_intent_and_target(snapshot, Intent::undecided(snapshot, spec));
+        membership.set_intent_and_target(snapshot, Intent::undecided(snapshot, spec, context.clock.now()));
         membership.schedule_check(context.clock.boot().plus(OPERATION_INTERVAL));
     }
 }

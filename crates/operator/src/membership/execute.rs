@@ -512,7 +512,7 @@ pub(super) async fn end(
         // Another writer changed the replicas, so wait for a new decision before the next operation (R20).
         parts
             .membership
-            .replace_intent(Intent::undecided(parts.snapshot, parts.spec));
+            .replace_intent(Intent::undecided(parts.snapshot, parts.spec, parts.began));
     }
     context.metrics.operation_ended(operation, ended);
     let sentence = explain::ended(operation, ended) + &error;

@@ -220,6 +220,19 @@ fn scaled(amount: &str, percent: i32, is_utilization: bool) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replay::tests::manifest;
+
+    #[test]
+    fn minimum_of_a_scaled_object_is_not_searched_if_keda_scales_it_to_zero_between_cron_periods() {
+        let cron = json!({"timezone": "UTC", "start": "0 8 * * *", "end": "0 18 * * *", "desiredReplicas": "6"});
+        let cpu = json!({"type": "cpu", "metricType": "Utilization", "metadata": {"value": "50"}});
+        for (min, is_searched) in [(0, false), (4, true)] {
+            let triggers = json!([{"type": "cron", "metadata": cron}, cpu]);
+            let spec = json!({"minReplicaCount": min, "maxReplicas": null, "metrics": null, "triggers": triggers});
+            let autoscaler = Autoscaler::from_manifest(&manifest(SCALED_OBJECT, "web", &spec)).unwrap();
+            assert_eq!(minimums(&autoscaler, &[]).is_empty(), !is_searched, "{min}");
+        }
+    }
 
     #[test]
     fn scaling_a_target_value_keeps_its_unit_and_caps_a_utilization() {

@@ -25,7 +25,7 @@ pub(crate) struct Intent {
     recommended: Option<Replicas>,
     /// The reason, if any, why no operation may start. It also aborts an operation that has not committed.
     stop: Option<Stop>,
-    /// `minReplicas` and `maxReplicas`, if the spec can be read.
+    /// `minReplicas` and `maxReplicas` with the active schedules applied (R32), if the spec can be read.
     pub(crate) bounds: Option<(Replicas, Replicas)>,
     /// The scale-down cooldown.
     pub(crate) cooldown: Seconds,
@@ -46,24 +46,15 @@ struct DesiredReplicas {
 
 impl Intent {
     /// Creates the result of an evaluation that made no decision. No operation begins, and one in progress continues.
-    pub(crate) fn undecided(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> Self {
-        let policy = spec.as_ref().ok().map(|spec| &spec.policy);
+    pub(crate) fn undecided(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Self {
+        let spec = spec.as_ref().ok();
         Self {
             version: version(snapshot),
             counts: None,
             recommended: None,
             stop: stop(snapshot),
-            bounds: policy.map(|policy| (policy.bounds.min(), policy.bounds.max())),
-            cooldown: policy.map_or(Seconds::ZERO, |policy| policy.cooldown.down),
-        }
-    }
-
-    /// Replaces the bounds with those that the schedules leave at `now` (R32).
-    pub(crate) fn scheduled(self, spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Self {
-        let effective = |spec: &CompiledSpec| spec.scheduled(now).effective_bounds(spec.policy.bounds);
-        Self {
-            bounds: spec.as_ref().ok().map(effective),
-            ..self
+            bounds: spec.map(|spec| spec.scheduled(now).effective_bounds(spec.policy.bounds)),
+            cooldown: spec.map_or(Seconds::ZERO, |spec| spec.policy.cooldown.down),
         }
     }
 

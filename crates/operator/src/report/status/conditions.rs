@@ -367,21 +367,20 @@ fn scaling_limited(decided: &Decided) -> Finding {
     if decision.is_disabled() {
         return (Status::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
     }
-    let is_delayed = decision.limits().any(|limit| limit_reason(limit).is_some());
-    if let Some(schedule) =
-        explain::scheduled(decision).filter(|_| !is_delayed && explain::blocking(decision).is_none())
-    {
+    let is_unread = matches!(decision.trail.asked, Asked::Unread { .. });
+    let has_other_limit =
+        decision.limits().any(|limit| limit_reason(limit).is_some()) || explain::blocking(decision).is_some();
+    if let Some(schedule) = explain::scheduled(decision).filter(|_| is_unread || !has_other_limit) {
         return (Status::True, reason::SCHEDULED, schedule);
     }
     if let Some(floor) = decision.floor() {
         let message = format!("fallback.minReplicas ({floor}) applies, because no metric is usable");
         return (Status::True, reason::FALLBACK_ACTIVE, message);
     }
-    if let Asked::Unread { .. } = decision.trail.asked {
+    if is_unread {
         // A replica count outside the bounds is corrected even without a usable metric.
         let unread = || (Status::True, reason::NO_USABLE_METRIC, explain::unread(decision));
-        let scheduled = explain::scheduled(decision).map(|schedule| (Status::True, reason::SCHEDULED, schedule));
-        return corrected(decision).or(scheduled).unwrap_or_else(unread);
+        return corrected(decision).unwrap_or_else(unread);
     }
     // Do not report `minReplicas` or `maxReplicas` while a stabilization window keeps the replica count from reaching
     // that bound.

@@ -13,8 +13,9 @@ use crate::forecasts::Unavailable;
 
 /// Sets the schedule fields and the two conditions.
 pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
-    let planning = autoscaler.spec.as_ref().ok().and_then(|spec| spec.planning.as_deref());
-    let scheduled = planning.map(|it| it.calendar.schedules.at(now)).unwrap_or_default();
+    let spec = autoscaler.spec.as_ref().ok();
+    let planning = spec.and_then(|spec| spec.planning.as_deref());
+    let scheduled = spec.map(|spec| spec.scheduled(now)).unwrap_or_default();
     status.active_schedules = scheduled.active.iter().map(explain::schedule).collect();
     status.next_schedule = scheduled.next.as_ref().map(explain::next_schedule);
     let mut set = |condition: FeatureCondition, verdict| {

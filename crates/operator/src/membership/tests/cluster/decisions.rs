@@ -75,7 +75,7 @@ impl TestCluster {
         let decide = |policy: &Policy| autoscaler_core::decide(policy, &observation, &autoscaler.memory.history, now);
         let (decision, free) = (decide(policy), at_any_pace.as_ref().map(decide));
         autoscaler.memory.history = decision.history.clone();
-        let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec).decided(&decision, free.as_ref());
+        let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, now).decided(&decision, free.as_ref());
         autoscaler.membership.record_evaluation(&autoscaler.snapshot, intent);
     }
 }
