@@ -613,6 +613,14 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+              busyPods:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Only in v1beta1.
+              maxReplicasFrom:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Only in v1beta1.
             required:
             - maxReplicas
             - metrics
@@ -648,7 +656,7 @@ spec:
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:
@@ -953,6 +961,23 @@ spec:
                   compact format. The operator uses it to distinguish broken replicas from new ones,
                   even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
+                type: string
+              replicaCap:
+                description: The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
+                maximum: 2147483647
+                minimum: 0
+                type: integer
+              replicaCapUntil:
+                description: >-
+                  The time at which replicaCap ends. Set only while the query of
+                  spec.maxReplicasFrom fails.
+                format: date-time
+                type: string
+              scaleDownWaitingSince:
+                description: >-
+                  The time since which spec.busyPods has delayed a scale-down. The longest wait
+                  counts from this time.
+                format: date-time
                 type: string
               sources:
                 description: >-
@@ -2220,6 +2245,43 @@ spec:
                     minimum: 0
                 required:
                 - readyAfterSeconds
+              busyPods:
+                description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
+                type: object
+                properties:
+                  maxWaitSeconds:
+                    description: "The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the smallest values are removed. With 0, the operator only prefers idle pods."
+                    type: integer
+                    maximum: 86400
+                    minimum: 0
+                  query:
+                    description: |-
+                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                required:
+                - maxWaitSeconds
+                - query
+              maxReplicasFrom:
+                description: >-
+                  Caps what the metrics and the forecast recommend, for example at the number of
+                  Kafka partitions. The cap applies before the stabilization window, and never goes
+                  below minReplicas or a scheduled minimum.
+                type: object
+                properties:
+                  query:
+                    description: |-
+                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `max(kafka_topic_partitions{topic="orders"})`
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                required:
+                - query
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2267,6 +2329,11 @@ spec:
             - rule: "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)"
               message: "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1"
               fieldPath: .schedules
+            - rule: "!has(self.busyPods) || !has(self.membership)"
+              message: >-
+                busyPods cannot be combined with membership, which drains each member before
+                its pod is removed
+              fieldPath: .busyPods
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica
@@ -2287,7 +2354,7 @@ spec:
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:
@@ -2608,6 +2675,23 @@ spec:
                   compact format. The operator uses it to distinguish broken replicas from new ones,
                   even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
+                type: string
+              replicaCap:
+                description: The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
+                maximum: 2147483647
+                minimum: 0
+                type: integer
+              replicaCapUntil:
+                description: >-
+                  The time at which replicaCap ends. Set only while the query of
+                  spec.maxReplicasFrom fails.
+                format: date-time
+                type: string
+              scaleDownWaitingSince:
+                description: >-
+                  The time since which spec.busyPods has delayed a scale-down. The longest wait
+                  counts from this time.
+                format: date-time
                 type: string
               sources:
                 description: >-

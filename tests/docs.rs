@@ -6,6 +6,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use serde_json::Value;
+
 /// Returns the code blocks and table rows that carry the marker `name`, in the order of their pages.
 ///
 /// # Panics
@@ -31,6 +33,16 @@ pub fn marked(name: &str) -> Vec<String> {
     }
     assert!(!found.is_empty(), "no page has {marker}");
     found
+}
+
+/// Returns the `spec` of the first marked block, with the manual's namespace `shop` replaced.
+///
+/// # Panics
+///
+/// If the block is not YAML.
+pub fn spec_of(blocks: &[String], namespace: &str) -> Value {
+    let mut manifest: Value = serde_saphyr::from_str(&blocks[0].replace("shop", namespace)).expect("the block is YAML");
+    manifest["spec"].take()
 }
 
 /// Returns the contents of all fenced code blocks of a Markdown text.

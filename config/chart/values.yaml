@@ -73,6 +73,11 @@ members:
   # - {namespace: messaging, name: etcd-client, secret: etcd-client}
   certificates: []
 
+# For autoscalers of Deployments with spec.busyPods (docs/guide/busy-pods.md).
+busyPods:
+  # The namespaces in which the operator may patch pods. An admission policy confines that to the deletion cost.
+  namespaces: []
+
 # Targets other than Deployments, StatefulSets and ReplicaSets: [{group: argoproj.io, resource: rollouts}]
 otherKinds: []
 

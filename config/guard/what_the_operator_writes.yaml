@@ -13,13 +13,12 @@ spec:
       resources: [metricautoscalers]
       operations: [CREATE, UPDATE, DELETE]
   matchConditions:
-  # As in who_may_lower.yaml.
+  # By name alone. A check of a permission, as in who_may_lower.yaml, would lift this policy wherever the operator lacks
+  # that permission.
   - name: by-the-operator
     expression: >-
       request.userInfo.username.startsWith('system:serviceaccount:')
       && request.userInfo.username.endsWith(':metric-autoscaler')
-      && authorizer.group('metricautoscaler.dev').resource('metricautoscalers').subresource('status')
-      .namespace(request.namespace).check('patch').allowed()
   validations:
   - expression: >-
       request.operation == 'UPDATE'

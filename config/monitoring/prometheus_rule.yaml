@@ -100,6 +100,20 @@ spec:
       annotations:
         summary: '{{ $labels.namespace }}/{{ $labels.name }} ignores a schedule or its time zone; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalerscheduleinvalid
+    - alert: MetricAutoscalerCannotSelectPods
+      expr: max by (namespace, name) (metric_autoscaler_condition{type="AbleToSelectPods", status="False"}) == 1
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} cannot remove idle pods first; kubectl describe shows why.'
+        runbook_url: docs/guide/operate.md#metricautoscalercannotselectpods
+    - alert: MetricAutoscalerCapUnavailable
+      expr: max by (namespace, name) (metric_autoscaler_condition{type="ReplicaCapAvailable", status="False"}) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} cannot read maxReplicasFrom, and may scale without its cap.'
+        runbook_url: docs/guide/operate.md#metricautoscalercapunavailable
     - alert: MetricAutoscalerSourceFailing
       expr: >-
         sum by (source) (rate(metric_autoscaler_queries_total{outcome=~"unreachable|timeout|unauthorized|unavailable|http_status|malformed_answer"}[5m])

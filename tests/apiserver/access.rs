@@ -73,6 +73,25 @@ impl TestEnv {
             .await;
     }
 
+    /// Applies the role of `config/guard/busy_pods.yaml`, and enforces its admission policy in this namespace.
+    pub(crate) async fn install_pod_guard(&self) {
+        let guard = Rendered::from_file("guard/busy_pods.yaml");
+        let role = guard.only("ClusterRole").to_string();
+        // Retry, because another test may create the role at the same time.
+        eventually("the role is applied", DEADLINE, || self.plane.apply(&role)).await;
+        guard.enforce("what-the-operator-writes-on-pods", self).await;
+    }
+
+    /// Lets the operators mark pods in this namespace, as `docs/guide/busy-pods.md` describes.
+    pub(crate) async fn give_rights_to_pods(&self) {
+        self.install_pod_guard().await;
+        let (role, namespace) = ("metric-autoscaler-busy-pods", &self.namespace);
+        let bind =
+            format!("create rolebinding {role} --clusterrole={role} --serviceaccount={namespace}:metric-autoscaler");
+        self.typed(&bind, "").await.unwrap();
+        self.wait_for_rights(&[Right::new("", "pods", "patch")]).await;
+    }
+
     /// Replaces the operator's `ClusterRole` with the Role of `config/namespaced`.
     pub(crate) async fn use_namespaced_role(&self) {
         self.unbind_cluster_role().await;

@@ -75,7 +75,9 @@ fn every_example_has_all_its_files_and_a_test() {
         "etcd",
         "fake-load",
         "ingress-requests",
+        "llm-server",
         "load-balancer-bytes",
+        "long-jobs",
         "queue",
         "rabbitmq",
         "vernemq-publish-rate",
@@ -354,6 +356,68 @@ async fn queue_example_scales_on_unfinished_jobs() {
         own: (PodNames::for_deployment("worker"), 1),
         results: &[(example.query("worker", "jobs"), 60.0)],
         replicas: &[("Deployment", "worker", 3..=3)],
+        load: METRIC,
+    };
+    check_example(example, exported, expectation).await;
+}
+
+/// `tests/cluster/busy_pods.rs` runs this example and the next with real pods.
+#[tokio::test]
+async fn long_jobs_example_scales_on_unfinished_jobs() {
+    const METRIC: &str = "queue_unfinished_jobs";
+    let example = Example::apply("long-jobs").await;
+    example.env.give_rights_to_pods().await;
+    let namespace = example.env.namespace.clone();
+    let mut exported = Exported::new().await;
+    for (selector, metric, value) in [
+        ("run=job-queue", METRIC, 3.0),
+        ("run=job-worker", "worker_jobs_running", 1.0),
+    ] {
+        let Pod { name, ip } = pods(&namespace, selector, 1).await.remove(0);
+        let instance = format!("{ip}:8080");
+        let labels = [
+            ("job", "long-jobs"),
+            ("instance", &instance),
+            ("namespace", &namespace),
+            ("pod", &name),
+        ];
+        exported
+            .target(&format!("http://{instance}/metrics"), &labels)
+            .gauge(metric, &[], value);
+    }
+    let expectation = Expectation {
+        namespaces: &[&namespace],
+        own: (PodNames::for_deployment("job-worker"), 1),
+        results: &[(example.query("job-worker", "jobs"), 3.0)],
+        replicas: &[("Deployment", "job-worker", 3..=3)],
+        load: METRIC,
+    };
+    check_example(example, exported, expectation).await;
+}
+
+#[tokio::test]
+async fn llm_example_scales_on_running_and_waiting_requests() {
+    const METRIC: &str = "vllm:num_requests_waiting";
+    let example = Example::apply("llm-server").await;
+    example.env.give_rights_to_pods().await;
+    let namespace = example.env.namespace.clone();
+    let mut exported = Exported::new().await;
+    let Pod { name, ip } = pods(&namespace, "run=llm", 1).await.remove(0);
+    let instance = format!("{ip}:8000");
+    let labels = [
+        ("job", "llm"),
+        ("instance", &instance),
+        ("namespace", &namespace),
+        ("pod", &name),
+    ];
+    let target = exported.target(&format!("http://{instance}/metrics"), &labels);
+    target.gauge("vllm:num_requests_running", &[("model_name", "example")], 8.0);
+    target.gauge(METRIC, &[("model_name", "example")], 10.0);
+    let expectation = Expectation {
+        namespaces: &[&namespace],
+        own: (PodNames::for_deployment("llm"), 1),
+        results: &[(example.query("llm", "requests"), 18.0)],
+        replicas: &[("Deployment", "llm", 3..=3)],
         load: METRIC,
     };
     check_example(example, exported, expectation).await;

@@ -438,6 +438,7 @@ pub(crate) fn api_version(kind: &str) -> &'static str {
         "Pod" | "ReplicationController" => "v1",
         "DeploymentConfig" => "apps.openshift.io/v1",
         "KafkaConnect" => "kafka.strimzi.io/v1beta2",
+        "KafkaNodePool" => "kafka.strimzi.io/v1",
         "StrimziPodSet" => "core.strimzi.io/v1beta2",
         "Dragon" | "Planet" | "Moon" => "example.net/v1",
         "DaemonSet" | "Deployment" | "Gizmo" | "ReplicaSet" | "StatefulSet" => "apps/v1",

@@ -81,6 +81,26 @@ fn alerts_use_the_configured_runbook_url_and_namespace_label() {
     assert!(alerts.contains("by (exported_namespace, name)") && !alerts.contains("by (namespace, name)"));
 }
 
+#[test]
+fn r34_permission_to_patch_pods_comes_only_with_its_admission_policy() {
+    let added = |values: &str| -> Vec<Value> {
+        let objects = render(values).unwrap().into_iter();
+        let is_about_pods = |name: &str| name.contains("busy-pods") || name.contains("on-pods");
+        let objects = objects.filter(|object| object["metadata"]["name"].as_str().is_some_and(is_about_pods));
+        objects
+            .map(|it| json!([it["kind"], it["metadata"]["namespace"]]))
+            .collect()
+    };
+    assert!(added("").is_empty() && added("namespaced: true").is_empty());
+    let expected = json!([
+        ["ClusterRole", null],
+        ["RoleBinding", "shop"],
+        ["ValidatingAdmissionPolicy", null],
+        ["ValidatingAdmissionPolicyBinding", null],
+    ]);
+    assert_eq!(json!(added("busyPods: {namespaces: [shop]}")), expected);
+}
+
 #[rstest]
 #[case("prometheus: {URL: 'http://a'}", "URL")]
 #[case("prometheus: {url: 'prometheus:9090'}", "https?://")]
@@ -94,6 +114,7 @@ fn alerts_use_the_configured_runbook_url_and_namespace_label() {
 )]
 #[case("sources: [{name: a, namespaces: [a]}]", "source a:")]
 #[case("{namespaced: true, members: {guard: true}}", "members.guard")]
+#[case("{namespaced: true, busyPods: {namespaces: ['007']}}", "admission policy")]
 fn invalid_values_are_rejected_with_the_cause(#[case] values: &str, #[case] cause: &str) {
     let error = render(values).unwrap_err();
     assert!(error.contains(cause), "{error}");

@@ -85,7 +85,9 @@ impl Installation {
             "- job_name: exporter\n  honor_labels: true\n  static_configs:\n  - targets: ['{}']\n",
             self.exporter.address()
         );
-        let examples = ["fake-load", "etcd", "queue"].map(examples_job).concat();
+        let examples = ["fake-load", "etcd", "queue", "long-jobs", "llm-server"]
+            .map(examples_job)
+            .concat();
         let jobs = [guides_job(), examples, exported, POD_JOB.to_owned()].concat();
         self.cluster.start_prometheus(&jobs).await.unwrap();
     }

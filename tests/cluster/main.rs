@@ -9,6 +9,7 @@
     reason = "the suite prints where it saved the state after a failure"
 )]
 
+mod busy_pods;
 mod chart;
 mod etcd;
 mod example;
@@ -21,6 +22,7 @@ mod operator;
 mod quickstart;
 mod rbac;
 mod reader;
+mod recipes;
 mod release;
 mod shipped;
 mod test_namespace;

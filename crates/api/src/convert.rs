@@ -14,7 +14,7 @@ use autoscaler_core::{Bounds, Cooldown, Fallback, Policy, Quantity, RatePolicy, 
 
 pub use self::schedules::Calendar;
 use crate::limits::{
-    MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_WINDOW_SECONDS,
+    MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY, MAX_WINDOW_SECONDS,
 };
 use crate::{
     IntOrQuantity, Metric, MetricAutoscalerSpec, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, SpecError,
@@ -42,6 +42,7 @@ pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Second
     let behavior = spec.behavior.clone().unwrap_or_default();
     membership(spec)?;
     schedules::validate(spec)?;
+    limiting_queries(spec)?;
     Ok(Policy {
         bounds: bounds(spec)?,
         metrics: metrics::policies(spec, look_back)?,
@@ -82,6 +83,27 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
         ));
     }
     Ok(())
+}
+
+/// Validates `spec.busyPods` and `spec.maxReplicasFrom`.
+fn limiting_queries(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+    for (field, query) in spec.limiting_queries() {
+        let path = format!("spec.{field}.query");
+        check_count(&path, query.chars().count(), MAX_QUERY, "characters")?;
+    }
+    let Some(busy) = &spec.busy_pods else {
+        return Ok(());
+    };
+    seconds(
+        "spec.busyPods.maxWaitSeconds",
+        busy.max_wait_seconds,
+        0,
+        MAX_DAY_SECONDS,
+    )?;
+    match spec.membership {
+        Some(_) => Err(SpecError::new("spec.busyPods", "cannot be combined with membership")),
+        None => Ok(()),
+    }
 }
 
 fn bounds(spec: &v1beta1::Spec) -> Result<Bounds, SpecError> {

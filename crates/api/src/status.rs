@@ -77,8 +77,8 @@ pub struct MetricAutoscalerStatus {
     pub asleep_since: Option<Time>,
 
     /// Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership
-    /// also MembershipHealthy and MembershipStable, with schedules SchedulesValid, and with a forecast
-    /// ForecastAvailable. docs/reference/reasons.md explains the reasons. You can wait for a condition:
+    /// also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and
+    /// maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition:
     /// kubectl wait --for=condition=Ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "conditions")]
@@ -166,6 +166,21 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_READINESS))]
     pub readiness: Option<String>,
+
+    /// The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = i32::MAX))]
+    pub replica_cap: Option<i32>,
+
+    /// The time at which replicaCap ends. Set only while the query of spec.maxReplicasFrom fails.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub replica_cap_until: Option<Time>,
+
+    /// The time since which spec.busyPods has delayed a scale-down. The longest wait counts from this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub scale_down_waiting_since: Option<Time>,
 
     /// The sources that the queries go to, each with a checksum of its settings. When they change, the stabilization
     /// windows start again. Absent if all queries go to the source named default.

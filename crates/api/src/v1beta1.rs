@@ -8,6 +8,7 @@ pub(crate) mod crd;
 mod metric;
 mod names;
 mod obsolete;
+mod queries;
 mod schedule;
 pub(crate) mod source;
 mod spec;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
+pub use queries::{BusyPods, MaxReplicasFrom};
 pub use schedule::{Forecast, Schedule};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,

@@ -1,7 +1,8 @@
 //! The decision pipeline. Each step is a method in its own file:
 //!
 //! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
-//!    **Anticipate** the load with a forecast (R33), and **estimate** the load of pods without data (R2).
+//!    **Anticipate** the load with a forecast (R33), **cap** the result (R35), and **estimate** the load of pods
+//!    without data (R2).
 //! 2. **Remember** the recommendation in the history (R13 to R16).
 //! 3. **Bound** it by `minReplicas`, `maxReplicas` and the schedules (R12, R32).
 //! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
@@ -9,13 +10,15 @@
 //! 6. **Limit the rate** with the policies of `behavior`.
 //! 7. **Cool down** after a change (R19).
 //! 8. **Lock** scaling down (R2, R17, R18).
+//! 9. **Spare** busy pods (R34).
 //!
-//! The precedence is: paused > bounds > locks > cooldown > rate limit > window (R12). A replica count outside the
+//! The precedence is: paused > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica count outside the
 //! bounds is always corrected first. Every later step returns a count between the corrected count (`base`) and the
 //! recommendation, and overrides the steps before it.
 
 mod anticipate;
 mod bound;
+mod cap;
 mod cool_down;
 mod estimate;
 mod limit_rate;
@@ -94,7 +97,8 @@ pub fn decide_with(
     };
     let limited = pipeline.limit_rate(desired);
     let cooled = pipeline.cool_down(limited);
-    let allowed = pipeline.lock(cooled);
+    let unlocked = pipeline.lock(cooled);
+    let allowed = pipeline.spare_busy_pods(unlocked);
     pipeline.finish(allowed)
 }
 
@@ -157,6 +161,14 @@ impl<'a> Pipeline<'a> {
         self.finish(Replicas::ZERO)
     }
 
+    fn spare_busy_pods(&mut self, wanted: Replicas) -> Replicas {
+        let Some(pods) = self.details.busy_pods.as_ref().filter(|_| wanted < self.base) else {
+            return wanted;
+        };
+        let removal = pods.plan(self.base, wanted, self.observation.standing, self.now);
+        self.trail.removal.insert(removal).allowed
+    }
+
     fn direction_to(&self, wanted: Replicas) -> Option<Direction> {
         Direction::between(self.base, wanted)
     }
@@ -178,6 +190,8 @@ impl<'a> Pipeline<'a> {
         self.history.has_late_samples = self.trail.findings.iter().any(is_corrected);
         let next_change = if self.needs_probe || desired != self.current {
             None
+        } else if let Some(removal) = &self.trail.removal {
+            removal.until
         } else {
             match (self.next_change(), &self.history.sleep.last_replica) {
                 (None, Some(LastReplica::StaysUntil(until))) if self.trail.limits.is_empty() => Some(*until),

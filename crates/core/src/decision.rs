@@ -2,9 +2,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::cap::CapStep;
 use crate::forecast::ForecastStep;
 use crate::policy::Target;
 use crate::ratio::Ratio;
+use crate::removal::Removal;
 pub use crate::replicas::{Direction, Rescale};
 use crate::schedule::ScheduledBound;
 use crate::{Cause, Finding, History, Quantity, Reading, Replicas, Rollout, Seconds};
@@ -46,6 +48,10 @@ pub struct Trail {
     pub findings: Vec<Finding>,
     /// The forecasts of the metrics that made a proposal. [`Trail::asked`] includes their recommendations.
     pub forecasts: Vec<ForecastStep>,
+    /// The effect of `maxReplicasFrom`, if it lowered the recommendation. [`Trail::asked`] has the capped count.
+    pub cap: Option<CapStep>,
+    /// The effect of `spec.busyPods` on a scale-down that all other limits allow.
+    pub removal: Option<Removal>,
 }
 
 /// The number of pods in each category of a per-pod metric.
@@ -315,6 +321,13 @@ impl Decision {
             Asked::Unread { floor, .. } => Some(floor.filter(|floor| floor.is_in_force(self.at))?.replicas),
             Asked::Nothing | Asked::Disabled | Asked::Merged { .. } => None,
         }
+    }
+
+    /// Returns whether another limit delays a scale-down, or missing data could hide that one is wanted.
+    pub fn may_want_fewer(&self) -> bool {
+        let delays = |limit: &Limit| limit.wanted < self.current && !limit.cause.is_bound();
+        let is_estimated = !self.history.estimated_since.is_empty();
+        self.limits().any(delays) || is_estimated || matches!(self.trail.asked, Asked::Unread { .. })
     }
 
     /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).

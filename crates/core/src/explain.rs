@@ -7,6 +7,7 @@ mod limits;
 pub mod membership;
 mod metrics;
 mod planned;
+mod removal;
 mod sleep;
 
 use std::fmt::Write as _;
@@ -18,12 +19,13 @@ use crate::history::{Contention, Restoration};
 use crate::{ChangeCause, Decision, Direction, Limit, Replicas, TargetKind};
 
 pub use causes::cause;
-pub use limits::limit;
+pub use limits::{cap, limit};
 pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading, reading_in, reading_of, target, targets,
     why_failed,
 };
 pub use planned::{forecast, next_schedule, schedule, scheduled};
+pub use removal::{busy_pods_removed, pod_delay};
 pub use sleep::last_replica;
 
 /// Explains a decision in one sentence: the action, the metric that drives it, and the limit that applies.
@@ -39,7 +41,7 @@ pub fn summary(decision: &Decision) -> String {
     let limit = main_limit(decision);
     let estimates = || decision.trail.findings.iter().filter(|finding| finding.limit.is_some());
     if let Some((_, wanted)) = decision.merged().filter(|(_, wanted)| *wanted != decision.desired)
-        && (limit.is_some() || estimates().next().is_some())
+        && (limit.is_some() || estimates().next().is_some() || pod_delay(decision).is_some())
         && sleep::idle(decision).is_none()
     {
         put(&mut text, format_args!(" instead of {wanted}"));
@@ -58,6 +60,9 @@ pub fn summary(decision: &Decision) -> String {
     }
     if let Some(limit) = limit.filter(|_| blocker.is_none()) {
         put(&mut text, format_args!("; {}", self::limit(limit)));
+    }
+    for clause in removal::clauses(decision) {
+        put(&mut text, format_args!("; {clause}"));
     }
     if let Some(from) = runaway_start(decision) {
         let to = decision.current;
@@ -156,7 +161,7 @@ pub fn reason(decision: &Decision) -> Option<String> {
         .corrected
         .map(corrected)
         .or_else(|| sleep::after_schedule(decision));
-    let parts: Vec<String> = [corrected, scheduled(decision), recommended]
+    let parts: Vec<String> = [corrected, scheduled(decision), recommended, cap(decision)]
         .into_iter()
         .flatten()
         .collect();
@@ -181,6 +186,9 @@ pub fn why(decision: &Decision, stored: Replicas) -> String {
         .rfind(|limit| Direction::between(decision.current, limit.wanted).is_some());
     if let Some(limit) = cut {
         put(&mut text, format_args!("; {}", self::limit(limit)));
+    }
+    for clause in removal::clauses(decision) {
+        put(&mut text, format_args!("; {clause}"));
     }
     text.push_str(&altered(decision, stored));
     text

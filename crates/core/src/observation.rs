@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
+use crate::cap::Cap;
 use crate::forecast::Forecast;
 use crate::per_pod::{Pod, PodSamples};
+use crate::removal::RemovalInput;
 pub use crate::rollout::Rollout;
 use crate::schedule::Scheduled;
 use crate::{Finding, Reading, Replicas, Seconds};
@@ -49,6 +51,10 @@ pub struct Details {
     pub was_switched_off: bool,
     /// The forecast of each metric that has one, by name (R33).
     pub forecasts: BTreeMap<String, Forecast>,
+    /// The cap that `maxReplicasFrom` sets, if any (R35).
+    pub cap: Option<Cap>,
+    /// The state of the pods, with `spec.busyPods`. Only a decision to scale down needs it (R34).
+    pub busy_pods: Option<RemovalInput>,
 }
 
 /// The reading of one metric, by name.

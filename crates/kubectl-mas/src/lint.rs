@@ -121,6 +121,7 @@ async fn findings(
         } else {
             let mut mistakes = spec::mistakes(manifest, &autoscaler);
             mistakes.extend(planning::mistakes(&autoscaler));
+            mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
             findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         }
         warnings.extend(datadog_warnings(&autoscaler, manifests));

@@ -1,9 +1,10 @@
 //! Writes the target's replica count. With `spec.membership`, [`crate::membership`] writes it instead.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use autoscaler_core::history::Restoration;
-use autoscaler_core::{Change, ChangeCause, Replicas, explain};
+use autoscaler_core::{Change, ChangeCause, Decision, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
@@ -101,13 +102,9 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
             let change = decided.decision.change();
             let effect = match change.filter(|_| decided.seen.mode == EffectiveMode::Active) {
                 Some(change) => {
-                    write(
-                        context,
-                        autoscaler,
-                        &decided.seen.target,
-                        attempt_for_decision(&decided, change),
-                    )
-                    .await
+                    let attempt = attempt_for_decision(&decided, change);
+                    let max_wait = max_queue_wait(&decided.decision);
+                    write(context, autoscaler, &decided.seen.target, attempt, max_wait).await
                 }
                 None => Effect::Held,
             };
@@ -116,11 +113,31 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
         Plan::Blocked(blocked) => {
             let due = blocked.restoration.filter(|due| due.at <= blocked.now);
             let effect = match blocked.target.as_ref().zip(due) {
-                Some((target, due)) => write(context, autoscaler, target, attempt_for_restoration(target, due)).await,
+                Some((target, due)) => {
+                    write(
+                        context,
+                        autoscaler,
+                        target,
+                        attempt_for_restoration(target, due),
+                        Duration::MAX,
+                    )
+                    .await
+                }
                 None => Effect::Held,
             };
             Acted::Blocked { blocked, effect }
         }
+    }
+}
+
+/// Returns how long a write may wait in the request queue before the evaluation must restart. A scale-down that spares
+/// busy pods must not rest on an old query result (R34).
+fn max_queue_wait(decision: &Decision) -> Duration {
+    let spares_pods = decision.trail.removal.as_ref().is_some_and(|it| it.until.is_some());
+    if spares_pods && decision.trail.corrected.is_none() {
+        Duration::from_secs(5)
+    } else {
+        Duration::MAX
     }
 }
 
@@ -151,7 +168,13 @@ fn attempt_for_restoration(target: &TargetView, Restoration { change, at }: Rest
 ///
 /// Writes nothing with `spec.membership`, because members must join and leave one at a time. Also writes nothing while
 /// the autoscaler is being deleted, because other autoscalers of the target no longer see it as a conflict (R22).
-async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {
+async fn write(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    target: &TargetView,
+    attempt: ScaleAttempt,
+    max_wait: Duration,
+) -> Effect {
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
@@ -160,6 +183,9 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVi
         return Effect::Queued;
     };
     let waited = autoscaler.queue_entry.waited.saturating_sub(before);
+    if waited > max_wait {
+        return Effect::Superseded;
+    }
     if !waited.is_zero() && Box::pin(has_conflict(context, &autoscaler.snapshot)).await {
         return Effect::Superseded;
     }

@@ -7,6 +7,7 @@ pub(crate) mod membership;
 pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
+pub(crate) mod pod_selection;
 pub(crate) mod queue_entry;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
@@ -25,6 +26,7 @@ use tokio::sync::watch;
 use self::membership::MembershipState;
 use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
+use self::pod_selection::PodSelection;
 use self::queue_entry::QueueEntry;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
@@ -52,6 +54,8 @@ pub(crate) struct Autoscaler {
     pub pods: Option<TargetPods>,
     /// The forecasts of the metrics, and their range queries in progress.
     pub forecasts: Forecasts,
+    /// The marks and the wait of `spec.busyPods`.
+    pub selection: Option<Box<PodSelection>>,
     /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
     /// The stored status, and the state of pending status writes.
@@ -103,6 +107,7 @@ impl Autoscaler {
         }
         memory.unconfirmed = unfinished(&membership, now);
         Self {
+            selection: PodSelection::from_status(&status, now).map(Box::new),
             spec,
             memory,
             pods: None,

@@ -1,6 +1,8 @@
 //! Computes a target's desired replicas in four steps: observe, read, decide and probe. Writes nothing to the cluster.
 
+pub(crate) mod busy_pods;
 pub(crate) mod decide;
+mod limiting_query;
 pub(crate) mod observe;
 pub(crate) mod plan_ahead;
 pub(crate) mod probe;

@@ -15,6 +15,7 @@ mod fixtures;
 mod forecasts;
 mod health;
 mod leader;
+mod marking;
 mod member_client;
 mod membership;
 mod metrics_api;

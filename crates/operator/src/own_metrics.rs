@@ -47,6 +47,7 @@ pub(crate) struct Metrics {
     sources_outdated: Gauge,
     decisions: Family<ByDecision, Counter>,
     scale_writes: Family<ByOutcome, Counter>,
+    unexpected_pod_removals: Counter,
     status_writes: Family<ByOutcome, Counter>,
     events: Family<ByOutcome, Counter>,
     operations: Family<ByOperation, Counter>,
@@ -73,6 +74,7 @@ impl Metrics {
             sources_outdated: Gauge::default(),
             decisions: from_zero(ByDecision::unlimited()),
             scale_writes: by_outcome(ScaleWriteOutcome::ALL.map(ScaleWriteOutcome::as_str)),
+            unexpected_pod_removals: Counter::default(),
             status_writes: Family::default(),
             events: by_outcome(EventOutcome::ALL.map(EventOutcome::as_str)),
             operations: from_zero([ByOperation::done()]),
@@ -118,6 +120,11 @@ impl Metrics {
     /// Counts an attempt to change a target's replicas.
     pub(crate) fn scale_write(&self, outcome: ScaleWriteOutcome) {
         count(&self.scale_writes, outcome.as_str());
+    }
+
+    /// Counts the pods that a scale-down has removed although the operator had predicted other pods.
+    pub(crate) fn pods_removed_unexpectedly(&self, pods: usize) {
+        self.unexpected_pod_removals.inc_by(pods as u64);
     }
 
     /// Counts an attempt to write a status. `failure` is the error category if the attempt failed.
@@ -293,6 +300,11 @@ impl Metrics {
             "scale_writes",
             "Attempts to change the replicas of a target, by outcome",
             self.scale_writes.clone(),
+        );
+        registry.register(
+            "unexpected_pod_removals",
+            "Pods that disappeared during a scale-down with busyPods, although the operator had predicted other pods",
+            self.unexpected_pod_removals.clone(),
         );
         registry.register(
             "status_writes",

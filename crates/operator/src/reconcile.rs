@@ -14,11 +14,13 @@ use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::spec::EffectiveMode;
 use crate::context::Context;
+use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
-use crate::evaluate::observe::{Input, observe};
+use crate::evaluate::observe::{Input, Seen, observe};
 use crate::evaluate::plan_ahead::plan_ahead;
 use crate::evaluate::probe::probe_metrics;
-use crate::evaluate::read::read_metrics;
+use crate::evaluate::read::read_all;
+use crate::marking::update_marks;
 use crate::membership;
 use crate::own_metrics::EvaluationOutcome;
 use crate::report::{report, report_membership_check};
@@ -74,6 +76,9 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
+        if autoscaler.selection.is_some() {
+            Box::pin(update_marks(context, autoscaler, &acted)).await;
+        }
         let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
         let intent = intent_of(undecided, &acted);
         membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
@@ -98,8 +103,7 @@ async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
     permit
 }
 
-/// Reads the target and the metrics, and decides. If the replicas would change, probes the data and decides again.
-/// Returns `None` if leadership ends first.
+/// Reads the target and the metrics, and decides. Returns `None` if leadership ends first.
 async fn evaluate(
     context: &Context,
     autoscaler: &mut Autoscaler,
@@ -130,8 +134,9 @@ async fn evaluate(
         }
     };
 
-    let (read, resized) = poll_members_while(context, autoscaler, stop, read_metrics(context, &seen)).await?;
-    (seen.observation.readings, seen.details) = read;
+    let (read, resized) = poll_members_while(context, autoscaler, stop, read_all(context, &seen)).await?;
+    (seen.observation.readings, seen.details, seen.cap_reading) = read;
+    seen.details.cap = autoscaler.memory.update_cap(seen.cap_reading.as_ref(), seen.now);
     let mut seen = seen.resized(resized);
     plan_ahead(
         &mut seen,
@@ -143,6 +148,17 @@ async fn evaluate(
         autoscaler.record_change(change);
     }
 
+    let decided = decide(context, autoscaler, seen, stop).await?;
+    Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
+}
+
+/// Decides, and decides again after each step that only some decisions need: the probes, and the query for busy pods.
+async fn decide(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    seen: Seen,
+    stop: &CancellationToken,
+) -> Option<Decided> {
     let has_goal = autoscaler.membership.goal().is_some();
     let mut decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
     if decided.needs_probe() {
@@ -150,7 +166,12 @@ async fn evaluate(
         let seen = decided.probed(probed).resized(resized);
         decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
     }
-    Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
+    if let Some(spec) = decided.seen.spec.busy_pods.clone() {
+        let seen = Box::pin(add_busy_pods(context, autoscaler, decided, &spec));
+        let seen = stop.run_until_cancelled(seen).await?;
+        decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
+    }
+    Some(decided)
 }
 
 /// Awaits a metric query, and keeps running membership checks meanwhile. Otherwise a hanging source could delay the

@@ -7,7 +7,7 @@ mod status;
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::decision::MetricStep;
-use autoscaler_core::{Cause, Replicas, explain};
+use autoscaler_core::{Cause, Replicas, Seconds, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -202,6 +202,7 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
         events.extend(never_seen(acted));
+        events.extend(busy_pods_removed(acted));
     }
     keep_events(context, autoscaler, events, acted.at());
 }
@@ -218,6 +219,18 @@ fn never_seen(acted: &Acted) -> Option<EventNote> {
     let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
     let reason = reason::METRIC_NEVER_SEEN.to_owned();
     Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
+}
+
+/// Returns an event if a scale-down may remove busy pods. It is a warning unless `maxWaitSeconds` is 0 (R34).
+fn busy_pods_removed(acted: &Acted) -> Option<EventNote> {
+    let Decided { decision, seen, .. } = acted.decided()?;
+    let message = explain::busy_pods_removed(decision.trail.removal.as_ref()?)?;
+    let is_expected = seen.spec.busy_pods.as_ref()?.max_wait == Seconds::ZERO;
+    Some(EventNote::condition(
+        is_expected,
+        reason::BUSY_PODS_REMOVED.to_owned(),
+        message,
+    ))
 }
 
 /// Returns the pending membership events and removes them from `membership`. Adds an event for each important condition

@@ -224,6 +224,34 @@ tests:
       exp_annotations:
         summary: shop/api ignores a schedule or its time zone; kubectl describe shows why.
         runbook_url: docs/guide/operate.md#metricautoscalerscheduleinvalid
+- name: the queries of busyPods and maxReplicasFrom fail, and a wait or a cap is no problem
+  interval: 1m
+  input_series:
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="AbleToSelectPods",status="False",reason="CannotMarkPods"}
+    values: '1x40'
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="ReplicaCapAvailable",status="False",reason="CapQueryFailed"}
+    values: '1x40'
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="ScalingLimited",status="True",reason="WaitingForBusyPods"}
+    values: '1x40'
+  - series: metric_autoscaler_condition{namespace="shop",name="api",type="ScalingLimited",status="True",reason="CappedByQuery"}
+    values: '1x40'
+  alert_rule_test:
+  - {alertname: MetricAutoscalerScaleDownBlocked, eval_time: 40m}
+  - {alertname: MetricAutoscalerAtMaximum, eval_time: 40m}
+  - alertname: MetricAutoscalerCannotSelectPods
+    eval_time: 16m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: web}
+      exp_annotations:
+        summary: shop/web cannot remove idle pods first; kubectl describe shows why.
+        runbook_url: docs/guide/operate.md#metricautoscalercannotselectpods
+  - alertname: MetricAutoscalerCapUnavailable
+    eval_time: 6m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: web}
+      exp_annotations:
+        summary: shop/web cannot read maxReplicasFrom, and may scale without its cap.
+        runbook_url: docs/guide/operate.md#metricautoscalercapunavailable
 - name: most queries time out, and abandoned probes and invalid queries do not count
   interval: 1m
   input_series:

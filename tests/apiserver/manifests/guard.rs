@@ -1,11 +1,17 @@
 //! The admission policies of `config/guard`. Only the operator may scale down a StatefulSet that has members (M12), and
-//! the operator may change nothing on an autoscaler except its own finalizer and the status.
+//! the operator may change nothing on an autoscaler except its own finalizer and the status, and nothing on a pod
+//! except its deletion cost (R34).
 
 use std::fs;
+use std::time::Duration;
 
 use autoscaler_testkit::plane::Output;
+use autoscaler_testkit::rights::Right;
 use autoscaler_testkit::wait::eventually;
-use serde_json::json;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Api, Patch, PatchParams};
+use rstest::rstest;
+use serde_json::{Value, json};
 
 use super::rendered::Rendered;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
@@ -182,10 +188,17 @@ async fn m12_service_account_that_merely_shares_the_operators_name_cannot_scale_
     assert!(output.success, "{}", output.stderr);
 }
 
+#[rstest]
+#[case::with_all_its_permissions(true)]
+#[case::without_the_permission_to_write_a_status(false)]
 #[tokio::test]
-async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler() {
+async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_write_status: bool) {
     let env = TestEnv::new("guard-writes").await;
     env.give_rights_to_members().await;
+    if !may_write_status {
+        env.revoke_permissions(&[Right::new("metricautoscaler.dev", "metricautoscalers/status", "patch")])
+            .await;
+    }
     env.autoscale("web", "Deployment", "web", "").await;
     let theirs = json!({"metadata": {"finalizers": ["example.com/theirs"]}});
     env.edit("web", theirs).await;
@@ -225,4 +238,40 @@ async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler() {
     )
     .await;
     assert!(patched.success, "{}", patched.stderr);
+}
+
+#[tokio::test]
+async fn r34_operators_token_may_change_only_the_deletion_cost_of_a_pod() {
+    let env = TestEnv::new("guard-pods").await;
+    env.workload("StatefulSet", "web", 1).await;
+    env.give_rights_to_pods().await;
+    // The policy must also apply where this is the operator's only permission.
+    env.unbind_cluster_role().await;
+    let token = env
+        .plane
+        .service_account_token(&env.namespace, "metric-autoscaler", Duration::from_hours(1));
+    let pods: Api<Pod> = Api::namespaced(env.plane.client_for_token(&token.await.unwrap()), &env.namespace);
+    let patch = async |patch: &Value| {
+        let parameters = PatchParams::default().dry_run();
+        pods.patch("web-0", &parameters, &Patch::Strategic(patch)).await.err()
+    };
+    let image = json!({"spec": {"containers": [{"name": "main", "image": "other"}]}});
+    eventually("the policy is in force", DEADLINE, || patch(&image)).await;
+    let cost = "controller.kubernetes.io/pod-deletion-cost";
+    for denied in [
+        image,
+        json!({"metadata": {"labels": {"app": "other"}}}),
+        json!({"metadata": {"annotations": {cost: "-1", "example.com/other": "x"}}}),
+        json!({"metadata": {"finalizers": ["example.com/other"]}}),
+        json!({"metadata": {"ownerReferences": null}}),
+        json!({"spec": {"activeDeadlineSeconds": 1}}),
+    ] {
+        let error = patch(&denied).await.unwrap().to_string();
+        assert_mentions(&error, &["what-the-operator-writes-on-pods", "denied request"]);
+    }
+    assert!(
+        patch(&json!({"metadata": {"annotations": {cost: "-1"}}}))
+            .await
+            .is_none()
+    );
 }

@@ -29,6 +29,11 @@ impl Rendered {
         Self(serde_saphyr::from_multiple(&output.stdout).unwrap())
     }
 
+    /// Reads one file of `config/` that is applied without kustomize.
+    pub(crate) fn from_file(file: &str) -> Self {
+        Self(serde_saphyr::from_multiple(&std::fs::read_to_string(directory(file)).unwrap()).unwrap())
+    }
+
     /// Returns all objects.
     pub(crate) fn all(&self) -> &[Value] {
         &self.0

@@ -45,13 +45,13 @@ async fn read_only_user_can_replay_recorded_scaling_without_changing_the_cluster
     assert_eq!(env.replicas("Deployment", "web").await, 2);
 }
 
-/// Starts a Prometheus with an hour of history for two pods of `web` and one of `web-admin`. Each pod requests one
+/// Starts a Prometheus with `length` of history for two pods of `web` and one of `web-admin`. Each pod requests one
 /// core, half of it for a sidecar. CPU usage triples after half an hour.
-async fn prometheus_with_history() -> Prometheus {
+async fn prometheus_with_history(length: Duration) -> Prometheus {
     let constant = |options: PrometheusOptions, series: String, value: f64| {
         options.with_history(
             series.replace('{', "{namespace=\"shop\",").replace('\'', "\""),
-            HOUR,
+            length,
             STEP,
             move |_| value,
         )
@@ -91,7 +91,7 @@ async fn prometheus_with_history() -> Prometheus {
             let series =
                 format!(r#"container_cpu_usage_seconds_total{{namespace="shop",pod="{pod}",container="{container}"}}"#);
             let used = |age: Duration| 0.48 * age.as_secs_f64() + 0.96 * age.saturating_sub(HOUR / 2).as_secs_f64();
-            options = options.with_history(series, HOUR, STEP, used);
+            options = options.with_history(series, length, STEP, used);
         }
     }
     Prometheus::start(options).await.unwrap()
@@ -99,7 +99,7 @@ async fn prometheus_with_history() -> Prometheus {
 
 #[tokio::test]
 async fn replay_reads_each_kind_of_metric_only_from_the_targets_own_pods() {
-    let prometheus = prometheus_with_history().await;
+    let prometheus = prometheus_with_history(HOUR).await;
     let replay = async |manifest: Value, flags: &[&str]| {
         replica_counts(&replayed(&prometheus, &manifest, flags).await.unwrap()["present"])
     };
@@ -137,8 +137,45 @@ async fn replay_reads_each_kind_of_metric_only_from_the_targets_own_pods() {
 }
 
 #[tokio::test]
+async fn r35_replay_applies_the_recorded_cap_and_says_that_it_ignores_busy_pods() {
+    let options = PrometheusOptions::default()
+        .with_history("load", HOUR, STEP, |_| 90.0)
+        .with_history("partitions", HOUR, STEP, |age| if age < HOUR / 2 { 6.0 } else { 3.5 });
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let mut manifest = autoscaler(&json!([{"prometheus": {"query": "load"}, "target": {"averageValue": 10}}]));
+    manifest["spec"]["maxReplicasFrom"] = json!({"query": "partitions"});
+    manifest["spec"]["busyPods"] = json!({"query": "jobs", "maxWaitSeconds": 60});
+    let flags = ["--since=45m", "--set=maxReplicasFrom.query=partitions > 100"];
+    let outcome = replayed(&prometheus, &manifest, &flags).await.unwrap();
+    assert!(replica_counts(&outcome["present"]).ends_with(&[6, 3]));
+    assert_eq!(replica_counts(&outcome["changed"]), [9]);
+    assert_contains(&outcome.to_string(), "busy pods");
+}
+
+#[tokio::test]
+async fn suggested_command_patches_an_hpa_whose_manifest_has_no_metrics() {
+    let (env, prometheus) = (
+        TestEnv::new("replay-patch").await,
+        prometheus_with_history(3 * HOUR).await,
+    );
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
+    let spec = json!({"scaleTargetRef": target, "minReplicas": 8, "maxReplicas": 9});
+    let hpa = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}, "spec": spec});
+    env.typed("create -f -", &hpa.to_string()).await.unwrap();
+    let target = "--set=metrics[0].resource.target.averageUtilization=90";
+    let outcome = replayed(&prometheus, &hpa, &["--since=2h", "--suggest", target]).await;
+    let command = outcome.unwrap()["search"]["suggestions"][0]["command"].take();
+    let command = command.as_str().unwrap().replace('\'', "");
+    let command = command.replace("kubectl ", "").replace(" -n shop", "");
+    let patched = env.typed(&format!("{command} -o json"), "").await.unwrap();
+    let spec = &serde_json::from_str::<Value>(&patched).unwrap()["spec"];
+    assert!(spec["minReplicas"].as_u64().unwrap() < 8, "{spec}");
+    assert_eq!(spec["metrics"][0]["resource"]["target"]["averageUtilization"], 90);
+}
+
+#[tokio::test]
 async fn replay_error_for_missing_series_names_the_exporter_that_provides_them() {
-    let prometheus = prometheus_with_history().await;
+    let prometheus = prometheus_with_history(HOUR).await;
     let memory = json!({"resource": {"name": "memory", "target": {"averageValue": "1Gi"}}});
     let query = |query: &str, target: &str| json!({"prometheus": {"query": query}, "target": {target: 1}});
     for (metric, flag, expected) in [

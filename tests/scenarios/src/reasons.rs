@@ -141,6 +141,8 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         limits,
         findings,
         forecasts: _,
+        cap: _,
+        removal: _,
     } = &decision.trail;
     let mut words: Vec<String> = foreign_change.iter().map(|_| "foreign-change".to_owned()).collect();
     for metric in metrics {

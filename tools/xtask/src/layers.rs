@@ -10,8 +10,9 @@ const OPERATOR: &str = "crates/operator/src";
 
 /// Each module, from the top layer down, with the lower modules that it may import.
 const LAYERS: &str = "
-    controller: reconcile report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
-    reconcile: report act evaluate membership autoscaler context throttle own_metrics
+    controller: reconcile marking report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
+    reconcile: marking report act evaluate membership autoscaler context throttle own_metrics
+    marking: act evaluate queueing autoscaler context workload api_server
     report: act evaluate queueing status_store autoscaler forecasts context workload api_server own_metrics
     act: evaluate queueing status_store autoscaler context workload api_server own_metrics
     evaluate: autoscaler forecasts context sources metrics_api workload api_server args
@@ -38,7 +39,7 @@ const LAYERS: &str = "
 ";
 
 /// The modules that write to workloads or send credentials. They must not use `workload::pods`, which may return pods
-/// that the target does not own (R10).
+/// that the target does not own (R10). `marking` uses it, but gets the UIDs only of pods that the target controls.
 const WRITERS: [&str; 2] = ["act", "membership"];
 const PODS: &str = "workload::pods";
 

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use super::{Status, put_condition};
 
 /// The type of a condition that reports on one optional feature. Its healthy status is True. If it is False, the
-/// autoscaler scales without that feature.
+/// autoscaler goes on scaling, and the reason says what becomes of the feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FeatureCondition {
@@ -15,6 +15,10 @@ pub enum FeatureCondition {
     SchedulesValid,
     /// Every metric that can have a forecast has one.
     ForecastAvailable,
+    /// The operator knows which pods are busy, and can make idle pods go first.
+    AbleToSelectPods,
+    /// The query of `maxReplicasFrom` works.
+    ReplicaCapAvailable,
 }
 
 /// A reason of a [`FeatureCondition`], with its documentation.
@@ -35,13 +39,20 @@ pub struct FeatureReason {
 
 impl FeatureCondition {
     /// All feature conditions, in the order in which the status lists them.
-    pub const ALL: &[Self] = &[Self::SchedulesValid, Self::ForecastAvailable];
+    pub const ALL: &[Self] = &[
+        Self::SchedulesValid,
+        Self::ForecastAvailable,
+        Self::AbleToSelectPods,
+        Self::ReplicaCapAvailable,
+    ];
 
     /// Returns the value of the condition's `type` field.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SchedulesValid => "SchedulesValid",
             Self::ForecastAvailable => "ForecastAvailable",
+            Self::AbleToSelectPods => "AbleToSelectPods",
+            Self::ReplicaCapAvailable => "ReplicaCapAvailable",
         }
     }
 
@@ -50,6 +61,10 @@ impl FeatureCondition {
         match self {
             Self::SchedulesValid => "With `spec.schedules` or `spec.timeZone`: the time zone and all times are valid.",
             Self::ForecastAvailable => "With `spec.forecast`: every metric that can have a forecast has one.",
+            Self::AbleToSelectPods => {
+                "With `spec.busyPods`: the operator knows which pods are busy, and can mark pods."
+            }
+            Self::ReplicaCapAvailable => "With `spec.maxReplicasFrom`: its query works.",
         }
     }
 
@@ -106,4 +121,21 @@ reasons! {
     NO_FORECASTABLE_METRIC = "NoForecastableMetric", ForecastAvailable, False,
         "No metric can have a forecast. The message says why for each.",
         "Add a query of the total load with `averageValue`, as docs/guide/forecast.md shows.";
+    IDLE_PODS_FIRST = "IdlePodsFirst", AbleToSelectPods, True,
+        "The last query for busy pods worked, and so did the last attempt to mark a pod.", "";
+    BUSY_PODS_UNKNOWN = "BusyPodsUnknown", AbleToSelectPods, False,
+        "The query for busy pods has no usable result, or the pods cannot be listed. All pods count as busy.",
+        "Run the query. It must return one series for each pod, with the labels `namespace` and `pod`.";
+    CANNOT_MARK_PODS = "CannotMarkPods", AbleToSelectPods, False,
+        "The operator cannot set the deletion cost of a pod. A scale-down then waits until all pods are idle, or until the longest wait is over.",
+        "Grant the RBAC permission that the message names, or read the API server's message.";
+    DELETION_COST_OVERWRITTEN = "DeletionCostOverwritten", AbleToSelectPods, False,
+        "Another writer has replaced the deletion cost that the operator had set.",
+        "Exclude the workload from the other tool that sets deletion costs.";
+    CAP_COMPUTED = "CapComputed", ReplicaCapAvailable, True, "The query returns a cap.", "";
+    NO_CAP = "NoCap", ReplicaCapAvailable, True, "The query's result is empty or +Inf, so no cap applies.",
+        "If you expect a cap, check the query's names and labels.";
+    CAP_QUERY_FAILED = "CapQueryFailed", ReplicaCapAvailable, False,
+        "The query failed, or its data is stale or incomplete. The cap causes no scale-down. Without a new result, it ends after five minutes.",
+        "Run the query. It must return one number.";
 }

@@ -39,6 +39,8 @@ pub const OPERATION_ABORTED: &str = "OperationAborted";
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
 /// The event reason for a scale to zero that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
+/// The event reason for a scale-down that may remove busy pods, because the longest wait is over.
+pub const BUSY_PODS_REMOVED: &str = "BusyPodsRemoved";
 
 /// The reason of each event, and a description of when the operator emits the event.
 pub const EVENTS: &[(&str, &str)] = &[
@@ -84,7 +86,7 @@ pub const EVENTS: &[(&str, &str)] = &[
         "An operation is blocked by a problem that you may have to fix. Always a Warning.",
     ),
     (
-        "the reason of SchedulesValid or ForecastAvailable",
+        "the reason of SchedulesValid, ForecastAvailable, AbleToSelectPods or ReplicaCapAvailable",
         "The status or the reason of that condition has changed. The event is Normal if the status is True, and Warning if it is False.",
     ),
     (
@@ -98,6 +100,10 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         METRIC_NEVER_SEEN,
         "The operator has scaled the target to zero, based on a query that has returned no series for 6 hours. If the query is wrong, the target never scales up again. Always a Warning.",
+    ),
+    (
+        BUSY_PODS_REMOVED,
+        "A scale-down may remove the busy pods that the message names. Warning: the longest wait is over. Normal: maxWaitSeconds is 0.",
     ),
 ];
 
@@ -201,6 +207,14 @@ reasons! {
     /// A schedule sets a minimum above what the metrics recommend, or a maximum below it. The message names the
     /// schedule and its end.
     SCHEDULED = "Scheduled", LIMITED, "Wait until the period ends, or edit spec.schedules.";
+    /// The result of spec.maxReplicasFrom is below what the metrics recommend. The message gives both numbers.
+    CAPPED_BY_QUERY = "CappedByQuery", LIMITED, "If more replicas are needed, raise the limit that the query reads.";
+    /// A scale-down would remove a busy pod. The message names the busy pods, and the end of the wait.
+    WAITING_FOR_BUSY_PODS = "WaitingForBusyPods", LIMITED,
+        "Wait. If the pods are not really busy, see the condition AbleToSelectPods.";
+    /// A scale-down waits until the target's controller has seen the deletion costs, or has removed the pods of the
+    /// previous scale-down.
+    SELECTING_PODS = "SelectingPods", LIMITED, "Wait. This usually takes a few seconds.";
     /// The policies of behavior.scaleUp do not allow a further scale-up now.
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \

@@ -9,12 +9,12 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{Forecast, Metric, Schedule, VERSION, obsolete};
+use super::{BusyPods, Forecast, MaxReplicasFrom, Metric, Schedule, VERSION, obsolete};
 use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::schema::ONLY_OF_AN_HPA;
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
-const RULES: [(&str, &str, &str); 6] = [
+const RULES: [(&str, &str, &str); 7] = [
     (
         "!has(self.membership) || self.minReplicas > 0",
         "with membership the last member cannot leave: minReplicas must be at least 1",
@@ -44,6 +44,11 @@ const RULES: [(&str, &str, &str); 6] = [
         "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)",
         "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1",
         ".schedules",
+    ),
+    (
+        "!has(self.busyPods) || !has(self.membership)",
+        "busyPods cannot be combined with membership, which drains each member before its pod is removed",
+        ".busyPods",
     ),
 ];
 
@@ -78,6 +83,8 @@ fn version(older: &Value) -> Value {
         "x-kubernetes-list-map-keys": ["name"],
     });
     spec["properties"]["forecast"] = schema_of::<Forecast>();
+    spec["properties"]["busyPods"] = schema_of::<BusyPods>();
+    spec["properties"]["maxReplicasFrom"] = schema_of::<MaxReplicasFrom>();
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
     required.retain(|field| field != "metrics");
     let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));

@@ -4,7 +4,7 @@ use autoscaler_core::{Policy, Seconds};
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 
-use super::{Forecast, Metric, MetricAutoscalerSpec, Schedule, named_metrics, parse_spec};
+use super::{BusyPods, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Schedule, named_metrics, parse_spec};
 use crate::autoscaler::{fifteen, one};
 use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
 
@@ -54,6 +54,12 @@ pub struct Spec {
     /// Settings for adding replicas before a load that repeats daily.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forecast: Option<Forecast>,
+    /// Settings for removing idle pods first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busy_pods: Option<BusyPods>,
+    /// A query whose result caps the recommendation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_replicas_from: Option<MaxReplicasFrom>,
 }
 
 impl Spec {
@@ -65,6 +71,13 @@ impl Spec {
     /// Returns the metrics with their names. A metric without a name is named after its source.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
         named_metrics(&self.metrics)
+    }
+
+    /// Returns the queries that are not metrics, each with the name of its field.
+    pub fn limiting_queries(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let busy = self.busy_pods.iter().map(|busy| ("busyPods", busy.query.as_str()));
+        let cap = self.max_replicas_from.iter();
+        busy.chain(cap.map(|cap| ("maxReplicasFrom", cap.query.as_str())))
     }
 
     /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
@@ -102,6 +115,8 @@ impl From<MetricAutoscalerSpec> for Spec {
             time_zone: None,
             schedules: Vec::new(),
             forecast: None,
+            busy_pods: None,
+            max_replicas_from: None,
         }
     }
 }

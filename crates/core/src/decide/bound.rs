@@ -2,7 +2,7 @@
 //!
 //! The recommendation is bounded before other limits apply, so no limit is reported for an impossible count. A current
 //! count outside the bounds is corrected at once. That does not depend on metrics, so no lock or outage stops it (R12).
-//! Only a scheduled maximum is different: it waits for the scaling policies and for rollouts (R32).
+//! Only a scheduled maximum is different: it waits for the scaling policies, rollouts and busy pods (R32).
 
 use super::Pipeline;
 use crate::decision::{LimitCause, Rescale};
@@ -60,8 +60,12 @@ impl Pipeline<'_> {
         self.trail.findings.retain(|finding| finding.limit.is_none());
         self.note_schedule(BoundKind::Maximum, self.current, max);
         let limited = self.limit_rate(max);
-        let allowed = self.lock_for_target(limited);
-        let next_change = self.trail.limits.last().and_then(|limit| limit.until);
+        let unlocked = self.lock_for_target(limited);
+        let allowed = self.spare_busy_pods(unlocked);
+        let next_change = match &self.trail.removal {
+            Some(removal) if removal.delay.is_some() => removal.until,
+            _ => self.trail.limits.last().and_then(|limit| limit.until),
+        };
         Decision {
             needs_probe: false,
             next_change,

@@ -81,6 +81,7 @@ impl Pipeline<'_> {
         let proposal = match best {
             Some((winner, proposal)) => {
                 self.end_fallback();
+                let proposal = self.cap(proposal);
                 self.trail.asked = Asked::Merged { winner, proposal };
                 Some(self.never_below_current(proposal, blocker.as_ref()))
             }

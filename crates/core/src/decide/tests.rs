@@ -1,5 +1,7 @@
 //! Unit tests of single decisions. Test names start with the rule's number. The scenario files cover longer sequences.
 
+mod busy_pods;
+mod cap;
 mod findings;
 mod fixtures;
 mod history;

@@ -1,8 +1,9 @@
 //! Describes the limits that keep the desired replicas from following the metrics.
 
 use super::{metrics, put, span, time};
+use crate::cap::CapStep;
 use crate::decision::LimitCause;
-use crate::{Direction, Limit, Rollout};
+use crate::{Decision, Direction, Limit, Rollout};
 
 /// Describes one limit, such as "the scaleDown stabilization window of 300 s holds 6 until 2026-11-22T12:00:00Z".
 pub fn limit(limit: &Limit) -> String {
@@ -54,6 +55,19 @@ pub fn limit(limit: &Limit) -> String {
         put(&mut text, format_args!(" until {}", time(until)));
     }
     text
+}
+
+/// Describes how `maxReplicasFrom` lowers the recommendation, if it does.
+pub fn cap(decision: &Decision) -> Option<String> {
+    let CapStep { cap, wanted, allowed } = decision.trail.cap?;
+    let text = format!("maxReplicasFrom caps the recommendation of {wanted} at {allowed}");
+    Some(match cap.replicas {
+        result if result == allowed => text,
+        result if !cap.is_fresh && allowed == decision.current => {
+            format!("{text} (its result of {result} causes no scale-down without fresh data)")
+        }
+        result => format!("{text} (its result of {result} is below the minimum)"),
+    })
 }
 
 /// The start of the messages about a history that may be incomplete, because the operator was interrupted (R16).

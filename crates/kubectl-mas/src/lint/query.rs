@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use autoscaler_promql::PlanError;
+use autoscaler_api::v1beta1::Spec;
 use autoscaler_promql::plan::Fix;
+use autoscaler_promql::{PlanError, PlannedQuery};
 use jiff::SignedDuration;
 
 use super::finding::{Mistake, QUERY, Rule};
@@ -20,6 +21,23 @@ pub(super) enum Scrapes {
     Measured(SignedDuration),
 }
 
+/// Returns the syntax errors in the queries of `busyPods` and `maxReplicasFrom`.
+pub(super) fn limiting_query_mistakes(spec: &Spec) -> impl Iterator<Item = Mistake> {
+    spec.limiting_queries().filter_map(|(field, text)| {
+        let query = PlannedQuery::new(text, None);
+        refusal(query.plan().err()?, &format!("/spec/{field}/query"), false)
+    })
+}
+
+fn refusal(error: &PlanError, place: &str, has_prometheus: bool) -> Option<Mistake> {
+    let message = match error {
+        _ if error.prevents_sending() => error.to_string(),
+        PlanError::NotParsed { why } if !has_prometheus => format!("this does not look like PromQL: {why}"),
+        _ => return None,
+    };
+    Some(Mistake::new(Rule::RefusedQuery, place, message))
+}
+
 /// Returns the mistakes in a query's text. With `has_prometheus`, a parse error is not reported, because Prometheus
 /// checks the syntax itself.
 pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, has_prometheus: bool) -> Vec<Mistake> {
@@ -27,14 +45,7 @@ pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, has_prometheus: bool) 
     let mistake = |rule, message: String| Mistake::new(rule, QUERY, message);
     let plan = match query.plan() {
         Ok(plan) => plan,
-        Err(error) if error.prevents_sending() => return vec![mistake(Rule::RefusedQuery, error.to_string())],
-        Err(PlanError::NotParsed { why }) if !has_prometheus => {
-            return vec![mistake(
-                Rule::RefusedQuery,
-                format!("this does not look like PromQL: {why}"),
-            )];
-        }
-        Err(_) => return Vec::new(),
+        Err(error) => return refusal(error, QUERY, has_prometheus).into_iter().collect(),
     };
     let (interval, how_often) = match scrapes {
         Scrapes::Measured(interval) => (interval, format!("its series are scraped every {interval:#}")),

@@ -63,6 +63,14 @@ fn autoscaler_caveats(autoscaler: &Autoscaler) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if spec.busy_pods.is_some() {
+        caveats.push("How long busy pods delay a scale-down. The replay removes pods at once.".to_owned());
+    }
+    if spec.max_replicas_from.is_some() {
+        caveats.push(
+            "Whether maxReplicasFrom depends on the replicas. Its recorded results are replayed unchanged.".to_owned(),
+        );
+    }
     if kind != KIND {
         caveats.push(format!(
             "Where a {kind} would decide differently. The replay uses the operator's algorithm."

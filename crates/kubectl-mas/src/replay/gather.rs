@@ -13,7 +13,7 @@ use super::forecasts::{history_points, is_total_load};
 use super::queries::{Hints, Queries};
 use super::ranges::Ranges;
 use super::record;
-use super::timeline::{Load, Loads, Record, Sample, Sharing, Timeline};
+use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 
@@ -171,7 +171,30 @@ impl<'a> Gatherer<'a> {
             }
             loads.insert(metric.name().to_owned(), load);
         }
+        if let Some(cap) = &autoscaler.spec.max_replicas_from {
+            loads.insert(CAP.to_owned(), self.cap(&cap.query).await.context(CAP)?);
+        }
         Ok(loads)
+    }
+
+    async fn cap(&mut self, query: &str) -> Result<Load> {
+        let totals = self.fetch(CAP, query).await?;
+        ensure!(
+            totals.iter().any(|total| *total != Sample::Several),
+            "its query returns several series, but must return one"
+        );
+        if is_empty(&totals) {
+            self.missing.push(format!(
+                "The query of {CAP} has no result in that period, so no cap applies."
+            ));
+        }
+        Ok(Load {
+            totals,
+            earlier: Vec::new(),
+            sharing: Sharing::Total,
+            spans: SignedDuration::ZERO,
+            is_checked: true,
+        })
     }
 
     async fn load(&mut self, queries: Queries<'_>, metric: &Metric) -> Result<Load> {

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 use autoscaler_api::convert::Calendar;
+use autoscaler_core::cap::Cap;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::policy::Source;
 use autoscaler_core::schedule::Schedules;
@@ -13,7 +14,7 @@ use jiff::Timestamp;
 
 use super::forecasts::Forecasts;
 use super::need::Need;
-use super::timeline::{Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
+use super::timeline::{CAP, Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
 use crate::autoscaler::Autoscaler;
 
 /// The maximum number of replicas in a replay. The limit exists because a replay keeps one object in memory for each
@@ -86,6 +87,8 @@ pub(super) fn simulate(
 struct World<'a> {
     timeline: &'a Timeline,
     metrics: Vec<(&'a MetricPolicy, &'a Load)>,
+    /// The results of the query of `maxReplicasFrom`.
+    caps: Option<&'a [Sample]>,
     observation: Observation,
     details: Details,
     schedules: Schedules,
@@ -122,6 +125,7 @@ impl<'a> World<'a> {
         Self {
             timeline,
             metrics,
+            caps: loads.get(CAP).map(|load| load.totals.as_slice()),
             observation,
             details,
             schedules: Calendar::new(spec).schedules,
@@ -223,6 +227,13 @@ impl<'a> World<'a> {
     fn observe(&mut self, step: usize, now: Timestamp) {
         let ready = self.start_pods(now);
         self.observation.ready = Some(ready);
+        if let Some(caps) = self.caps {
+            let result = match caps[step] {
+                Sample::Infinite => Reading::Missing { source_proven: false },
+                sample => reading(sample, false, || false),
+            };
+            self.details.cap = Cap::after(self.details.cap, &result, now);
+        }
         self.details.infinite.clear();
         for ((metric, load), read) in self.metrics.iter().zip(&mut self.observation.readings) {
             let total = load.totals[step];

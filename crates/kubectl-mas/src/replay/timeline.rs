@@ -37,8 +37,11 @@ pub(super) struct Load {
     pub(super) is_checked: bool,
 }
 
-/// The load of each metric, by metric name.
+/// The load of each metric, by metric name, and the results of the query of [`CAP`].
 pub(super) type Loads = BTreeMap<String, Load>;
+
+/// The key of `spec.maxReplicasFrom` in [`Loads`]. No metric has this name, because metric names are in lower case.
+pub(super) const CAP: &str = "maxReplicasFrom";
 
 /// The way a metric's reading depends on the number of replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

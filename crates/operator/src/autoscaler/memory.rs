@@ -1,9 +1,10 @@
 //! The state that an autoscaler keeps between evaluations.
 
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, Stored};
 use autoscaler_core::reading::ReadingClass;
-use autoscaler_core::{Change, Continuity, History, Replicas};
+use autoscaler_core::{Change, Continuity, History, Reading, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
 use super::scale_attempt::ScaleAttempt;
@@ -30,6 +31,8 @@ pub(crate) struct Memory {
     pub rollout_since: Option<(Timestamp, Replicas)>,
     /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
     pub shortage: Option<Shortage>,
+    /// The cap of `maxReplicasFrom` at the last evaluation.
+    pub cap: Option<Cap>,
 }
 
 impl Memory {
@@ -55,8 +58,10 @@ impl Memory {
         let estimated = status.current_metrics.iter().filter(is_fresh);
         let estimated = estimated.filter_map(|metric| Some((metric.name.clone(), metric.since.as_ref()?.0)));
         history.estimated_since = estimated.collect();
+        let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         Self {
             history,
+            cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
             stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
             sources: ResolvedSources::remembered(status.sources.clone()),
@@ -75,6 +80,12 @@ impl Memory {
         self.history = when.history(Stored::Memory { text, last_replicas }, self.history.readiness.clone());
         self.history.estimated_since = estimated_since;
         self.history.sleep.since = asleep_since;
+    }
+
+    /// Updates and returns the cap. There is no reading if the spec has no `maxReplicasFrom`.
+    pub(crate) fn update_cap(&mut self, reading: Option<&Reading>, now: Timestamp) -> Option<Cap> {
+        self.cap = reading.and_then(|reading| Cap::after(self.cap, reading, now));
+        self.cap
     }
 
     /// Sets the target's UID. Resets the history if the target was recreated under the same name.

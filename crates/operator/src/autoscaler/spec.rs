@@ -56,6 +56,17 @@ pub(crate) struct CompiledSpec {
     pub notes: Vec<String>,
     /// The schedules and the forecast's settings, if the spec has any.
     pub planning: Option<Arc<Planning>>,
+    /// The compiled `spec.busyPods`.
+    pub busy_pods: Option<Arc<BusyPodsSpec>>,
+    /// The query of `spec.maxReplicasFrom`.
+    pub cap: Option<Arc<QueryMetric>>,
+}
+
+/// The compiled `spec.busyPods`.
+#[derive(Debug)]
+pub(crate) struct BusyPodsSpec {
+    pub query: QueryMetric,
+    pub max_wait: Seconds,
 }
 
 /// The schedules and the forecast's settings of a spec.
@@ -139,7 +150,16 @@ impl CompiledSpec {
             let seconds = interval.as_secs_f32();
             format!("intervalSeconds is below the operator's minimum, so evaluations run every {seconds} s")
         });
+        let source = queries().next().map_or(DEFAULT, |first| &first.source);
+        let busy_pods = spec.busy_pods.as_ref().map(|busy| BusyPodsSpec {
+            query: QueryMetric::limiting("busyPods", &busy.query, source, Some(PodLabels::default())),
+            max_wait: Seconds::new(busy.max_wait_seconds.unsigned_abs()),
+        });
+        let cap = spec.max_replicas_from.as_ref();
+        let cap = cap.map(|cap| QueryMetric::limiting("maxReplicasFrom", &cap.query, source, None));
         Ok(Self {
+            busy_pods: busy_pods.map(Arc::new),
+            cap: cap.map(Arc::new),
             flaws: queries().filter_map(counter_warning).collect(),
             policy,
             metrics,
@@ -165,9 +185,19 @@ impl CompiledSpec {
         self.queries().find(|metric| metric.name == name)
     }
 
-    /// Returns the source name of each query.
+    /// Returns the queries of `busyPods` and `maxReplicasFrom`.
+    pub(crate) fn limiting_queries(&self) -> impl Iterator<Item = &QueryMetric> {
+        let busy = self.busy_pods.iter().map(|busy| &busy.query);
+        busy.chain(self.cap.as_deref())
+    }
+
+    /// Returns the source name of each metric's query. The limiting queries share the first source, if there is one.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
-        self.queries().map(|metric| metric.source.as_str())
+        let own = self
+            .limiting_queries()
+            .next()
+            .filter(|_| self.queries().next().is_none());
+        self.queries().chain(own).map(|metric| metric.source.as_str())
     }
 
     /// Returns whether evaluations need to watch the target's pods.
@@ -176,7 +206,7 @@ impl CompiledSpec {
         // series of the target's own pods.
         let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake();
         let has_query = self.queries().next().is_some();
-        checks_waking && has_query || self.metrics.iter().any(CompiledMetric::is_per_pod)
+        checks_waking && has_query || self.busy_pods.is_some() || self.metrics.iter().any(CompiledMetric::is_per_pod)
     }
 
     /// Returns whether the operator may skip checking that a metric can wake the target (R25). It may if a metric that
@@ -194,6 +224,7 @@ impl CompiledSpec {
     /// compiled again, because the query's lookback is unknown too.
     pub(crate) fn is_unfinished(&self) -> bool {
         self.queries()
+            .chain(self.limiting_queries())
             .any(|metric| metric.query.plan().is_err_and(PlanError::is_passing))
     }
 }
@@ -257,6 +288,20 @@ impl CompiledMetric {
 }
 
 impl QueryMetric {
+    /// Compiles the query of `busyPods` or `maxReplicasFrom`, which has the default data checks.
+    fn limiting(field: &str, text: &str, source: &str, per_pod: Option<PodLabels>) -> Self {
+        let query = PlannedQuery::new(text, None);
+        Self {
+            name: field.to_owned(),
+            source: source.to_owned(),
+            checks: ProbeContext {
+                per_pod,
+                ..ProbeContext::new(query.look_back())
+            },
+            query,
+        }
+    }
+
     fn new(name: String, metric: &Metric, prometheus: &PrometheusMetric, shared_for: Duration) -> Self {
         let PrometheusMetric {
             query: prometheus,

@@ -199,6 +199,8 @@ impl Supervisor {
         let Some(worker) = self.workers.remove(key) else {
             return;
         };
+        // Close the channel first, so that the worker can tell a deletion from the end of the term.
+        drop(worker.newest);
         worker.stop.cancel();
         self.progress.end(key);
         self.context.conflicts.leave(&key.0, &key.1);

@@ -21,6 +21,7 @@ use crate::clock::BootTime;
 use crate::context::Context;
 use crate::controller::liveness::Deadline;
 use crate::evaluate::observe::Blocked;
+use crate::marking::remove_marks;
 use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
@@ -48,6 +49,9 @@ pub(crate) async fn run(
     let flushed = Worker::new(&context, &mut autoscaler, &stop, evaluation)
         .take_turns(&deadline)
         .await;
+    if autoscaler.is_deleted() {
+        Box::pin(remove_marks(&context, &mut autoscaler)).await;
+    }
     context
         .metrics
         .forget(&name(&autoscaler.snapshot), &autoscaler.snapshot.uid);
@@ -124,7 +128,7 @@ impl<'a> Worker<'a> {
             metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
             due = self.next_evaluation();
             due = self
-                .next_schedule_change(began_at)
+                .next_deadline(began_at)
                 .map_or(due, |change| due.min(change.max(earliest)));
             deadline.due(due, self.autoscaler.interval());
         }
@@ -190,10 +194,12 @@ impl<'a> Worker<'a> {
         }
     }
 
-    /// Returns when a schedule first starts or ends after `since`. The autoscaler is then evaluated, however long its
-    /// interval is.
-    fn next_schedule_change(&mut self, since: Timestamp) -> Option<BootTime> {
-        let change = self.autoscaler.spec.as_ref().ok()?.scheduled(since).changes_at();
+    /// Returns when a schedule first starts or ends after `since`, or a wait for pods ends. The autoscaler is then
+    /// evaluated, however long its interval is.
+    fn next_deadline(&mut self, since: Timestamp) -> Option<BootTime> {
+        let schedule = self.autoscaler.spec.as_ref().ok()?.scheduled(since).changes_at();
+        let pods = self.autoscaler.selection.as_mut().and_then(|it| it.due.take());
+        let change = schedule.into_iter().chain(pods).min();
         let left = change
             .filter(|_| self.panics == 0)?
             .duration_since(self.autoscaler.now(&self.context.clock));

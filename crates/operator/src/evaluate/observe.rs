@@ -3,11 +3,13 @@
 
 mod sole_writer;
 
+use std::collections::HashMap;
+
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Readiness, Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Details, History, Observation, Replicas, Rollout, Standing, Target, TargetKind};
+use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Target, TargetKind};
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
@@ -19,7 +21,7 @@ use crate::context::Context;
 use crate::forecasts::Unavailable;
 use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
-use crate::workload::pods::{PodsError, TargetPod, TargetPods};
+use crate::workload::pods::{OwnedPod, PodsError, TargetPod, TargetPods};
 use crate::workload::scale_target::{KindError, TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage;
 
@@ -58,6 +60,10 @@ pub(crate) struct Seen {
     pub details: Details,
     /// The metrics that could have a forecast but have none, with the reason.
     pub missing_forecasts: Vec<(String, Unavailable)>,
+    /// The reading of the `maxReplicasFrom` query, if the spec has one.
+    pub cap_reading: Option<Reading>,
+    /// With `spec.busyPods`, the pods that the operator may mark.
+    pub owned_pods: HashMap<String, OwnedPod>,
     /// The pods whose metrics count, if a metric needs them. Never write to these pods, because they might not belong
     /// to the target (R10).
     pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
@@ -219,13 +225,16 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             EffectiveMode::DryRun | EffectiveMode::Paused => Standing::Reports,
         },
     };
-    let needs_history = spec
-        .queries()
-        .any(|metric| metric.checks.needs_target_in_steady_state());
+    let needs_history = spec.limiting_queries().next().is_some()
+        || spec
+            .queries()
+            .any(|metric| metric.checks.needs_target_in_steady_state());
     Ok(Seen {
         observation,
         details: Details::default(),
         missing_forecasts: Vec::new(),
+        cap_reading: None,
+        owned_pods: HashMap::new(),
         pods,
         history: needs_history.then(|| Box::new(memory.history.clone())),
         sources: memory.sources.clone(),

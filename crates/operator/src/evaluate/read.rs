@@ -4,8 +4,9 @@
 use std::borrow::Cow;
 
 use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind};
-use futures::future::join_all;
+use futures::future::{join, join_all};
 
+use super::limiting_query::read_cap;
 use super::observe::Seen;
 use super::probe::{probe_context, to_reading};
 use super::query_deadline::QueryDeadline;
@@ -14,8 +15,14 @@ use crate::context::Context;
 use crate::metrics_api::{ApiMetric, Scope, When};
 use crate::workload::pods::TargetPod;
 
-/// Reads all metrics concurrently, and adds the pods' resource requests for `Utilization` targets.
-pub(crate) async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
+/// Reads all metrics and the query of `maxReplicasFrom` concurrently.
+pub(crate) async fn read_all(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details, Option<Reading>) {
+    let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen)).await;
+    (readings, details, cap)
+}
+
+/// Reads all metrics, and adds the pods' resource requests for `Utilization` targets.
+async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
     let (spec, target, pods) = (&seen.spec, &seen.target, &seen.pods);
     let timeout = QueryDeadline::begin(context, spec.interval);
     let when = When {

@@ -78,6 +78,7 @@ fn metric_names_and_types_are_stable() {
         "metric_autoscaler_queries_shared_total counter",
         "metric_autoscaler_sources_outdated gauge",
         "metric_autoscaler_scale_writes_total counter",
+        "metric_autoscaler_unexpected_pod_removals_total counter",
         "metric_autoscaler_status_writes_total counter",
         "metric_autoscaler_events_total counter",
         "metric_autoscaler_api_requests_total counter",

@@ -2,6 +2,7 @@
 
 mod change;
 mod conditions;
+mod limits;
 mod planning;
 
 use autoscaler_api::conditions::{ConditionType, clip, reason};
@@ -32,6 +33,7 @@ pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> M
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
     planning::update(&mut status, autoscaler, acted, now);
+    limits::update(&mut status, autoscaler, acted, now);
     set_membership(&mut status, autoscaler, now);
     status.observed_generation = Some(autoscaler.snapshot.generation);
     status.observed_at = Some(time(now));

@@ -1,14 +1,15 @@
-//! Finds the pods of targets that have per-pod metrics (R10). Each namespace has one pod watch, which runs only while
-//! such a target exists there. It caches only the pods that match those targets' selectors.
+//! Finds the pods of targets that have per-pod metrics (R10) or `spec.busyPods`. Each namespace has one pod watch, which
+//! runs only while such a target exists there. It caches only the pods that match those targets' selectors.
 //!
 //! The pods of two workloads can have the same labels, so the operator follows the owner references of each selected
 //! pod ([`Ownership`]). If the target is a custom resource and an owner cannot be read, the operator trusts the
 //! selector, as the HPA does. A returned pod might therefore belong to another workload. Use these pods only for
-//! reading metrics: never patch them, and never send them credentials.
+//! reading metrics: never send them credentials, and patch only an [`OwnedPod`].
 
 mod cached_pod;
 mod namespace;
 mod owner;
+mod removable;
 mod requests;
 mod selector;
 mod watch;
@@ -27,6 +28,7 @@ use self::cached_pod::CachedPod;
 pub(crate) use self::cached_pod::TargetPod;
 use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
+pub(crate) use self::removable::{DELETION_COST, OwnedPod};
 pub(crate) use self::requests::Container;
 use self::selector::SelectorError;
 use super::scale_target::Shape;
@@ -140,6 +142,11 @@ impl Pods {
         target: &mut TargetPods,
         replicas: Replicas,
     ) -> Result<Vec<TargetPod>, PodsError> {
+        let counted = self.counted(target, replicas).await?;
+        Ok(counted.into_iter().map(|cached| cached.own).collect())
+    }
+
+    async fn counted(&self, target: &mut TargetPods, replicas: Replicas) -> Result<Vec<CachedPod>, PodsError> {
         let found = target.subscriber.find().await?;
         self.resolve_owners(target, &found, replicas).await?;
         let weakest = if replicas != Replicas::ZERO && is_enough(target.count(&found, Ownership::Owned), replicas) {
@@ -160,7 +167,7 @@ impl Pods {
                 found: others.len(),
                 example: first.describe_owner(),
             }),
-            Some(_) | None => Ok(counted.into_iter().map(|cached| cached.own).collect()),
+            Some(_) | None => Ok(counted),
         }
     }
 

@@ -26,7 +26,7 @@ impl Monitoring {
         let (address, name) = (free_address(), Program::KubeStateMetrics.name());
         let spec = ProcessSpec::new(name, program, plane.directory().join(format!("{name}.log"))).args([
             format!("--kubeconfig={}", plane.kubeconfig_path().display()),
-            "--resources=deployments,horizontalpodautoscalers,pods,replicasets,statefulsets".to_owned(),
+            "--resources=deployments,horizontalpodautoscalers,nodes,pods,replicasets,statefulsets".to_owned(),
             format!("--host={}", address.ip()),
             format!("--port={}", address.port()),
             format!("--telemetry-host={}", address.ip()),

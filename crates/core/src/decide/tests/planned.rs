@@ -9,7 +9,7 @@ use crate::schedule::{Periods, Schedule, Schedules};
 use crate::*;
 
 /// Returns the state of one schedule that lasts from second 0 to second 600.
-fn scheduled(min: Option<u32>, max: Option<u32>, now: i64) -> Details {
+pub(super) fn scheduled(min: Option<u32>, max: Option<u32>, now: i64) -> Details {
     let (from, until) = (at(0), at(600));
     let [min, max] = [min, max].map(|count| count.map(Replicas::new));
     let list = vec![Schedule::new("event", min, max, Periods::Once { from, until })];
@@ -20,7 +20,7 @@ fn scheduled(min: Option<u32>, max: Option<u32>, now: i64) -> Details {
     }
 }
 
-fn expecting(level: &str, rise: &str, margin: &str) -> Details {
+pub(super) fn expecting(level: &str, rise: &str, margin: &str) -> Details {
     let forecast = Forecast::new(quantity(level), quantity(rise), quantity(margin), 7);
     Details {
         forecasts: [("load".to_owned(), forecast)].into(),
@@ -29,16 +29,21 @@ fn expecting(level: &str, rise: &str, margin: &str) -> Details {
     }
 }
 
-fn failed() -> Reading {
+pub(super) fn failed() -> Reading {
     Reading::Failed(Failure::of(FailureClass::Unreachable))
 }
 
-fn once(policy: &Policy, replicas: u32, reading: Reading, details: &Details) -> Decision {
+pub(super) fn once(policy: &Policy, replicas: u32, reading: Reading, details: &Details) -> Decision {
     decide_with(policy, &observe(replicas, reading), details, &settled(replicas), at(0))
 }
 
 /// Applies a decision every 15 s for 20 minutes, and returns each change as its second and the new replica count.
-fn changes(policy: &Policy, mut replicas: u32, reading: &Reading, details: impl Fn(i64) -> Details) -> Vec<(i64, u32)> {
+pub(super) fn changes(
+    policy: &Policy,
+    mut replicas: u32,
+    reading: &Reading,
+    details: impl Fn(i64) -> Details,
+) -> Vec<(i64, u32)> {
     let (mut history, mut changes) = (settled(replicas), Vec::new());
     for second in (-30..1_200).step_by(15) {
         let observation = observe(replicas, reading.clone());
@@ -53,7 +58,7 @@ fn changes(policy: &Policy, mut replicas: u32, reading: &Reading, details: impl 
     changes
 }
 
-fn from_zero() -> Policy {
+pub(super) fn from_zero() -> Policy {
     let mut policy = windowed();
     policy.bounds = Bounds::from_zero(Replicas::new(10), Seconds::new(300)).unwrap();
     let target = policy.metrics[0].target.as_mut().unwrap();
@@ -61,7 +66,7 @@ fn from_zero() -> Policy {
     policy
 }
 
-fn asleep(policy: &Policy, reading: Reading, details: &Details) -> Decision {
+pub(super) fn asleep(policy: &Policy, reading: Reading, details: &Details) -> Decision {
     let mut history = settled(0);
     history.sleep = Sleep::beginning(at(-60));
     decide_with(policy, &observe(0, reading), details, &history, at(0))

@@ -18,7 +18,9 @@ const VALUE_AGE: SignedDuration = SignedDuration::from_secs(60);
 pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
     significant_fields(stored) != significant_fields(next)
         || (is_old(stored, now)
-            && (any_value_moved(&stored.current_metrics, &next.current_metrics) || any_problem_reworded(stored, next)))
+            && (any_value_moved(&stored.current_metrics, &next.current_metrics)
+                || stored.replica_cap != next.replica_cap
+                || any_problem_reworded(stored, next)))
 }
 
 /// Returns the status without the fields that change at every evaluation. The destructuring names every field, so that
@@ -44,6 +46,9 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         observed_generation,
         operation,
         readiness,
+        replica_cap,
+        replica_cap_until,
+        scale_down_waiting_since,
         sources,
         summary: _,
         target_uid,
@@ -69,6 +74,10 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         observed_generation: *observed_generation,
         operation: operation.clone(),
         readiness: readiness.clone(),
+        // A cap's value triggers a write only after `VALUE_AGE`.
+        replica_cap: replica_cap.and(Some(0)),
+        replica_cap_until: replica_cap_until.clone(),
+        scale_down_waiting_since: scale_down_waiting_since.clone(),
         sources: sources.clone(),
         summary: None,
         target_uid: target_uid.clone(),

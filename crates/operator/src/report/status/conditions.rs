@@ -15,6 +15,7 @@ use autoscaler_api::conditions::{
 };
 use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
+use autoscaler_core::removal::Delay;
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -362,8 +363,22 @@ fn rescaled(stored: &StoredStatus) -> Option<String> {
     (last.reason == reason::SUCCEEDED_RESCALE).then(|| last.message.clone())
 }
 
-fn scaling_limited(decided: &Decided) -> Finding {
-    let decision = &decided.decision;
+/// Busy pods come first, because they are the last limit. A cap is always reported, because it hides the real demand.
+fn scaling_limited(Decided { decision, .. }: &Decided) -> Finding {
+    let delay = decision.trail.removal.as_ref().and_then(|removal| removal.delay);
+    let (status, reason, message) = match delay.zip(explain::pod_delay(decision)) {
+        Some((Delay::Marking | Delay::PreviousStep, why)) => (Status::True, reason::SELECTING_PODS, why),
+        Some((_, why)) => (Status::True, reason::WAITING_FOR_BUSY_PODS, why),
+        None => other_limit(decision),
+    };
+    match explain::cap(decision) {
+        Some(cap) if status == Status::False => (Status::True, reason::CAPPED_BY_QUERY, cap),
+        Some(cap) => (status, reason, format!("{message}; {cap}")),
+        None => (status, reason, message),
+    }
+}
+
+fn other_limit(decision: &Decision) -> Finding {
     if decision.is_disabled() {
         return (Status::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
     }

@@ -1,13 +1,15 @@
-//! The cached subset of a pod's fields. A pod with six labels and a `ReplicaSet` as its owner takes about 1.4 kB.
+//! The cached subset of a pod's fields. A pod with six labels and a `ReplicaSet` as its owner takes about 1.5 kB.
 
 use std::collections::BTreeMap;
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady};
 use jiff::Timestamp;
+use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
 
 use super::owner::Owner;
+use super::removable::DELETION_COST;
 use super::requests::{self, Container, Requests};
 
 /// A pod in the cache, with its labels and its direct owner.
@@ -18,6 +20,10 @@ pub(super) struct CachedPod {
     /// The labels, for matching selectors.
     pub(super) labels: BTreeMap<String, String>,
     pub(super) owner: Option<Owner>,
+    pub(super) uid: String,
+    pub(super) node: Option<String>,
+    /// The value of the deletion cost annotation.
+    pub(super) cost: Option<String>,
 }
 
 /// A pod whose metrics are used for a target. The pod might belong to another workload (R10). So this type deliberately
@@ -78,6 +84,9 @@ impl CachedPod {
             },
             labels: object.metadata.labels.clone().unwrap_or_default(),
             owner: Owner::from_metadata(&object.metadata),
+            uid: object.uid().unwrap_or_default(),
+            node: text("/spec/nodeName").map(str::to_owned),
+            cost: object.annotations().get(DELETION_COST).cloned(),
         })
     }
 

@@ -37,6 +37,10 @@ pub(crate) struct TargetView {
     pub template: Option<String>,
     /// The rollout in progress, if any.
     pub rollout: Option<Rollout>,
+    /// Whether a Deployment has pods of an older template, even if its rollout is paused or stuck.
+    pub has_old_replica_set: bool,
+    /// The first ordinal of a StatefulSet, and 0 for other kinds.
+    pub first_ordinal: u32,
     /// The controller that owns the target and sets its replicas.
     pub owner: Option<Owner>,
     /// The field manager that sets `spec.replicas` with server-side apply, if it is the field's only owner. This is
@@ -110,6 +114,9 @@ impl TargetView {
             ready: ready(&object.data, shape),
             template: template(object, shape),
             rollout: rollout(object, shape),
+            has_old_replica_set: shape == Shape::Deployment
+                && count(&object.data, "/status/updatedReplicas") < count(&object.data, "/status/replicas"),
+            first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
             owner: Owner::from_metadata(metadata),
             applied_by: applied_by(managers),
             last_set_by: last_set_by(managers),

@@ -34,6 +34,8 @@ pub(super) fn target() -> TargetView {
         selector: None,
         ready: Some(Replicas::new(3)),
         rollout: None,
+        has_old_replica_set: false,
+        first_ordinal: 0,
         owner: None,
         applied_by: None,
         last_set_by: Some("kubectl".to_owned()),
@@ -88,6 +90,8 @@ pub(super) fn decided_at<const N: usize>(
     let namespace = "default".to_owned();
     let seen = Seen {
         missing_forecasts: Vec::new(),
+        cap_reading: None,
+        owned_pods: std::collections::HashMap::new(),
         history: None,
         details: autoscaler_core::Details::default(),
         pods: Ok(None),

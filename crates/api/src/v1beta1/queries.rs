@@ -1,0 +1,45 @@
+//! The fields `spec.busyPods` and `spec.maxReplicasFrom`, whose queries limit scaling but recommend no replica count.
+
+#![expect(
+    unreachable_pub,
+    reason = "KubeSchema copies each public struct into the body of a function"
+)]
+
+use kube::KubeSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::limits::{MAX_DAY_SECONDS, MAX_QUERY};
+
+/// Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait
+/// is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot
+/// be combined with membership.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct BusyPods {
+    /// A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its
+    /// value is 0. A Ready pod without a series is busy. The query goes to the source of the first metric query, or
+    /// else to the default source. 1 to 4096 characters.
+    ///
+    /// Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
+    #[schemars(length(min = 1, max = MAX_QUERY))]
+    pub query: String,
+
+    /// The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the
+    /// smallest values are removed. With 0, the operator only prefers idle pods.
+    #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
+    pub max_wait_seconds: i32,
+}
+
+/// Caps what the metrics and the forecast recommend, for example at the number of Kafka partitions. The cap applies
+/// before the stabilization window, and never goes below minReplicas or a scheduled minimum.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct MaxReplicasFrom {
+    /// A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails,
+    /// the last cap stays for five minutes. The query goes to the source of the first metric query, or else to the
+    /// default source. 1 to 4096 characters.
+    ///
+    /// Example: `max(kafka_topic_partitions{topic="orders"})`
+    #[schemars(length(min = 1, max = MAX_QUERY))]
+    pub query: String,
+}

@@ -1,0 +1,137 @@
+//! Adds the target's pods, and how busy each is, to the inputs of a decision (R34).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
+use autoscaler_core::{Quantity, Reading, Replicas, explain};
+use autoscaler_promql::QueryResult;
+
+use super::decide::Decided;
+use super::limiting_query::read;
+use super::observe::Seen;
+use super::query_deadline::QueryDeadline;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::pod_selection::LastQuery;
+use crate::autoscaler::spec::{BusyPodsSpec, EffectiveMode};
+use crate::context::Context;
+use crate::workload::scale_target::Shape;
+
+/// The result of the `busyPods` query.
+#[derive(Default)]
+struct PodValues {
+    /// The value of each pod that has a series, or `None` if the result is unusable.
+    values: Option<BTreeMap<String, Quantity>>,
+    /// The message for the status, if something is wrong.
+    problem: Option<String>,
+}
+
+/// Returns the inputs of `decided`, with the pods added.
+pub(crate) async fn add_busy_pods(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    decided: Decided,
+    spec: &BusyPodsSpec,
+) -> Seen {
+    let mut result = PodValues::default();
+    if needs_query(autoscaler, &decided) {
+        result = read_values(context, &decided.seen, spec).await;
+        autoscaler.selection.get_or_insert_default().last_query = Some(LastQuery {
+            generation: autoscaler.snapshot.generation,
+            problem: result.problem,
+        });
+    }
+    // Read the pods after the query, so that a mark that has changed meanwhile is noticed.
+    let mut seen = decided.seen;
+    let mut input = observe_pods(context, autoscaler, &mut seen).await;
+    if let Some(values) = result.values {
+        for pod in input.pods.iter_mut().flatten() {
+            pod.activity = Activity::new(values.get(&pod.name).copied(), pod.stage);
+        }
+    }
+    input.max_wait = spec.max_wait;
+    let selection = autoscaler.selection.get_or_insert_default();
+    if seen.mode == EffectiveMode::Active && !autoscaler.memory.history.acting {
+        // The time that a dry run has waited does not count.
+        selection.waiting_since = None;
+    }
+    selection.add_marks_and_wait(&mut input, seen.now);
+    seen.details.busy_pods = Some(input);
+    seen
+}
+
+/// The query is sent before a scale-down, and at rest until it has worked once. It is never sent before a scale-up.
+fn needs_query(autoscaler: &Autoscaler, Decided { decision, seen, .. }: &Decided) -> bool {
+    let selection = autoscaler.selection.as_ref();
+    let has_worked = selection.is_some_and(|it| it.has_query_worked(autoscaler.snapshot.generation));
+    let has_ready_pods = seen.observation.ready.unwrap_or(decision.current) > Replicas::ZERO;
+    decision.desired < decision.current || decision.change().is_none() && has_ready_pods && !has_worked
+}
+
+/// Reads the pods from the watch, and updates the state of the marks and of the step in progress.
+async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut Seen) -> RemovalInput {
+    let pods = match (&seen.pods, &mut autoscaler.pods) {
+        (Ok(_), Some(watch)) => context.pods.for_removal(watch, &seen.target).await.ok(),
+        _ => None,
+    };
+    // If the watch lacks a pod that the target reports as Ready, that pod could be busy.
+    let replicas = seen.observation.replicas;
+    let ready = seen.observation.ready.unwrap_or_default().min(replicas);
+    let Some(pods) = pods.filter(|pods| pods.candidates.len() >= ready.get() as usize) else {
+        return RemovalInput::default();
+    };
+    let mut input = RemovalInput {
+        pods: Some(pods.candidates),
+        order: pods.order,
+        ..RemovalInput::default()
+    };
+    seen.owned_pods = pods.owned;
+    let now = autoscaler.now(&context.clock);
+    let selection = autoscaler.selection.get_or_insert_default();
+    selection.observe_marks(&seen.owned_pods, seen.mode == EffectiveMode::Active, now);
+    // A custom resource may have several pods for each replica, so that a step never seems to end.
+    if seen.target.shape == Shape::Custom && selection.is_step_overdue(now) && input.has_surplus(replicas) {
+        input.order = RemovalOrder::Unknown;
+    } else if input.has_surplus(replicas) || autoscaler.memory.unconfirmed.is_some() {
+        selection.continue_step(now);
+    } else {
+        context.metrics.pods_removed_unexpectedly(selection.end_step(&input));
+    }
+    input
+}
+
+async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> PodValues {
+    let unusable = |problem: String| PodValues {
+        values: None,
+        problem: Some(format!("all pods count as busy, because {problem}")),
+    };
+    if let Err(error) = &seen.pods {
+        return unusable(format!("they are not known: {error}"));
+    }
+    // Use less than half of the interval, so that a hanging query does not delay the next evaluation.
+    let timeout = QueryDeadline::begin(context, (seen.spec.interval / 2).max(Duration::from_secs(1)));
+    let (QueryResult { reading, amounts }, is_infinite) = read(seen, &spec.query, timeout, |_| true).await;
+    if is_infinite {
+        return unusable("the query of busyPods returns +Inf for a pod".to_owned());
+    }
+    let problem = match reading {
+        Reading::Fresh { .. } => None,
+        Reading::Missing { .. } => (seen.observation.ready != Some(Replicas::ZERO)).then(|| {
+            "all Ready pods count as busy, because the query of busyPods has no series for any of them".to_owned()
+        }),
+        Reading::Partial { .. }
+        | Reading::Stale { .. }
+        | Reading::NotANumber { .. }
+        | Reading::TooMany { .. }
+        | Reading::Failed(_) => {
+            return unusable(format!(
+                "the query of busyPods is unusable: {}",
+                explain::reading(&reading)
+            ));
+        }
+    };
+    PodValues {
+        values: Some(amounts),
+        problem,
+    }
+}

@@ -1,0 +1,58 @@
+//! Sends the queries that limit scaling without being metrics: those of `maxReplicasFrom` (R35) and `busyPods` (R34).
+
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Quantity, Reading};
+use autoscaler_promql::{Measured, QueryResult};
+
+use super::observe::Seen;
+use super::probe::probe_context;
+use super::query_deadline::QueryDeadline;
+use crate::autoscaler::spec::QueryMetric;
+use crate::context::Context;
+
+/// Returns the reading of the `maxReplicasFrom` query, if the spec has one. The data checks run only if the result
+/// could cause a scale-down.
+pub(super) async fn read_cap(context: &Context, seen: &Seen) -> Option<Reading> {
+    let (query, current) = (seen.spec.cap.as_ref()?, seen.observation.replicas);
+    let is_above_minimum = current > seen.spec.policy.bounds.min();
+    let may_lower = |cap: Quantity| is_above_minimum && cap < Quantity::from_units(current.get().into());
+    let timeout = QueryDeadline::begin(context, seen.spec.interval);
+    let (result, is_infinite) = Box::pin(read(seen, query, timeout, may_lower)).await;
+    Some(if is_infinite {
+        Reading::Missing { source_proven: false }
+    } else {
+        result.reading
+    })
+}
+
+/// Sends a query, and runs the data checks if `needs_probe` is true for its value. Also returns whether a value is
+/// +Inf.
+pub(super) async fn read(
+    seen: &Seen,
+    metric: &QueryMetric,
+    timeout: QueryDeadline,
+    needs_probe: impl Fn(Quantity) -> bool,
+) -> (QueryResult, bool) {
+    let prometheus = match seen.sources.client(&metric.source) {
+        Ok(prometheus) => prometheus,
+        Err(failure) => return (Reading::Failed(failure).into(), false),
+    };
+    let pods = seen.observation.pods.iter().flatten();
+    let pods: BTreeSet<&str> = pods.map(|pod| pod.name.as_str()).collect();
+    let history = seen
+        .history
+        .as_deref()
+        .expect("a spec with these queries needs the history");
+    let checks = probe_context(seen, metric, history);
+    let Measured { checked, is_infinite } = prometheus
+        .measure(&metric.query, &pods, &checks, timeout.deadline)
+        .await;
+    let mut result = checked.into_result();
+    if result.reading.value().is_some_and(needs_probe) {
+        let probed = prometheus.probe(&metric.query, result, &checks, timeout.deadline);
+        result = probed.await.into_result();
+    }
+    result.reading = timeout.explain(result.reading);
+    (result, is_infinite)
+}

@@ -1,0 +1,32 @@
+apiVersion: metricautoscaler.dev/v1beta1
+kind: MetricAutoscaler
+metadata:
+  name: llm
+spec:
+  scaleTargetRef:
+    apiVersion: apps/v1
+    kind: Deployment
+    name: llm
+  minReplicas: 1
+  maxReplicas: 4
+  metrics:
+  - name: requests
+    prometheus:
+      query: >-
+        sum(vllm:num_requests_running{namespace="default",job="llm"})
+        + sum(vllm:num_requests_waiting{namespace="default",job="llm"})
+    target:
+      # A replica runs 8 requests at once. The other 2 are room for the load that arrives while a new pod starts.
+      averageValue: 6
+  busyPods:
+    query: sum by (namespace, pod) (vllm:num_requests_running{namespace="default",job="llm"})
+    # A pod behind a load balancer may never become idle, so do not wait for that.
+    maxWaitSeconds: 0
+  behavior:
+    scaleUp:
+      # Requests pile up while pods start. Without a limit, that backlog would start pods that nobody needs afterwards.
+      policies:
+      - {type: Pods, value: 2, periodSeconds: 120}
+    scaleDown:
+      # A removed pod takes long to bring back.
+      stabilizationWindowSeconds: 600
