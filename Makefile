@@ -115,7 +115,7 @@ test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver,
 
 .PHONY: test-extended
 test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
-	$(CARGO) test --locked --workspace --tests --no-fail-fast -- --ignored --test-threads 12 --skip shared_inputs
+	$(CARGO) test --locked --workspace --tests --no-fail-fast -- --ignored --test-threads 12 --skip shared_inputs --skip time_of_
 
 .PHONY: test-shared
 test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
@@ -242,6 +242,11 @@ endif
 replay-numbers: binaries ## Compare the forecast with the HPA on the traces in ../shared/traces, and draw the plots of the docs (about 15 minutes)
 	$(CARGO) test --locked --release --package kubectl-mas -- --nocapture --ignored replay::numbers::
 	PICTURE=$(abspath docs/replay.svg) $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored plugin::traces::
+
+.PHONY: replay-time
+replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes)
+	$(CARGO) build --locked --release --package kubectl-mas
+	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored time_of_a_fleet_replay
 
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)

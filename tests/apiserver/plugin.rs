@@ -1,11 +1,18 @@
 //! Tests the `kubectl mas` binary: the API server accepts its conversions, and `why` and `list` show the operator's
 //! messages.
 
+mod cases;
+mod convert;
+mod fleet;
+mod habits;
+mod installations;
 mod lint;
 mod replay;
 mod traces;
+mod validation;
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -21,8 +28,34 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// Runs the plugin, and returns its exit code, stdout and stderr. Set `TESTED_PLUGIN` to test another binary.
 async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
-    let built = || operator_binary().with_file_name("kubectl-mas").into();
-    let mut command = Command::new(std::env::var_os("TESTED_PLUGIN").unwrap_or_else(built));
+    output_of(&mut Command::new(plugin()), arguments, input).await
+}
+
+fn plugin() -> PathBuf {
+    std::env::var_os("TESTED_PLUGIN").map_or_else(|| operator_binary().with_file_name("kubectl-mas"), PathBuf::from)
+}
+
+/// Runs the plugin as the cluster's administrator, in the test's namespace.
+async fn as_admin(env: &TestEnv, command: &str) -> (i32, String, String) {
+    let kubeconfig = env.plane.kubeconfig_path();
+    let flags = ["-n", &env.namespace, "--kubeconfig", kubeconfig.to_str().unwrap()];
+    mas(&command.split(' ').chain(flags).collect::<Vec<_>>(), &[]).await
+}
+
+/// Returns an HPA with the default metric, for the Deployment of the same name.
+fn hpa(name: &str) -> Value {
+    let spec =
+        json!({"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}, "maxReplicas": 9});
+    json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": name}, "spec": spec})
+}
+
+/// Returns a copy of an object with a JSON merge patch applied.
+fn patched(mut object: Value, patch: &Value) -> Value {
+    json_patch::merge(&mut object, patch);
+    object
+}
+
+async fn output_of(command: &mut Command, arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let piped = command
         .env_remove("PROMETHEUS_URL")
         .args(arguments)
@@ -128,7 +161,10 @@ async fn shared_inputs_each_sample_manifest_converts_to_a_valid_object_or_report
                 converted += 1;
             } else {
                 println!("{folder}/{}: {}", path.file_name().unwrap().display(), errors.trim());
-                assert_contains(&errors, "not converted: ");
+                assert!(
+                    errors.contains("not converted: ") || errors.contains("without a trigger"),
+                    "{errors}"
+                );
             }
             objects.extend(autoscalers(&output));
         }

@@ -18,7 +18,8 @@ const SOON: &str = "patches:
 ";
 
 const WITHOUT_BUSY_PODS: &str = "- target: {kind: MetricAutoscaler}
-  patch: '[{op: remove, path: /spec/busyPods}]'
+  patch: |
+    - {op: remove, path: /spec/busyPods}
 ";
 
 #[tokio::test]

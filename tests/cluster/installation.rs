@@ -73,14 +73,14 @@ impl Installation {
             reader: Reader::new(&cluster, "clone"),
             cluster,
         };
-        installation.start_prometheus().await;
+        installation.start_prometheus("").await;
         installation.reader.follow(&marked("kustomize-image")).await;
         installation.install().await;
         installation
     }
 
-    /// Starts Prometheus with the scrape jobs of the guide, the examples and the test exporter.
-    async fn start_prometheus(&self) {
+    /// Starts Prometheus with the scrape jobs of the guide, the examples and the test exporter, and with `more`.
+    async fn start_prometheus(&self, more: &str) {
         let exported = format!(
             "- job_name: exporter\n  honor_labels: true\n  static_configs:\n  - targets: ['{}']\n",
             self.exporter.address()
@@ -88,8 +88,19 @@ impl Installation {
         let examples = ["fake-load", "etcd", "queue", "long-jobs", "llm-server"]
             .map(examples_job)
             .concat();
-        let jobs = [guides_job(), examples, exported, POD_JOB.to_owned()].concat();
+        let jobs = [guides_job(), examples, exported, POD_JOB.to_owned(), more.to_owned()].concat();
         self.cluster.start_prometheus(&jobs).await.unwrap();
+    }
+
+    /// Replaces Prometheus with one that has no history, and also has these scrape jobs.
+    pub(crate) async fn restart_prometheus(&self, more: &str) {
+        self.start_prometheus(more).await;
+        self.kubectl(&["rollout", "restart", "deployment/prometheus", "-n", "monitoring"])
+            .await;
+        self.cluster
+            .wait_rollout("monitoring", "deployment/prometheus")
+            .await
+            .unwrap();
     }
 
     /// Installs the operator with kustomize. This is idempotent.

@@ -24,6 +24,7 @@ mod rbac;
 mod reader;
 mod recipes;
 mod release;
+mod replay;
 mod shipped;
 mod test_namespace;
 mod upgrade;

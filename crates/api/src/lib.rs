@@ -28,6 +28,7 @@ pub mod parse;
 pub mod profile;
 pub mod quantity;
 pub mod schema;
+pub mod selector;
 pub mod status;
 pub mod v1beta1;
 

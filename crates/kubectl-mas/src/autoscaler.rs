@@ -10,7 +10,7 @@ use autoscaler_promql::PlannedQuery;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::convert::{self, Draft, HPA, Note, SCALED_OBJECT};
+use crate::convert::{self, Draft, Effect, HPA, Note, SCALED_OBJECT};
 use crate::manifest::Manifest;
 use crate::metric::Metric;
 use crate::setting::{Setting, field};
@@ -37,12 +37,10 @@ impl Autoscaler {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         let mut draft = convert::draft(&manifest.object).unwrap_or_else(|| checked(manifest.object.clone()))?;
         if kind != KIND {
-            // Keep only the conversion notes about unsupported triggers, a paused `ScaledObject`, and unknown HPA
-            // fields. Every real HPA field can be converted, so an unknown field is a typo.
-            let is_mistyped = |note: &Note| kind == HPA && note.unknown.is_some();
-            draft.notes.retain(|note| {
-                note.place == "/spec/metrics" || note.text.contains("keda.sh/paused") || is_mistyped(note)
-            });
+            // Every real HPA field can be converted, so an unknown one is a typo.
+            draft
+                .notes
+                .retain(|note| note.effect != Effect::None || kind == HPA && note.unknown.is_some());
         }
         if kind == SCALED_OBJECT
             && let Value::Object(spec) = &mut draft.object["spec"]
@@ -50,6 +48,16 @@ impl Autoscaler {
             // Use the default interval of 15 s, at which KEDA's HPA decides. KEDA's `pollingInterval` applies only to
             // waking from zero.
             spec.shift_remove("intervalSeconds");
+            // Only a query of an exporter has an explicit `Hold`. The user may not run that exporter yet, so let the
+            // other triggers decide without it.
+            let metrics = spec
+                .get_mut("metrics")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten();
+            for metric in metrics.filter(|metric| metric["whenMissing"] == "Hold") {
+                metric["whenMissing"] = "Ignore".into();
+            }
         }
         Self::compile([kind, namespace, name], Arc::new(manifest.object.clone()), draft)
     }

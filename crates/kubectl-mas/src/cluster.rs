@@ -1,24 +1,27 @@
-//! Reads autoscalers from the cluster in the user's kubeconfig. Objects are untyped, so that one malformed object does
-//! not hide the others.
+//! Reads objects from the cluster in the user's kubeconfig. Objects are untyped, so that one malformed object does not
+//! hide the others.
 
-use std::path::PathBuf;
-use std::time::Duration;
+mod connect;
 
-use anyhow::{Context, Result};
-use autoscaler_api::{GROUP, KIND, MetricAutoscaler, v1beta1};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use autoscaler_api::{GROUP, KIND, v1beta1};
 use kube::api::ListParams;
-use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
-use kube::{Api, Client, Config};
+use kube::{Api, Client};
 use serde_json::json;
+use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
+use self::connect::root_cause;
 use crate::convert::{HPA, SCALED_OBJECT};
-use crate::manifest::Manifest;
+use crate::manifest::{AUTOSCALERS, Manifest};
 
 const NOT_INSTALLED: &str = "the cluster has no MetricAutoscaler CRD: is the operator installed?";
 
-const KINDS: [(&str, &str, &str); 5] = [
+/// The API group, the version and the name of a kind.
+pub(crate) type Kind = (&'static str, &'static str, &'static str);
+
+const KINDS: [Kind; 5] = [
     (GROUP, v1beta1::VERSION, KIND),
     ("autoscaling", "v2", HPA),
     ("keda.sh", "v1alpha1", SCALED_OBJECT),
@@ -26,55 +29,62 @@ const KINDS: [(&str, &str, &str); 5] = [
     ("apps", "v1", "StatefulSet"),
 ];
 
-/// The timeout of one API request.
-const DEADLINE: Duration = Duration::from_secs(30);
-
 /// The page size of list requests, equal to the default of kubectl's `--chunk-size`.
 const PAGE: u32 = 500;
 
+/// The API server's message for a request that the user has no RBAC permission for.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Forbidden(String);
+pub(crate) struct Forbidden(String);
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Cluster")]
 pub(crate) struct Cluster {
-    /// The namespace to use [default: the namespace of the context]
-    #[arg(short, long, global = true)]
-    namespace: Option<String>,
-    /// The kubeconfig context to use [default: the current context]
-    #[arg(long, global = true)]
-    context: Option<String>,
-    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
-    #[arg(long, global = true)]
-    kubeconfig: Option<PathBuf>,
+    #[command(flatten)]
+    flags: connect::Flags,
+    #[arg(skip)]
+    connection: OnceCell<Connection>,
+}
+
+struct Connection {
+    client: Client,
+    server: String,
+}
+
+impl std::fmt::Debug for Connection {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str(&self.server)
+    }
 }
 
 impl Cluster {
-    /// Fetches one `MetricAutoscaler`. `name` may have a kind prefix, as printed by `kubectl get -o name`.
+    /// Fetches one `MetricAutoscaler`.
     pub(crate) async fn get(&self, name: &str) -> Result<DynamicObject> {
-        let name = name.rsplit('/').next().unwrap_or(name);
-        let api = self.connect(false).await?(&ApiResource::erase::<MetricAutoscaler>(&()));
-        send(api.get(name)).await?.context(NOT_INSTALLED)
+        let api = self.api(KINDS[0], false).await?;
+        self.send(api.get(name)).await?.context(NOT_INSTALLED)
     }
 
     /// Lists the MetricAutoscalers, ordered by namespace and name, and maps each with `keep`.
-    pub(crate) async fn list<T>(&self, all_namespaces: bool, keep: fn(&DynamicObject) -> T) -> Result<Vec<T>> {
-        let api = self.connect(all_namespaces).await?(&ApiResource::erase::<MetricAutoscaler>(&()));
-        pages(&api, keep).await?.context(NOT_INSTALLED)
+    pub(crate) async fn list<T>(
+        &self,
+        all_namespaces: bool,
+        labels: Option<&str>,
+        keep: impl Fn(&DynamicObject) -> T,
+    ) -> Result<Vec<T>> {
+        self.pages(KINDS[0], all_namespaces, labels, keep)
+            .await?
+            .context(NOT_INSTALLED)
     }
 
     /// Lists the objects of these kinds. Skips a kind that is not installed. Also skips, with a warning, a kind that
-    /// the user has no permission to list.
+    /// the user has no permission to list, but fails if that leaves no kind of autoscaler.
     pub(crate) async fn manifests(
         &self,
         all_namespaces: bool,
         kinds: &[&str],
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Manifest>> {
-        let (connect, mut manifests) = (self.connect(all_namespaces).await?, Vec::new());
-        for (group, version, kind) in KINDS.into_iter().filter(|(.., kind)| kinds.contains(kind)) {
-            let api = connect(&ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind)));
+        let (mut manifests, mut may_list) = (Vec::new(), false);
+        for of @ (group, version, kind) in KINDS.into_iter().filter(|(.., kind)| kinds.contains(kind)) {
             let api_version = format!("{group}/{version}");
             let keep = |object: &DynamicObject| {
                 let (mut metadata, spec) = (object.metadata.clone(), &object.data["spec"]);
@@ -84,84 +94,110 @@ impl Cluster {
                     json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}),
                 )
             };
-            match pages(&api, keep).await {
-                Ok(found) => manifests.extend(found.into_iter().flatten()),
+            match self.pages(of, all_namespaces, None, keep).await {
+                Ok(found) => {
+                    may_list |= found.is_some() && AUTOSCALERS.contains(&kind);
+                    manifests.extend(found.into_iter().flatten());
+                }
                 Err(error) if error.is::<Forbidden>() => {
                     // A 403 is also returned for a kind that is not installed, so warn only if the API server serves
                     // the kind's API group.
-                    let served = send(api.into_client().list_api_group_resources(&api_version)).await?;
+                    let served = self
+                        .send(self.client().await?.list_api_group_resources(&api_version))
+                        .await?;
                     warnings.extend(served.map(|_| format!("skipping all {kind} objects: {error}")));
                 }
                 Err(error) => return Err(error),
             }
         }
+        let scope = if all_namespaces {
+            "in all namespaces"
+        } else {
+            "in this namespace"
+        };
+        ensure!(
+            may_list,
+            "you have no RBAC permission to list any kind of autoscaler {scope}"
+        );
         Ok(manifests)
+    }
+
+    /// Lists all pages of a kind, and maps each object with `keep`. Returns `None` if the kind is not installed.
+    pub(crate) async fn pages<T>(
+        &self,
+        kind: Kind,
+        all_namespaces: bool,
+        labels: Option<&str>,
+        keep: impl Fn(&DynamicObject) -> T,
+    ) -> Result<Option<Vec<T>>> {
+        let (api, mut kept) = (self.api(kind, all_namespaces).await?, Vec::new());
+        let mut parameters = ListParams::default().limit(PAGE);
+        parameters.label_selector = labels.map(str::to_owned);
+        while let Some(page) = self.send(api.list(&parameters)).await? {
+            kept.extend(page.items.iter().map(&keep));
+            match page.metadata.continue_.filter(|token| !token.is_empty()) {
+                Some(token) => parameters = parameters.continue_token(&token),
+                None => return Ok(Some(kept)),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the namespace from `-n`.
+    pub(crate) fn given_namespace(&self) -> Option<&str> {
+        self.flags.namespace.as_deref()
     }
 
     /// Returns the namespace for manifests that have none. Falls back to `default` without a kubeconfig, because
     /// reading files needs no cluster.
     pub(crate) async fn namespace(&self) -> Result<String> {
-        let is_explicit = self.context.is_some() || self.kubeconfig.is_some();
-        match (&self.namespace, self.config().await) {
-            (Some(namespace), _) => Ok(namespace.clone()),
+        let is_explicit = self.flags.context.is_some() || self.flags.kubeconfig.is_some();
+        match (self.given_namespace(), self.flags.config().await) {
+            (Some(namespace), _) => Ok(namespace.to_owned()),
             (None, Ok(config)) => Ok(config.default_namespace),
-            (None, Err(error)) if is_explicit => Err(error.context("failed to read the kubeconfig")),
+            (None, Err(error)) if is_explicit => Err(error),
             (None, Err(_)) => Ok("default".to_owned()),
         }
     }
 
-    async fn connect(&self, all_namespaces: bool) -> Result<impl Fn(&ApiResource) -> Api<DynamicObject>> {
-        let config = self.config().await.context("failed to read the kubeconfig")?;
-        let namespace = self.namespace.as_ref().unwrap_or(&config.default_namespace).clone();
-        let client = Client::try_from(config)?;
-        Ok(move |resource: &ApiResource| {
-            if all_namespaces {
-                Api::all_with(client.clone(), resource)
-            } else {
-                Api::namespaced_with(client.clone(), &namespace, resource)
-            }
-        })
+    pub(crate) async fn client(&self) -> Result<&Client> {
+        Ok(&self.connection().await?.client)
     }
 
-    async fn config(&self) -> Result<Config> {
-        let options = KubeConfigOptions {
-            context: self.context.clone(),
-            ..KubeConfigOptions::default()
+    /// Awaits an API request with a timeout. Returns `None` if the kind is not installed.
+    pub(crate) async fn send<T>(&self, request: impl Future<Output = kube::Result<T>>) -> Result<Option<T>> {
+        let (server, limit) = (&self.connection().await?.server, self.flags.request_timeout);
+        let Ok(result) = timeout(limit, request).await else {
+            bail!("the API server {server} did not respond within {limit:?} (--request-timeout)");
         };
-        Ok(match (&self.kubeconfig, &self.context) {
-            (Some(path), _) => Config::from_custom_kubeconfig(Kubeconfig::read_from(path)?, &options).await?,
-            (None, Some(_)) => Config::from_kubeconfig(&options).await?,
-            (None, None) => Config::infer().await?,
+        match result {
+            Ok(found) => Ok(Some(found)),
+            Err(kube::Error::Api(status)) => match status.code {
+                404 if status.details.as_ref().is_none_or(|of| of.name.is_empty()) => Ok(None),
+                403 => Err(Forbidden(status.message).into()),
+                _ => Err(anyhow!(status.message)),
+            },
+            Err(error) => bail!("the request to the API server {server} failed: {}", root_cause(&error)),
+        }
+    }
+
+    async fn connection(&self) -> Result<&Connection> {
+        let connect = async || {
+            let config = self.flags.config().await?;
+            let server = config.cluster_url.to_string().trim_end_matches('/').to_owned();
+            let client = connect::client(config)?;
+            Ok(Connection { client, server })
+        };
+        self.connection.get_or_try_init(connect).await
+    }
+
+    async fn api(&self, (group, version, kind): Kind, all_namespaces: bool) -> Result<Api<DynamicObject>> {
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
+        let client = self.client().await?.clone();
+        Ok(if all_namespaces {
+            Api::all_with(client, &resource)
+        } else {
+            Api::default_namespaced_with(client, &resource)
         })
-    }
-}
-
-/// Lists all pages of a resource. Returns `None` if the kind is not installed.
-async fn pages<T>(api: &Api<DynamicObject>, keep: impl Fn(&DynamicObject) -> T) -> Result<Option<Vec<T>>> {
-    let (mut parameters, mut kept) = (ListParams::default().limit(PAGE), Vec::new());
-    while let Some(page) = send(api.list(&parameters)).await? {
-        kept.extend(page.items.iter().map(&keep));
-        match page.metadata.continue_.filter(|token| !token.is_empty()) {
-            Some(token) => parameters = parameters.continue_token(&token),
-            None => return Ok(Some(kept)),
-        }
-    }
-    Ok(None)
-}
-
-/// Awaits an API request with a timeout. Returns `None` if the kind is not installed.
-async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<Option<T>> {
-    match timeout(DEADLINE, request)
-        .await
-        .context("the API server did not respond in time")?
-    {
-        Err(kube::Error::Api(status))
-            if status.code == 404 && status.details.as_ref().is_none_or(|of| of.name.is_empty()) =>
-        {
-            Ok(None)
-        }
-        Err(kube::Error::Api(status)) if status.code == 403 => Err(Forbidden(status.message).into()),
-        Err(kube::Error::Api(status)) => anyhow::bail!("{}", status.message),
-        other => other.map(Some).context("the request to the API server failed"),
     }
 }

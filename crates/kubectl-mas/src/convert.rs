@@ -1,72 +1,172 @@
-//! Replaces the HPAs and `ScaledObject`s in a file with MetricAutoscalers. Other documents, and objects that cannot be
-//! converted, are printed unchanged.
+//! The `convert` command: replaces HPAs and `ScaledObject`s with MetricAutoscalers. Other documents, and objects that
+//! cannot be converted, are printed unchanged.
 
 mod cron;
 mod draft;
 mod hpa;
 mod keda;
+mod metadata;
 mod schedules;
 mod yaml;
 
 use anyhow::{Result, ensure};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-pub(crate) use self::draft::{Draft, Note, clean};
+pub(crate) use self::draft::{Draft, Effect, Note, clean};
 use crate::CommandOutput;
+use crate::cluster::Cluster;
 use crate::documents::{self, Document};
+use crate::selection::{Filter, Selection};
 
 pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
 pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 
-pub(crate) fn file(text: &str) -> CommandOutput {
-    let (mut out, mut found) = (CommandOutput::default(), false);
-    for document in documents::split(text) {
-        found |= convert(&document, &mut out);
+/// The metadata keys of KEDA's Prometheus trigger that can select a tenant.
+pub(crate) const TENANT_FIELDS: [&str; 4] = ["customHeaders", "namespace", "queryParameters", "cortexOrgID"];
+
+pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
+    let mut converter = Converter {
+        filter: selection.filter()?,
+        namespace: cluster.given_namespace().filter(|_| selection.has_files()),
+        ..Converter::default()
+    };
+    if selection.has_files() {
+        let files = selection.files(&mut out.warnings)?;
+        for file in &files {
+            converter.file = if files.len() > 1 {
+                format!("{}, ", file.display())
+            } else {
+                String::new()
+            };
+            converter.text(&documents::read(file)?);
+        }
+    } else {
+        let manifests = cluster
+            .manifests(selection.all_namespaces, &[HPA, SCALED_OBJECT], &mut out.warnings)
+            .await?;
+        for manifest in converter.filter.autoscalers(&manifests)? {
+            let place = format!("namespace {}", manifest.identity()[0]);
+            if let Some(text) = converter.object(&manifest.object, &place) {
+                converter.append(&text);
+            }
+        }
     }
-    if !found {
-        out.errors.push(format!("the file has no {HPA} and no {SCALED_OBJECT}"));
-    }
-    out
+    let result = converter.finish();
+    (out.output, out.errors) = (result.output, result.errors);
+    out.warnings.extend(result.warnings);
+    Ok(())
 }
 
-/// Appends the converted or unchanged document to the output. Returns whether it contains an HPA or a `ScaledObject`.
-fn convert(document: &Document<'_>, out: &mut CommandOutput) -> bool {
-    let is_named = [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind));
-    let objects = match is_named.then(|| document.parse()) {
-        Some(Ok(parsed)) => documents::objects(parsed).map(|(_, object)| object).collect(),
-        Some(Err(error)) => {
-            out.errors.push(format!(
-                "the document at line {} was not converted: {error}",
-                document.line
-            ));
-            out.output.push_str(document.text);
-            return true;
-        }
-        None => Vec::new(),
-    };
-    let drafts: Vec<_> = objects.iter().map(draft).collect();
-    for (object, draft) in objects.iter().zip(&drafts) {
-        let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
-        let place = format!("{kind} {name} (line {})", document.line);
-        match draft {
-            Some(Ok(draft)) => out
-                .warnings
-                .extend(draft.notes.iter().map(|note| format!("{place}: {}", note.text))),
-            Some(Err(error)) => out.errors.push(format!("{place} was not converted: {error:#}")),
-            None => {}
+#[derive(Default)]
+struct Converter<'a> {
+    filter: Filter,
+    /// The namespace from `-n`, for objects in files.
+    namespace: Option<&'a str>,
+    /// The prefix that names the current file in messages, if there are several.
+    file: String,
+    /// The kind and the name of each object that was selected.
+    seen: Vec<Value>,
+    /// The note on the dry run. It is the same for all objects, so it is printed once.
+    dry_run: Option<String>,
+    out: CommandOutput,
+}
+
+impl Converter<'_> {
+    fn text(&mut self, text: &str) {
+        for document in documents::split(text) {
+            let converted = self.document(&document);
+            self.append(converted.as_deref().unwrap_or(document.text));
         }
     }
-    if drafts.iter().flatten().any(Result::is_ok) {
-        let write = |(object, draft): (&Value, &Option<Result<Draft>>)| match draft {
-            Some(Ok(draft)) => yaml::write(&draft.object, &draft.notes),
-            Some(Err(_)) | None => yaml::write(object, &[]),
+
+    /// Returns the converted document, or `None` if it stays as it is.
+    fn document(&mut self, document: &Document<'_>) -> Option<String> {
+        [HPA, SCALED_OBJECT].iter().find(|kind| document.text.contains(*kind))?;
+        let place = format!("{}line {}", self.file, document.line);
+        let failed = |error: &_| {
+            self.out
+                .errors
+                .push(format!("the document at {place} was not converted: {error}"));
         };
-        let written: Vec<String> = objects.iter().zip(&drafts).map(write).collect();
-        out.output.extend([document.head(), written.join("---\n")]);
-    } else {
-        out.output.push_str(document.text);
+        let parsed = document.parse().inspect_err(failed).ok()?;
+        let objects: Vec<Value> = documents::objects(parsed).map(|(_, object)| object).collect();
+        let converted: Vec<_> = objects.iter().map(|object| self.object(object, &place)).collect();
+        converted.iter().any(Option::is_some).then(|| {
+            let all = converted.into_iter().zip(&objects);
+            let written: Vec<_> = all
+                .map(|(text, object)| text.unwrap_or_else(|| yaml::write(object, &[])))
+                .collect();
+            document.head() + &written.join("---\n")
+        })
     }
-    drafts.iter().any(Option::is_some)
+
+    /// Returns the YAML of the converted object, or `None` if it is not selected or cannot be converted.
+    fn object(&mut self, object: &Value, place: &str) -> Option<String> {
+        let draft = self.filter.selects(object).then(|| draft(object))??;
+        let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
+        self.seen.push(json!({"kind": kind, "metadata": {"name": name}}));
+        let about = format!("{kind} {name} ({place})");
+        let failed = |error: &_| self.out.errors.push(format!("{about} was not converted: {error:#}"));
+        let draft = draft
+            .and_then(|draft| in_namespace(draft, self.namespace))
+            .inspect_err(failed)
+            .ok()?;
+        for Note {
+            place, text, effect, ..
+        } in &draft.notes
+        {
+            match effect {
+                _ if place == draft::MODE => self.dry_run = Some(text.clone()),
+                Effect::DroppedTrigger => self
+                    .out
+                    .errors
+                    .push(format!("{about} was converted without a trigger: {text}")),
+                Effect::None | Effect::Uncertain => self.out.warnings.push(format!("{about}: {text}")),
+            }
+        }
+        Some(yaml::write(&draft.object, &draft.notes))
+    }
+
+    /// Appends a document to the output, with a `---` marker if it needs one.
+    fn append(&mut self, text: &str) {
+        let output = &mut self.out.output;
+        if !output.is_empty() && !output.ends_with('\n') {
+            output.push('\n');
+        }
+        if !output.is_empty() && !documents::is_marker(text) {
+            output.push_str("---\n");
+        }
+        output.push_str(text);
+    }
+
+    fn finish(mut self) -> CommandOutput {
+        self.out.warnings.extend(self.dry_run);
+        let missing = self
+            .filter
+            .names
+            .iter()
+            .filter(|name| !self.seen.iter().any(|it| name.fits(it)));
+        self.out
+            .errors
+            .extend(missing.map(|name| format!("there is no {HPA} or {SCALED_OBJECT} {name}")));
+        if self.seen.is_empty() && self.out.errors.is_empty() {
+            self.out.errors.push(format!("found no {HPA} and no {SCALED_OBJECT}"));
+        }
+        self.out
+    }
+}
+
+/// Sets the namespace from `-n`. Like kubectl, it refuses an object that names another one.
+fn in_namespace(mut draft: Draft, namespace: Option<&str>) -> Result<Draft> {
+    if let Some(namespace) = namespace {
+        let own = &mut draft.object["metadata"]["namespace"];
+        ensure!(
+            own.is_null() || *own == namespace,
+            "it is in the namespace {own}, but -n is {namespace}"
+        );
+        *own = namespace.into();
+    }
+    Ok(draft)
 }
 
 /// Converts an HPA or a `ScaledObject`. Returns `None` for any other kind.

@@ -5,11 +5,14 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use serde_saphyr::DuplicateKeyPolicy;
 
-const MAX_BYTES: u64 = 32 << 20;
+/// The size limit of a file. An export of 10,000 HPAs has about 16 MiB as YAML, and 40 MiB as JSON.
+const MAX_BYTES: u64 = 128 << 20;
+/// The number of values that aliases may add to a document, beyond one for each of its bytes.
+const EXTRA_VALUES: usize = 1_000_000;
 
 /// One YAML document, including its leading `---` marker.
 #[derive(Debug, PartialEq, Eq)]
@@ -31,7 +34,7 @@ pub(crate) fn read(path: &Path) -> Result<String> {
     input.read_to_end(&mut bytes).with_context(failed)?;
     ensure!(
         input.limit() > 0,
-        "{}: it is larger than {} MiB",
+        "{}: it is larger than the limit of {} MiB; split it into several files",
         failed(),
         MAX_BYTES >> 20
     );
@@ -71,22 +74,55 @@ pub(crate) fn split(text: &str) -> Vec<Document<'_>> {
         text: &text[start..],
         line: first,
     });
+    documents.into_iter().flat_map(split_json).collect()
+}
+
+/// Splits a document that consists of several JSON objects, as `jq '.items[]'` prints them.
+fn split_json(Document { text, mut line }: Document<'_>) -> Vec<Document<'_>> {
+    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
+    let (mut documents, mut start) = (Vec::new(), 0);
+    while text[start..].trim_start().starts_with('{') && matches!(stream.next(), Some(Ok(_))) {
+        let rest = text[stream.byte_offset()..].trim_start();
+        if !rest.starts_with('{') {
+            break;
+        }
+        let text = &text[start..text.len() - rest.len()];
+        documents.push(Document { text, line });
+        (start, line) = (start + text.len(), line + text.matches('\n').count());
+    }
+    documents.push(Document {
+        text: &text[start..],
+        line,
+    });
     documents
 }
 
-fn is_marker(line: &str) -> bool {
+pub(crate) fn is_marker(line: &str) -> bool {
     let rest = line.strip_prefix("---");
     rest.is_some_and(|rest| rest.chars().next().is_none_or(char::is_whitespace))
 }
 
-/// Returns the items of a `List`, as `kubectl get -o yaml` prints it. Any other object is returned as the only item.
-/// Each item comes with its JSON pointer.
+/// Returns the items of a list, as `kubectl get -o yaml` or `kubectl get --raw` prints it. Any other object is returned
+/// as the only item. Each item comes with its JSON pointer.
 pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)> {
-    let is_list = parsed["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
-    let (items, is_list) = match parsed.get_mut("items").filter(|_| is_list) {
+    let (list, version) = (
+        parsed["kind"].as_str().unwrap_or("List").to_owned(),
+        parsed["apiVersion"].clone(),
+    );
+    let kind = list.strip_suffix("List");
+    let (mut items, is_list) = match parsed.get_mut("items").filter(|_| kind.is_some()) {
         Some(Value::Array(items)) => (std::mem::take(items), true),
         _ => (vec![parsed], false),
     };
+    // The API server states the kind of built-in objects only in their list.
+    for item in items
+        .iter_mut()
+        .filter(|item| item.is_object() && item["kind"].is_null())
+    {
+        if let Some(kind) = kind.filter(|kind| !kind.is_empty()) {
+            (item["apiVersion"], item["kind"]) = (version.clone(), kind.into());
+        }
+    }
     let pointer = move |index| {
         if is_list {
             format!("/items/{index}")
@@ -100,9 +136,30 @@ pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)
 impl Document<'_> {
     /// Parses the document. If a key is duplicated, the last value wins, as in kubectl.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T> {
-        let options = serde_saphyr::options! { duplicate_keys: DuplicateKeyPolicy::LastWins, legacy_octal_numbers: true, with_snippet: false };
+        let values = self.text.len() + EXTRA_VALUES;
+        let options = serde_saphyr::options! {
+            duplicate_keys: DuplicateKeyPolicy::LastWins,
+            legacy_octal_numbers: true,
+            with_snippet: false,
+            budget: serde_saphyr::budget! {
+                max_events: 2 * values,
+                max_nodes: values,
+                max_aliases: values,
+                max_anchors: values,
+                max_merge_keys: values,
+                max_recorded_anchor_events: values,
+                max_total_scalar_bytes: 32 * values,
+                enforce_alias_anchor_ratio: false,
+            },
+            alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: values },
+        };
         serde_saphyr::from_str_with_options(self.text, options).map_err(|error| {
             let why = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);
+            if ["too complex", " limit"].iter().any(|words| why.contains(words)) {
+                return anyhow!(
+                    "it exceeds the limit of 64 levels of nesting, or of {values} values with its aliases expanded"
+                );
+            }
             anyhow!("invalid YAML (line numbers are relative to the document): {why}")
         })
     }
@@ -135,6 +192,25 @@ mod tests {
             assert_eq!(decode(&saved).unwrap(), "é: 1\n");
         }
         assert!(decode(b"\xe9: 1").is_err());
+    }
+
+    #[test]
+    fn json_objects_in_a_row_are_separate_documents() {
+        let documents = split("{\"a\":\n1}\n{\"b\": 2} {c: 3}\n");
+        let found: Vec<_> = documents.iter().map(|it| (it.line, it.text)).collect();
+        assert_eq!(found, [(1, "{\"a\":\n1}\n"), (3, "{\"b\": 2} "), (3, "{c: 3}\n")]);
+    }
+
+    #[test]
+    fn many_aliases_are_read_but_an_exponential_expansion_is_refused_with_the_limit() {
+        let parse = |text: &str| Document { text, line: 1 }.parse::<Value>();
+        assert!(parse(&format!("- &a {{b: 1}}\n{}", "- *a\n".repeat(500))).is_ok());
+        let levels = (1..12).map(|level| format!("- &a{level} [{}]\n", format!("*a{}, ", level - 1).repeat(9)));
+        let exponential = format!("- &a0 [1]\n{}", levels.collect::<String>());
+        for text in [exponential, "[".repeat(100) + &"]".repeat(100)] {
+            let error = parse(&text).unwrap_err().to_string();
+            assert!(error.contains("the limit of 64 levels"), "{error}");
+        }
     }
 
     #[test]

@@ -7,38 +7,46 @@ mod query;
 mod results;
 mod spec;
 mod target;
+mod validator;
 mod writers;
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-
 use autoscaler_api::KIND;
 use autoscaler_promql::archive::Archive;
+use clap::ValueEnum;
 use jiff::SignedDuration;
+use serde_json::Value;
 
-use self::finding::Finding;
-use self::query::Scrapes;
+use self::finding::{Finding, Mistake, Rule, Severity};
+use self::query::Facts;
+use self::spec::Schemas;
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
 use crate::convert::SCALED_OBJECT;
 use crate::datadog::DatadogMetric;
-use crate::manifest::{self, AUTOSCALERS, Manifest};
-use crate::{CommandOutput, Output, prometheus, text, time};
+use crate::manifest::{AUTOSCALERS, Identity, Manifest};
+use crate::metric::Metric;
+use crate::selection::{Filter, Selection};
+use crate::{CommandOutput, Output, formatted, prometheus, time};
+
+/// The annotation that silences rules for one autoscaler. Its value lists their names.
+const IGNORE: &str = "metricautoscaler.dev/lint-ignore";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// A file or directory of manifests, or - for standard input. Without this flag, checks the autoscalers in the
-    /// cluster
-    #[arg(short, long)]
-    filename: Vec<PathBuf>,
-    /// Check the autoscalers in all namespaces
-    #[arg(short = 'A', long, conflicts_with = "filename")]
-    all_namespaces: bool,
-    /// The scrape interval to assume if it cannot be measured
-    #[arg(long, default_value = "1m", value_parser = time::duration, value_name = "DURATION")]
-    scrape_interval: SignedDuration,
+    #[command(flatten)]
+    selection: Selection,
+    /// Also fail on warnings, which are guesses
+    #[arg(long)]
+    strict: bool,
+    /// Rules to silence. The annotation metricautoscaler.dev/lint-ignore silences them for one autoscaler
+    #[arg(long, value_name = "RULE", value_delimiter = ',', ignore_case = true)]
+    ignore: Vec<Rule>,
+    /// The scrape interval, if it cannot be measured [default: 1m, as a guess]
+    #[arg(long, value_parser = time::duration, value_name = "DURATION")]
+    scrape_interval: Option<SignedDuration>,
     /// The output format [default: text]
     #[arg(short, long)]
     output: Option<Output>,
@@ -47,113 +55,158 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
-    let archive = arguments.prometheus.open()?;
-    let manifests = if arguments.filename.is_empty() {
-        let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
-        cluster
-            .manifests(arguments.all_namespaces, &kinds, &mut out.warnings)
-            .await?
-    } else {
-        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut out.errors)?
-    };
-    let (findings, count) = findings(
-        &manifests,
-        archive.as_ref(),
-        arguments.scrape_interval,
-        &mut out.warnings,
-    )
-    .await?;
-    if !manifests.iter().any(Manifest::is_autoscaler) {
+    let (selection, server) = (&arguments.selection, arguments.prometheus.open(cluster).await?);
+    let filter = selection.filter()?;
+    let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
+    let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
+    linter.archive = server.as_ref().map(|server| &server.archive);
+    let findings = linter.findings(&filter).await?;
+    out.warnings.append(&mut linter.warnings);
+    if filter.autoscalers(&manifests)?.is_empty() {
         ensure!(
-            arguments.filename.is_empty() || !out.errors.is_empty(),
-            "no object has the kind {}; subdirectories are not read",
+            !selection.has_files() || !out.errors.is_empty() || filter.labels.is_some(),
+            "no object has the kind {}",
             AUTOSCALERS.join(" or ")
         );
         out.warnings.push("there is no autoscaler to check".to_owned());
-    } else if archive.is_none() {
+    } else if server.is_none() {
         out.warnings
             .push("query results are not checked without --prometheus".to_owned());
     }
-    out.output = match arguments.output {
-        Some(Output::Json) => text::json(&findings)?,
-        None if findings.is_empty() => format!("autoscalers checked: {count}, findings: 0\n"),
-        None => findings.iter().map(Finding::to_string).collect(),
-    };
-    if !findings.is_empty() {
-        out.errors
-            .push(format!("autoscalers checked: {count}, findings: {}", findings.len()));
-    }
+    let guesses = findings.iter().filter(|it| it.severity == Severity::Warning).count();
+    let counts = [("of which warnings", guesses), ("silenced", linter.silenced)]
+        .into_iter()
+        .filter(|(_, count)| *count > 0);
+    let more: Vec<_> = counts.map(|(what, count)| format!(", {what}: {count}")).collect();
+    let summary = format!(
+        "autoscalers checked: {}, findings: {}{}",
+        linter.checked,
+        findings.len(),
+        more.concat()
+    );
+    let fails = findings.len() > if arguments.strict { 0 } else { guesses };
+    out.output = formatted(arguments.output, &findings, || {
+        findings
+            .iter()
+            .map(Finding::to_string)
+            .chain((!fails).then(|| format!("{summary}\n")))
+            .collect()
+    })?;
+    out.errors.extend(fails.then_some(summary));
     Ok(())
 }
 
-/// Checks all autoscalers among the manifests. Returns the sorted findings and the number of autoscalers checked.
-async fn findings(
-    manifests: &[Manifest],
-    archive: Option<&Archive>,
-    assumed: SignedDuration,
-    warnings: &mut Vec<String>,
-) -> Result<(Vec<Finding>, usize)> {
-    let by_identity: HashMap<_, _> = manifests
-        .iter()
-        .map(|manifest| (manifest.identity(), manifest))
-        .collect();
-    let (mut findings, mut count) = (writers::findings(manifests), 0);
-    for manifest in manifests.iter().filter(|manifest| manifest.is_autoscaler()) {
-        let [_, kind, name] = manifest.identity();
-        let autoscaler = match Autoscaler::from_manifest(manifest) {
-            Ok(autoscaler) => autoscaler,
-            Err(error) => {
-                let rejection = spec::rejection(manifest, &error);
-                warnings.extend(
-                    rejection
-                        .is_none()
-                        .then(|| format!("{kind} {name} is not checked: {error:#}")),
-                );
-                count += usize::from(rejection.is_some());
-                findings.extend(rejection.map(|mistake| mistake.locate(manifest)));
-                continue;
-            }
-        };
-        count += 1;
-        if kind == SCALED_OBJECT {
-            let notes = autoscaler.notes.iter();
-            warnings.extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
-        } else {
-            let mut mistakes = spec::mistakes(manifest, &autoscaler);
-            mistakes.extend(planning::mistakes(&autoscaler));
-            mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
-            findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
-        }
-        warnings.extend(datadog_warnings(&autoscaler, manifests));
-        let workload = by_identity.get(&manifest.target()).map(|workload| &workload.object);
-        for metric in &autoscaler.metrics {
-            let (mut mistakes, measured) = match archive {
-                Some(archive) => results::mistakes(archive, &autoscaler, metric).await?,
-                None => (Vec::new(), None),
-            };
-            if let Some(archive) = archive.filter(|_| mistakes.iter().all(|it| !it.is_rejected_query())) {
-                let found = probes::run(archive, &autoscaler, metric).await;
-                mistakes.extend(found.mistakes);
-                let metric = metric.name();
-                warnings.extend(
-                    found
-                        .notes
-                        .iter()
-                        .map(|note| format!("{kind} {name}, metric {metric}: {note}")),
-                );
-            }
-            let scrapes = measured.map_or(Scrapes::Assumed(assumed), Scrapes::Measured);
-            mistakes.extend(query::mistakes(metric, scrapes, archive.is_some()));
-            mistakes.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
-            findings.extend(
-                mistakes
-                    .into_iter()
-                    .filter_map(|it| it.locate_in_metric(manifest, metric)),
-            );
+struct Linter<'a> {
+    manifests: &'a [Manifest],
+    by_identity: HashMap<Identity<'a>, &'a Value>,
+    schemas: Schemas,
+    archive: Option<&'a Archive>,
+    scrape_interval: Option<SignedDuration>,
+    ignored: &'a [Rule],
+    checked: usize,
+    silenced: usize,
+    /// Messages that are not findings, such as what could not be checked.
+    warnings: Vec<String>,
+}
+
+impl<'a> Linter<'a> {
+    fn new(manifests: &'a [Manifest], scrape_interval: Option<SignedDuration>, ignored: &'a [Rule]) -> Self {
+        Self {
+            manifests,
+            by_identity: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
+            schemas: Schemas::new(),
+            archive: None,
+            scrape_interval,
+            ignored,
+            checked: 0,
+            silenced: 0,
+            warnings: Vec::new(),
         }
     }
-    findings.sort();
-    Ok((findings, count))
+
+    /// Checks the selected autoscalers, and returns the sorted findings that are not silenced.
+    async fn findings(&mut self, filter: &Filter) -> Result<Vec<Finding>> {
+        let mut all = writers::findings(self.manifests);
+        all.retain(|(autoscaler, _)| filter.selects(&autoscaler.object));
+        for manifest in filter.autoscalers(self.manifests)? {
+            for word in silenced_by(manifest).filter(|word| Rule::from_str(word, true).is_err()) {
+                let [_, kind, name] = manifest.identity();
+                self.warnings.push(format!(
+                    "{kind} {name}: {IGNORE} names {word}, which is not a rule; see --help"
+                ));
+            }
+            all.extend(self.check(manifest).await?.into_iter().map(|it| (manifest, it)));
+        }
+        let count = all.len();
+        all.retain(|(autoscaler, Finding { rule, .. })| {
+            !self.ignored.contains(rule) && !silenced_by(autoscaler).any(|word| Rule::from_str(word, true) == Ok(*rule))
+        });
+        self.silenced = count - all.len();
+        let mut findings: Vec<_> = all.into_iter().map(|(_, finding)| finding).collect();
+        findings.sort();
+        Ok(findings)
+    }
+
+    async fn check(&mut self, manifest: &Manifest) -> Result<Vec<Finding>> {
+        let [_, kind, name] = manifest.identity();
+        let (mut mistakes, mut findings) = (self.schemas.mistakes(manifest), Vec::new());
+        match Autoscaler::from_manifest(manifest) {
+            Err(_) if !mistakes.is_empty() => {}
+            Err(error) if kind == KIND => mistakes.push(spec::rejection(&error)),
+            Err(error) => {
+                self.warnings.push(format!("{kind} {name} is not checked: {error:#}"));
+                return Ok(findings);
+            }
+            Ok(autoscaler) => {
+                if kind == SCALED_OBJECT {
+                    let notes = autoscaler.notes.iter();
+                    self.warnings
+                        .extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
+                } else if kind == KIND && mistakes.is_empty() {
+                    mistakes.extend(spec::ignored_fields(&autoscaler));
+                    mistakes.extend(planning::mistakes(&autoscaler));
+                    mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
+                }
+                self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
+                let workload = self.by_identity.get(&manifest.target()).copied();
+                for metric in &autoscaler.metrics {
+                    let mut own = self.check_query(&autoscaler, metric).await?;
+                    own.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
+                    findings.extend(own.into_iter().filter_map(|it| it.locate_in_metric(manifest, metric)));
+                }
+            }
+        }
+        self.checked += 1;
+        findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
+        Ok(findings)
+    }
+
+    async fn check_query(&mut self, autoscaler: &Autoscaler, metric: &Metric) -> Result<Vec<Mistake>> {
+        let Some(archive) = self.archive else {
+            return Ok(query::mistakes(metric, &Facts::default(), self.scrape_interval));
+        };
+        let (mut mistakes, facts) = results::mistakes(archive, autoscaler, metric).await?;
+        if mistakes.iter().all(|it| it.rule != Rule::RefusedQuery) {
+            let found = probes::run(archive, autoscaler, metric).await;
+            mistakes.extend(found.mistakes);
+            let about = format!("{} {}, metric {}", autoscaler.kind, autoscaler.name, metric.name());
+            self.warnings
+                .extend(found.notes.iter().map(|note| format!("{about}: {note}")));
+        }
+        let mut of_text = query::mistakes(metric, &facts, self.scrape_interval);
+        of_text.retain(|mistake| mistakes.iter().all(|it| it.rule != mistake.rule));
+        mistakes.extend(of_text);
+        Ok(mistakes)
+    }
+}
+
+/// Returns the words in an autoscaler's annotation for silencing rules.
+fn silenced_by(manifest: &Manifest) -> impl Iterator<Item = &str> {
+    let list = manifest.object["metadata"]["annotations"][IGNORE]
+        .as_str()
+        .unwrap_or_default();
+    list.split(|character: char| !character.is_alphanumeric())
+        .filter(|word| !word.is_empty())
 }
 
 /// Returns a warning for each `DatadogMetric` that a `MetricAutoscaler` uses and that Datadog might stop refreshing.

@@ -2,6 +2,7 @@
 
 mod autoscaler;
 mod cluster;
+mod completion;
 mod convert;
 mod datadog;
 mod documents;
@@ -11,19 +12,23 @@ mod metric;
 mod prometheus;
 mod replay;
 mod report;
+mod selection;
 mod setting;
 mod text;
 mod time;
+mod workload;
 
 use std::io::{self, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use autoscaler_api::KIND;
 use clap::{Parser, Subcommand, ValueEnum};
+use serde::Serialize;
 
 use crate::cluster::Cluster;
 use crate::report::Report;
+use crate::selection::{Name, Selection};
 
 #[cfg(target_env = "musl")]
 #[global_allocator]
@@ -41,25 +46,37 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show how an autoscaler would have scaled on the past load in Prometheus
+    /// Show how autoscalers would have scaled on the past load in Prometheus
+    #[command(after_help = "Examples:
+  kubectl mas replay -A --suggest --html report.html   # all autoscalers, with cheaper settings
+  kubectl mas replay hpa/web -n shop --since 7d        # one autoscaler in detail
+  kubectl mas replay -f web.yaml --set spec.minReplicas=4 --prometheus monitoring/prometheus:9090")]
     Replay(Box<replay::Arguments>),
     /// Find mistakes in autoscalers, in files or in the cluster
+    #[command(after_help = "Examples:
+  kubectl mas lint -R -f manifests/ --scrape-interval 15s    # exits with 1 on errors
+  helm template shop ./chart | kubectl mas lint -f - --strict
+  kubectl mas lint -A --prometheus monitoring/prometheus:9090 --ignore OrVectorZero")]
     Lint(Box<lint::Arguments>),
-    /// Print a file with its HPAs and KEDA objects converted to MetricAutoscalers in dry-run mode
-    Convert {
-        /// A YAML or JSON file, or - for standard input
-        #[arg(short, long)]
-        filename: PathBuf,
-    },
-    /// Explain an autoscaler's replica count, and any problem that blocks scaling
+    /// Convert HPAs and KEDA objects to MetricAutoscalers in dry-run mode, and print them
+    #[command(after_help = "Examples:
+  kubectl mas convert -f old.yaml > new.yaml   # other documents are printed unchanged
+  kubectl mas convert hpa/web -n shop          # from the cluster")]
+    Convert(Selection),
+    /// Explain a MetricAutoscaler's replica count, and any problem that blocks scaling
+    #[command(after_help = "Examples:
+  kubectl mas why web -n shop")]
     Why {
-        /// The name of the autoscaler
-        name: String,
+        /// The name of the MetricAutoscaler
+        name: Name,
         /// The output format [default: text]
         #[arg(short, long)]
         output: Option<Output>,
     },
-    /// List autoscalers, those with the most severe problems first
+    /// List MetricAutoscalers, those with the most severe problems first
+    #[command(after_help = "Examples:
+  kubectl mas list -A --problems
+  kubectl mas list -l team=payments -o wide")]
     List {
         /// List only autoscalers that have a problem
         #[arg(long)]
@@ -67,15 +84,32 @@ enum Command {
         /// List the autoscalers in all namespaces
         #[arg(short = 'A', long)]
         all_namespaces: bool,
+        /// A label selector, such as team=payments
+        #[arg(short = 'l', long)]
+        selector: Option<String>,
         /// The output format [default: table]
         #[arg(short, long)]
         output: Option<Output>,
     },
+    /// Print the version of the plugin
+    Version,
 }
 
-#[derive(Debug, Clone, Copy, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Output {
     Json,
+    Yaml,
+    // Adds columns to the tables of `list` and of `replay -A`. Other text stays as it is.
+    Wide,
+}
+
+/// Formats a command's result as `-o` requests. `plain` returns the text form.
+fn formatted(output: Option<Output>, value: &impl Serialize, plain: impl FnOnce() -> String) -> Result<String> {
+    Ok(match output {
+        Some(Output::Json) => serde_json::to_string_pretty(value)? + "\n",
+        Some(Output::Yaml) => text::yaml(&serde_json::to_value(value)?),
+        Some(Output::Wide) | None => plain(),
+    })
 }
 
 /// The text that a command prints.
@@ -91,7 +125,9 @@ struct CommandOutput {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let mut out = CommandOutput::default();
-    if let Err(error) = run(Arguments::parse(), &mut out).await {
+    if let Some(words) = completion::requested() {
+        out.output = completion::candidates(&words).await;
+    } else if let Err(error) = run(Arguments::parse(), &mut out).await {
         out.errors.push(format!("{error:#}"));
     }
     let written = io::stdout().write_all(out.output.as_bytes());
@@ -109,24 +145,28 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
     match command {
         Command::Replay(arguments) => replay::run(*arguments, &cluster, out).await?,
         Command::Lint(arguments) => lint::run(*arguments, &cluster, out).await?,
-        Command::Convert { filename } => *out = convert::file(&documents::read(&filename)?),
+        Command::Convert(selection) => convert::run(selection, &cluster, out).await?,
+        Command::Version => out.output = format!("kubectl-mas {}\n", env!("CARGO_PKG_VERSION")),
         Command::Why { name, output } => {
-            let report = Report::new(&cluster.get(&name).await?, jiff::Timestamp::now());
-            out.output = match output {
-                Some(Output::Json) => text::json(&report)?,
-                None => report.why(),
-            };
+            ensure!(
+                name.kind.is_none_or(|kind| kind == KIND),
+                "why explains only MetricAutoscalers: use kubectl describe {name}, or kubectl mas replay {name}"
+            );
+            let report = Report::new(&cluster.get(&name.name).await?, jiff::Timestamp::now());
+            out.output = formatted(output, &report, || report.why())?;
         }
         Command::List {
             problems,
             all_namespaces,
+            selector,
             output,
         } => {
-            let mut reports = cluster
-                .list(all_namespaces, |object| Report::new(object, jiff::Timestamp::now()))
-                .await?;
+            let report = |object: &_| Report::new(object, jiff::Timestamp::now());
+            let mut reports = cluster.list(all_namespaces, selector.as_deref(), report).await?;
             if reports.is_empty() {
-                let hint = if all_namespaces {
+                let hint = if selector.is_some() {
+                    " with these labels"
+                } else if all_namespaces {
                     ""
                 } else {
                     " in this namespace; -A lists all namespaces"
@@ -135,10 +175,8 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
             }
             reports.retain(|report| !problems || report.has_problems());
             reports.sort_by_key(Report::rank);
-            out.output = match output {
-                Some(Output::Json) => text::json(&reports)?,
-                None => report::table(&reports, all_namespaces),
-            };
+            let table = || report::table(&reports, all_namespaces, output == Some(Output::Wide));
+            out.output = formatted(output, &reports, table)?;
         }
     }
     Ok(())

@@ -3,11 +3,8 @@
 mod lines;
 
 use std::cell::OnceCell;
-use std::fs;
-use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use anyhow::{Context, Result};
 use autoscaler_api::KIND;
 use serde_json::Value;
 
@@ -36,21 +33,7 @@ struct Origin {
 /// Namespace, kind and name.
 pub(crate) type Identity<'a> = [&'a str; 3];
 
-/// Reads the objects in files and directories. A broken document is an error only if it mentions an autoscaler kind.
-pub(crate) fn read(paths: &[PathBuf], namespace: &str, errors: &mut Vec<String>) -> Result<Vec<Manifest>> {
-    let mut manifests = Vec::new();
-    for path in paths
-        .iter()
-        .map(|path| files(path))
-        .collect::<Result<Vec<_>>>()?
-        .concat()
-    {
-        let text = documents::read(&path)?;
-        manifests.extend(parse(&path.display().to_string(), &text, namespace, errors));
-    }
-    Ok(manifests)
-}
-
+/// Parses the objects in a file. A broken document is an error only if it mentions an autoscaler kind.
 pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<String>) -> Vec<Manifest> {
     let mut manifests = Vec::new();
     for document @ Document { text, line } in documents::split(text) {
@@ -77,19 +60,6 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
         }
     }
     manifests
-}
-
-/// Returns the file itself, or the YAML and JSON files in a directory. Like kubectl, it skips subdirectories.
-fn files(path: &Path) -> Result<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(vec![path.to_owned()]);
-    }
-    let entries = fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut files: Vec<PathBuf> = entries.with_context(|| format!("failed to read {}", path.display()))?;
-    let has = |file: &Path, ending| file.extension().is_some_and(|own| own.eq_ignore_ascii_case(ending));
-    files.retain(|file| file.is_file() && ["yaml", "yml", "json"].iter().any(|ending| has(file, ending)));
-    files.sort();
-    Ok(files)
 }
 
 impl From<Value> for Manifest {
@@ -132,6 +102,10 @@ impl Manifest {
     /// paused.
     pub(crate) fn acts(&self) -> bool {
         !["DryRun", "Paused"].contains(&self.text("/spec/mode"))
+    }
+
+    pub(crate) fn is_from_a_file(&self) -> bool {
+        self.origin.is_some()
     }
 
     /// Returns the file and the line of a field, or of its nearest existing parent.

@@ -1,27 +1,37 @@
 //! Access to the user's Prometheus: the connection flags, query helpers and error messages.
 
+mod discovery;
+mod service;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Error, Result, anyhow};
+use anyhow::{Error, Result, anyhow, ensure};
 use autoscaler_core::FailureClass;
 use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
 use autoscaler_promql::{ClientCertificate, SourceConfig, When, label, user_input};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
+use self::service::Service;
+use crate::cluster::Cluster;
+
+/// The size limit of a response.
+const MAX_RESPONSE_BYTES: usize = 32 << 20;
+
 /// The Prometheus connection flags. They have the same names as the operator's.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Prometheus")]
 pub(crate) struct Flags {
-    /// The URL of Prometheus, or of a server with a compatible API
+    /// The URL of Prometheus or of a compatible server, or its Service as NAMESPACE/SERVICE:PORT. Without this flag,
+    /// replay looks for the Service
     #[arg(
         long,
         alias = "prometheus-url",
         env = "PROMETHEUS_URL",
         hide_env_values = true,
-        value_name = "URL"
+        value_name = "URL|SERVICE"
     )]
     prometheus: Option<String>,
     /// A file with a bearer token
@@ -47,12 +57,75 @@ pub(crate) struct Flags {
     prometheus_query_parameter: Vec<String>,
 }
 
+/// A Prometheus that the plugin can query.
+#[derive(Debug)]
+pub(crate) struct Server {
+    pub(crate) archive: Archive,
+    /// The value of `--prometheus` that names this server.
+    pub(crate) address: String,
+    pub(crate) is_discovered: bool,
+    /// The Services that lead to it. Empty if the user gave a URL.
+    services: Vec<Service>,
+}
+
+impl Server {
+    /// Returns whether a URL in a manifest of this namespace leads to this server.
+    pub(crate) fn has_url(&self, url: &str, namespace: &str) -> bool {
+        let (host, path) = split_url(url);
+        let is_given = (host, path) == split_url(&self.address) && self.services.is_empty();
+        is_given
+            || self
+                .services
+                .iter()
+                .any(|service| service.has_host(host, namespace) && service.path.trim_matches('/') == path)
+    }
+}
+
+/// Returns the host with its port, and the path of a URL. The path can select a tenant. Credentials are left out.
+pub(crate) fn split_url(url: &str) -> (&str, &str) {
+    let rest = url.trim().split_once("://").map_or(url.trim(), |(_, rest)| rest);
+    let rest = rest
+        .rsplit('@')
+        .next()
+        .and_then(|rest| rest.split(['?', '#']).next())
+        .unwrap_or_default();
+    rest.split_once('/')
+        .map_or((rest, ""), |(host, path)| (host, path.trim_matches('/')))
+}
+
 impl Flags {
-    /// Creates the client without sending a request. Returns `None` if no URL is given.
-    pub(crate) fn open(self) -> Result<Option<Archive>> {
-        let Some(url) = self.prometheus.filter(|url| !url.trim().is_empty()) else {
+    /// Connects to the server in `--prometheus`. Returns `None` without that flag.
+    pub(crate) async fn open(&self, cluster: &Cluster) -> Result<Option<Server>> {
+        let Some(address) = self.prometheus.as_deref().map(str::trim).filter(|it| !it.is_empty()) else {
             return Ok(None);
         };
+        let (config, service) = (self.config(address), Service::parse(address)?);
+        let archive = match &service {
+            Some(service) => service.open(config, cluster).await?,
+            None => Archive::new(config)?,
+        };
+        Ok(Some(Server {
+            archive,
+            address: address.to_owned(),
+            is_discovered: false,
+            services: service.into_iter().collect(),
+        }))
+    }
+
+    /// Connects to the server in `--prometheus`, or else to the only Prometheus among the cluster's Services.
+    pub(crate) async fn open_or_discover(&self, cluster: &Cluster) -> Result<Server> {
+        if let Some(server) = self.open(cluster).await? {
+            return Ok(server);
+        }
+        let config = self.config("");
+        ensure!(
+            config == base_config(""),
+            "the --prometheus-… flags need --prometheus, because credentials are never sent to a discovered Service"
+        );
+        discovery::discover(cluster, &config).await
+    }
+
+    fn config(&self, url: &str) -> SourceConfig {
         let pairs = |texts: &[String]| {
             texts
                 .iter()
@@ -61,11 +134,12 @@ impl Flags {
         };
         let certificate = self
             .prometheus_client_certificate_file
-            .zip(self.prometheus_client_key_file);
+            .clone()
+            .zip(self.prometheus_client_key_file.clone());
         let files = pairs(&self.prometheus_header_file).into_iter();
-        Ok(Some(Archive::new(SourceConfig {
-            bearer_token_file: self.prometheus_bearer_token_file,
-            certificate_authority_file: self.prometheus_ca_file,
+        SourceConfig {
+            bearer_token_file: self.prometheus_bearer_token_file.clone(),
+            certificate_authority_file: self.prometheus_ca_file.clone(),
             client_certificate: certificate.map(|(certificate_file, key_file)| ClientCertificate {
                 certificate_file,
                 key_file,
@@ -73,11 +147,18 @@ impl Flags {
             headers: pairs(&self.prometheus_header),
             header_files: files.map(|(name, file)| (name, file.into())).collect(),
             query_parameters: pairs(&self.prometheus_query_parameter),
-            max_answer_bytes: 32 << 20,
-            connect_timeout: Duration::from_secs(10),
-            query_timeout: Duration::from_mins(1),
-            ..SourceConfig::new(url)
-        })?))
+            ..base_config(url)
+        }
+    }
+}
+
+fn base_config(url: &str) -> SourceConfig {
+    SourceConfig {
+        max_answer_bytes: MAX_RESPONSE_BYTES,
+        connect_timeout: Duration::from_secs(10),
+        query_timeout: Duration::from_mins(1),
+        uses_proxy_variables: true,
+        ..SourceConfig::new(url)
     }
 }
 
@@ -101,7 +182,7 @@ pub(crate) fn to_error(Refusal { failure, words }: Refusal) -> Error {
         }
         (FailureClass::Unreachable, _) => {
             anyhow!(
-                "Prometheus cannot be reached: check --prometheus; a Prometheus inside a cluster needs kubectl port-forward"
+                "Prometheus cannot be reached: check --prometheus and any proxy variables; name a Prometheus inside the cluster as NAMESPACE/SERVICE:PORT"
             )
         }
         (FailureClass::Unauthorized, _) => {

@@ -1,6 +1,6 @@
 //! The `replay` command: shows how an autoscaler would have scaled on the past load in Prometheus.
 //!
-//! The modules run in this order. Only `gather` queries Prometheus.
+//! The modules run in this order, and `fleet` runs them for many autoscalers. Only `gather` queries Prometheus.
 //!
 //! ```text
 //! choose -> gather -> forecasts, simulate -> score, trust; suggest, holdout -> outcome -> summary -> terminal, page
@@ -8,6 +8,7 @@
 
 mod caveats;
 mod choose;
+mod fleet;
 mod forecasts;
 mod gather;
 mod grid;
@@ -32,30 +33,29 @@ mod timeline;
 mod trust;
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 
+use self::choose::Choice;
 use self::gather::Gatherer;
 use self::grid::Grid;
 use self::outcome::Outcome;
 use self::queries::Hints;
 use self::ranges::Ranges;
+use self::timeline::Timeline;
 use crate::cluster::Cluster;
-use crate::manifest::{self, AUTOSCALERS};
+use crate::prometheus::{self, Server};
+use crate::selection::Selection;
 use crate::setting::Setting;
 use crate::time::{self, Moment};
-use crate::{CommandOutput, Output, prometheus, text};
+use crate::{CommandOutput, Output, formatted};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// The autoscaler, such as web, mas/web, hpa/web or so/web. Optional if the file has only one
-    #[arg(required_unless_present = "filename")]
-    name: Option<String>,
-    /// A file or directory with the autoscaler, or - for standard input. Without this flag, reads it from the cluster
-    #[arg(short, long)]
-    filename: Vec<PathBuf>,
+    #[command(flatten)]
+    selection: Selection,
     /// The start, as a time or a duration ago. If --until is a time, a duration counts back from it [default: 14d
     /// before the end]
     #[arg(long, value_parser = time::moment, value_name = "DURATION|TIME", allow_hyphen_values = true)]
@@ -73,7 +73,7 @@ pub(crate) struct Arguments {
     assumed: Assumptions,
     #[command(flatten)]
     hints: Hints,
-    /// Also write the report as an HTML page with a plot
+    /// Also write the report as one HTML page, with a plot for each autoscaler
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Also write the plot as an SVG file
@@ -86,7 +86,7 @@ pub(crate) struct Arguments {
     prometheus: prometheus::Flags,
 }
 
-// What the replay assumes about a pod. This is no doc comment, because clap would show it as the command's help.
+// What the replay assumes about a pod. This is not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Clone, Copy, clap::Args)]
 struct Assumptions {
     /// The time that a new pod needs to become Ready [default: the recorded average, or 30s]
@@ -101,44 +101,92 @@ struct Assumptions {
 }
 
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
-    let archive = arguments.prometheus.open()?;
-    let archive = archive.context("replay needs the URL of Prometheus, such as --prometheus http://localhost:9090")?;
-    let manifests = if arguments.filename.is_empty() {
-        cluster.manifests(false, &AUTOSCALERS, &mut out.warnings).await?
+    let (selection, mut broken) = (&arguments.selection, Vec::new());
+    let (filter, period) = (
+        selection.filter()?,
+        period(arguments.since, arguments.until, Timestamp::now())?,
+    );
+    let manifests = selection.manifests(cluster, &mut out.warnings, &mut broken).await?;
+    out.warnings.append(&mut broken);
+    let selected = filter.autoscalers(&manifests)?;
+    let hint = if selection.has_files() || selection.all_namespaces {
+        ""
     } else {
-        manifest::read(&arguments.filename, &cluster.namespace().await?, &mut out.warnings)?
+        " in this namespace; -A reads all namespaces"
     };
-    let choice = choose::choose(&manifests, arguments.name.as_deref(), &arguments.set)?;
-    let (since, until) = period(arguments.since, arguments.until, Timestamp::now())?;
-    let (grid, since) = Grid::around(since, until, &choice.policies())?;
-    let grid = grid.in_phase_with(choice.present.last_change());
-    let gatherer = Gatherer::new(Ranges::new(&archive, &choice.present.namespace, grid), &arguments.hints);
-    let data = gatherer.gather(&choice, since, arguments.assumed, arguments.suggest);
-    let (timeline, loads) = data.await?;
-    let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
+    ensure!(!selected.is_empty(), "found no autoscaler{hint}");
+    let server = arguments.prometheus.open_or_discover(cluster).await?;
+    if server.is_discovered {
+        progress::say(&format!(
+            "using the Prometheus {}, through the API server",
+            server.address
+        ));
+    }
+    let replayer = Replayer {
+        arguments: &arguments,
+        server: &server,
+        period,
+    };
+    // Only one name, or files without names, can mean a single autoscaler.
+    let is_fleet = selection.all_namespaces
+        || filter.labels.is_some()
+        || filter.names.len() > 1
+        || filter.names.is_empty() && !selection.has_files();
+    let Some(named) = choose::only(&selected).filter(|_| !is_fleet) else {
+        return fleet::run(&replayer, &manifests, &selected, out).await;
+    };
+    let choice = choose::Workloads::new(&manifests).choose(named, &arguments.set)?;
+    if server.is_discovered {
+        choice.ensure_source(&server)?;
+    }
+    let (outcome, timeline) = replayer.replay(&choice).await?;
     let blocks = summary::blocks(&outcome);
-    out.output = match arguments.output {
-        Some(Output::Json) => text::json(&summary::Concluded {
-            conclusion: summary::conclusion(&outcome),
-            outcome: &outcome,
-        })?,
-        None => terminal::text(&blocks),
+    let concluded = summary::Concluded {
+        conclusion: summary::conclusion(&outcome),
+        outcome: &outcome,
     };
-    let page = arguments
-        .html
-        .map(|file| (file, page::page(&outcome, &timeline, &blocks)));
-    let picture = arguments.svg.map(|file| {
-        (
+    out.output = formatted(arguments.output, &concluded, || terminal::text(&blocks))?;
+    if let Some(file) = &arguments.html {
+        write(file, &page::page(&outcome, &timeline, &blocks)?, out);
+    }
+    if let Some(file) = &arguments.svg {
+        write(
             file,
-            plot::plot(&outcome, &timeline, timeline.counted.clone(), plot::WIDE),
-        )
-    });
-    for (file, text) in page.into_iter().chain(picture) {
-        let failure = fs::write(&file, text?).err();
-        out.errors
-            .extend(failure.map(|error| format!("failed to write {}: {error}", file.display())));
+            &plot::plot(&outcome, &timeline, timeline.counted.clone(), plot::WIDE)?,
+            out,
+        );
     }
     Ok(())
+}
+
+/// What all replays of one command share.
+struct Replayer<'a> {
+    arguments: &'a Arguments,
+    server: &'a Server,
+    period: (Timestamp, Timestamp),
+}
+
+impl Replayer<'_> {
+    async fn replay(&self, choice: &Choice) -> Result<(Outcome, Timeline)> {
+        let Arguments {
+            hints,
+            assumed,
+            suggest,
+            ..
+        } = self.arguments;
+        let (grid, since) = Grid::around(self.period.0, self.period.1, &choice.policies())?;
+        let grid = grid.in_phase_with(choice.present.last_change());
+        let ranges = Ranges::new(&self.server.archive, &choice.present.namespace, grid);
+        let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
+        let (timeline, loads) = gatherer.gather(choice, since, *assumed, *suggest).await?;
+        Ok((Outcome::new(choice, &timeline, &loads, *suggest)?, timeline))
+    }
+}
+
+fn write(file: &Path, text: &str, out: &mut CommandOutput) {
+    let failure = fs::write(file, text).err();
+    out.errors
+        .extend(failure.map(|error| format!("failed to write {}: {error}", file.display())));
 }
 
 fn percent(text: &str) -> Result<u32> {

@@ -9,6 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::text::{columns, one_line};
 
@@ -42,6 +43,9 @@ pub(crate) struct Report {
     /// Whether the operator made no decision. The summary then repeats the message of `Ready`.
     #[serde(skip)]
     is_blocked: bool,
+    /// The scale target, the mode and the replica bounds, for `-o wide`.
+    #[serde(skip)]
+    settings: [String; 4],
 }
 
 #[derive(Debug, Serialize)]
@@ -67,7 +71,18 @@ impl Report {
                 },
             );
         }
+        let spec = &object.data["spec"];
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let target = ["kind", "name"]
+            .map(|field| text(&spec["scaleTargetRef"][field]))
+            .join("/");
         Self {
+            settings: [
+                target,
+                text(&spec["mode"]),
+                text(&spec["minReplicas"]),
+                text(&spec["maxReplicas"]),
+            ],
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             replicas: status.current_replicas,
@@ -104,7 +119,7 @@ impl Report {
             .collect()
     }
 
-    fn row(&self) -> [String; 5] {
+    fn row(&self) -> [String; 9] {
         let (reason, message) = match self.problems.first() {
             Some(problem) => (problem.reason.as_str(), problem.message.as_str()),
             None => ("<none>", self.summary.as_deref().unwrap_or_default()),
@@ -112,7 +127,19 @@ impl Report {
         let replicas = self
             .replicas
             .map_or("<unknown>".to_owned(), |replicas| replicas.to_string());
-        [self.namespace.as_str(), &self.name, &replicas, reason, message].map(one_line)
+        let [target, mode, min, max] = &self.settings;
+        [
+            self.namespace.as_str(),
+            &self.name,
+            target,
+            mode,
+            min,
+            max,
+            &replicas,
+            reason,
+            message,
+        ]
+        .map(one_line)
     }
 }
 
@@ -178,11 +205,28 @@ fn is_a_problem(of: ConditionType, status: &str, reason: &str) -> bool {
 }
 
 /// Formats the reports as a table in the style of kubectl. Returns an empty string if there are none.
-pub(crate) fn table(reports: &[Report], with_namespaces: bool) -> String {
-    let head = ["NAMESPACE", "NAME", "REPLICAS", "PROBLEM", "MESSAGE"].map(str::to_owned);
+pub(crate) fn table(reports: &[Report], with_namespaces: bool, is_wide: bool) -> String {
+    let head = [
+        "NAMESPACE",
+        "NAME",
+        "TARGET",
+        "MODE",
+        "MIN",
+        "MAX",
+        "REPLICAS",
+        "PROBLEM",
+        "MESSAGE",
+    ]
+    .map(str::to_owned);
     let head = (!reports.is_empty()).then_some(head);
     let rows = head.into_iter().chain(reports.iter().map(Report::row));
-    let shown = |row: [String; 5]| row[usize::from(!with_namespaces)..].to_vec();
+    let shown = |row: [String; 9]| {
+        [
+            &row[usize::from(!with_namespaces)..2],
+            &row[if is_wide { 2 } else { 6 }..],
+        ]
+        .concat()
+    };
     columns(&rows.map(shown).collect::<Vec<_>>())
 }
 

@@ -122,7 +122,7 @@ impl Serialize for Setting {
 pub(crate) fn field(pointer: &str) -> String {
     let step = |step: &str| match step.parse::<usize>() {
         Ok(index) => format!("[{index}]"),
-        Err(_) => format!(".{step}"),
+        Err(_) => format!(".{}", step.replace("~1", "/").replace("~0", "~")),
     };
     let steps: String = pointer.split('/').skip(1).map(step).collect();
     steps.trim_start_matches('.').to_owned()

@@ -44,8 +44,10 @@ pub(crate) fn columns(rows: &[Vec<String>]) -> String {
     rows.iter().map(line).collect()
 }
 
-pub(crate) fn json(value: &impl serde::Serialize) -> serde_json::Result<String> {
-    serde_json::to_string_pretty(value).map(|text| text + "\n")
+pub(crate) fn yaml(value: &serde_json::Value) -> String {
+    // Disable line folding, because a folded query is harder to read and to search for.
+    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
+    serde_saphyr::to_string_with_options(value, options).expect("JSON can be written as YAML")
 }
 
 #[cfg(test)]

@@ -11,14 +11,15 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
+use crate::observer::NoObserver;
 use crate::response::{self, Labels, is_info};
-use crate::source::{Raw, Source, SourceConfig, SourceError, When};
+use crate::source::{Raw, Source, SourceConfig, SourceError, Transport, When};
 use crate::{PlannedQuery, ProbeContext, Prometheus};
 
 /// A client for historical queries to one source. It neither caches responses nor retries requests.
 #[derive(Debug)]
 pub struct Archive {
-    source: Source,
+    source: Arc<Source>,
     probes: Arc<Prometheus>,
     deadline: Duration,
 }
@@ -60,12 +61,46 @@ impl From<Failure> for Refusal {
 impl Archive {
     /// Creates a client. It sends no request.
     pub fn new(config: SourceConfig) -> Result<Self, SourceError> {
+        Self::through(config, None)
+    }
+
+    /// Creates a client that sends its requests through `transport`, if there is one. Only the path of the configured
+    /// URL matters then.
+    pub fn through(config: SourceConfig, transport: Option<Arc<dyn Transport>>) -> Result<Self, SourceError> {
         let deadline = config.query_timeout + config.connect_timeout;
+        let mut source = Source::new(config)?;
+        source.transport = transport;
+        let source = Arc::new(source);
         Ok(Self {
-            probes: Arc::new(Prometheus::new(config.clone())?),
-            source: Source::new(config)?,
+            probes: Arc::new(Prometheus::of_source(Arc::clone(&source), Arc::new(NoObserver))),
+            source,
             deadline,
         })
+    }
+
+    /// Returns whether a metric's exporters declare it as a counter. Returns `None` if the source has no metadata for
+    /// it, or if the exporters disagree.
+    pub async fn is_counter(&self, metric: &str, namespace: &str) -> Option<bool> {
+        // OpenMetrics counters, histograms and summaries have their metadata under the name without the suffix.
+        let suffixes = ["_total", "_count", "_sum", "_bucket"];
+        let family = suffixes.iter().find_map(|suffix| metric.strip_suffix(suffix));
+        for name in [metric].into_iter().chain(family) {
+            let request = self
+                .source
+                .call("metadata", vec![("metric", name.to_owned())], namespace);
+            let response = timeout(self.deadline, request).await.ok()?.ok()?;
+            let body: serde_json::Value = serde_json::from_slice(&response.body).ok()?;
+            let Some(entries) = body["data"][name].as_array().filter(|entries| !entries.is_empty()) else {
+                continue;
+            };
+            let are = |types: &[&str]| entries.iter().all(|entry| types.iter().any(|it| entry["type"] == *it));
+            return match (are(&["gauge"]), name == metric) {
+                (true, true) => Some(false),
+                (false, true) => are(&["counter"]).then_some(true),
+                (_, false) => are(&["counter", "histogram", "summary"]).then_some(true),
+            };
+        }
+        None
     }
 
     /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.

@@ -28,4 +28,4 @@ pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use probe::{PodNames, label};
 pub use prometheus::{Measured, Prometheus};
 pub use response::{OwnSeries, Pick, PodLabels, QueryResult};
-pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError, When};
+pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError, Transport, When};

@@ -24,6 +24,7 @@ mod leaf;
 mod leaves;
 mod literals;
 mod mean;
+mod pitfalls;
 mod relabelled;
 mod remainder;
 mod rewrite;
@@ -34,6 +35,7 @@ pub use corrected::{Adjustment, Correction};
 pub use fixes::Fix;
 pub use leaf::Leaf;
 use literals::MaskedQuery;
+pub use pitfalls::Pitfall;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
 
@@ -261,6 +263,14 @@ impl PlannedQuery {
     pub fn with_fixes(&self, fixes: &[Fix]) -> Option<String> {
         self.plan().ok()?;
         on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), fixes))).ok()?
+    }
+
+    /// Returns the constructs in the query that are often mistakes.
+    pub fn pitfalls(&self) -> Vec<Pitfall> {
+        if self.plan().is_err_and(PlanError::prevents_sending) {
+            return Vec::new();
+        }
+        on_a_thread(PARSER_STACK_BYTES, || Ok(pitfalls::find(self.text()))).unwrap_or_default()
     }
 
     /// Returns whether the result still depends on any series when the selectors in `gone` match nothing.

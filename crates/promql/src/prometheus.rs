@@ -77,9 +77,12 @@ impl Prometheus {
 
     /// Creates a client that reports its requests to `observer`.
     pub fn observed(config: SourceConfig, observer: Arc<dyn Observer>) -> Result<Self, SourceError> {
-        let source = Source::new(config)?;
+        Ok(Self::of_source(Arc::new(Source::new(config)?), observer))
+    }
+
+    pub(crate) fn of_source(source: Arc<Source>, observer: Arc<dyn Observer>) -> Self {
         let slots = Slots::new(source.max_concurrent());
-        Ok(Self::over(Arc::new(source), Arc::new(slots), observer, NAMESPACE))
+        Self::over(source, Arc::new(slots), observer, NAMESPACE)
     }
 
     /// Returns the client for the autoscalers of a namespace.

@@ -1,15 +1,17 @@
 //! The HTTP transport to one source: its URL, its credentials, and the sending of queries.
 //!
-//! Credentials go only to the configured URL: redirects are not followed, and proxy variables are ignored. They never
-//! appear in `Debug` output or errors. Files are read again when they change, so a rotated token, CA or client
-//! certificate needs no restart.
+//! Credentials go only to the configured URL: redirects are not followed, and the operator ignores proxy variables.
+//! Credentials never appear in `Debug` output or errors. Files are read again when they change, so a rotated token, CA
+//! or client certificate needs no restart.
 
 use std::error::Error;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
 use autoscaler_core::{Failure, FailureClass};
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
@@ -59,6 +61,8 @@ pub struct SourceConfig {
     pub connect_timeout: Duration,
     /// The `timeout` parameter that is sent with each query. The callers' deadlines are usually shorter.
     pub query_timeout: Duration,
+    /// Whether `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` apply. They never apply to a loopback address.
+    pub uses_proxy_variables: bool,
 }
 
 /// A certificate and its key, both PEM.
@@ -85,6 +89,7 @@ impl SourceConfig {
             max_answer_bytes: 4 << 20,
             connect_timeout: Duration::from_secs(3),
             query_timeout: Duration::from_secs(30),
+            uses_proxy_variables: false,
         }
     }
 }
@@ -194,18 +199,29 @@ pub(crate) struct Raw {
     pub(crate) body: Vec<u8>,
 }
 
+/// Sends the requests of a source in place of its own HTTP client, for example through the API server's service proxy.
+pub trait Transport: fmt::Debug + Send + Sync {
+    /// Sends a GET request, and returns the status and the body of the response.
+    fn get(&self, path_and_query: String, headers: HeaderMap) -> BoxFuture<'_, Result<(u16, Vec<u8>), Failure>>;
+}
+
 /// The validated settings and the HTTP client of one source.
 #[derive(Debug)]
 pub(crate) struct Source {
     settings: Settings,
     connections: Connections,
+    pub(crate) transport: Option<Arc<dyn Transport>>,
 }
 
 impl Source {
     pub(crate) fn new(config: SourceConfig) -> Result<Self, SourceError> {
         let settings = Settings::new(config)?;
         let connections = Connections::open(&settings)?;
-        Ok(Self { settings, connections })
+        Ok(Self {
+            settings,
+            connections,
+            transport: None,
+        })
     }
 
     /// Returns the maximum number of concurrent requests.
@@ -221,6 +237,9 @@ impl Source {
     /// Sends an instant query at the server's current time. There is no timeout: the caller drops the future at its
     /// deadline.
     pub(crate) async fn send(&self, text: &str, namespace: &str, size: Size) -> Result<Raw, Failure> {
+        if self.transport.is_some() {
+            return self.call("query", vec![("query", text.to_owned())], namespace).await;
+        }
         let connection = self.connections.current(&self.settings);
         let mut request = self.request(&connection, text, namespace);
         if size == Size::Small {
@@ -232,6 +251,10 @@ impl Source {
     /// Sends a query for the given time or range, without a timeout.
     pub(crate) async fn send_at(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
         match when {
+            When::At(time) if self.transport.is_some() => {
+                let parameters = vec![("query", text.to_owned()), ("time", seconds(time))];
+                self.call("query", parameters, namespace).await
+            }
             When::At(time) => {
                 let connection = self.connections.current(&self.settings);
                 // `InstantQueryBuilder::at` accepts only whole seconds, so set the parameter by name.
@@ -275,7 +298,7 @@ impl Source {
 
     /// Sends a range query. `timeout` is only passed to the server.
     ///
-    /// This is the only request that `prometheus-http-query` does not build. Its `query_range` accepts only whole
+    /// `prometheus-http-query` does not build this request. Its `query_range` accepts only whole
     /// seconds for `start` and `end`, and cannot replace them later. A replay needs milliseconds, to evaluate at the
     /// same times as the operator did.
     pub(crate) async fn send_range(
@@ -285,26 +308,47 @@ impl Source {
         (start, end, step): (Timestamp, Timestamp, u32),
         timeout: Duration,
     ) -> Result<Raw, Failure> {
-        let connection = &self.connections.current(&self.settings);
-        let mut parameters = vec![
+        let parameters = vec![
             ("start", seconds(start)),
             ("end", seconds(end)),
             ("step", step.to_string()),
             ("query", text.to_owned()),
             ("timeout", format!("{}ms", timeout.as_millis())),
         ];
+        self.call("query_range", parameters, namespace).await
+    }
+
+    /// Sends a request to an endpoint of the API: with GET, or with POST if its query is too long for a URL.
+    pub(crate) async fn call(
+        &self,
+        endpoint: &str,
+        mut parameters: Vec<(&'static str, String)>,
+        namespace: &str,
+    ) -> Result<Raw, Failure> {
+        let connection = &self.connections.current(&self.settings);
+        let is_short = parameters
+            .iter()
+            .all(|(name, text)| *name != "query" || self.fits_a_url(text));
         parameters.extend(self.parameters(namespace));
-        let url = format!(
-            "{}/api/v1/query_range",
-            self.settings.url.as_str().trim_end_matches('/')
-        );
-        let request = if self.fits_a_url(text) {
+        let mut url = self.settings.url.clone();
+        url.set_path(&format!("{}/api/v1/{endpoint}", url.path().trim_end_matches('/')));
+        let headers = self.headers(connection, namespace).collect();
+        if let Some(transport) = &self.transport {
+            url.query_pairs_mut().extend_pairs(parameters);
+            let target = format!("{}?{}", url.path(), url.query().unwrap_or_default());
+            let (status, body) = transport.get(target, headers).await?;
+            return Ok(Raw {
+                status,
+                retry_after: None,
+                body,
+            });
+        }
+        let request = if is_short {
             connection.client.inner().get(url).query(&parameters)
         } else {
             connection.client.inner().post(url).form(&parameters)
         };
-        let headers = self.headers(connection, namespace);
-        let sent = request.headers(headers.collect()).send().await;
+        let sent = request.headers(headers).send().await;
         self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
-use super::{mas, viewer};
+use super::{autoscaler, mas, viewer};
 use crate::shared::repository;
 use crate::test_env::TestEnv;
 
@@ -23,7 +23,10 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
         (
             "beyond",
             "sum(rate(hits_total[10m])) * 0 + 1200",
-            json!(["UnreachableTarget", "a maximum of 12 replicas, or a target of 120"]),
+            json!([
+                "UnreachableTarget",
+                "only if this load is real, and the cluster has room: a maximum of 12 replicas"
+            ]),
         ),
         ("refused", "sum(hits_total", json!(["RefusedQuery", null])),
         (
@@ -60,7 +63,7 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
         viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
     // A warning precedes this line if another test has installed KEDA's CRD.
     assert!(
-        code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6\n"),
+        code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6, of which warnings: 1\n"),
         "{errors}{output}"
     );
     let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
@@ -98,5 +101,67 @@ async fn examples_pass_lint() {
                 mas(&["lint", "--scrape-interval=15s", "-f", file.to_str().unwrap()], &[]).await;
             assert_eq!(code, 0, "{output}{errors}");
         }
+    }
+}
+
+#[tokio::test]
+async fn guesses_fail_only_with_strict_and_prometheus_replaces_them_with_facts() {
+    let env = TestEnv::new("lint-types").await;
+    env.exporter.set("backlog_total", 5.0);
+    env.exporter.set_rate("served", 1.0);
+    env.prometheus
+        .wait_for("count_over_time(served[1m])", |samples| samples >= 2.0)
+        .await;
+    let prometheus = format!("--prometheus={}", env.prometheus.url());
+    for (query, flags, expected) in [
+        (
+            "sum(backlog_total)",
+            &[][..],
+            json!([0, ["warning CounterWithoutRate"]]),
+        ),
+        (
+            "sum(backlog_total)",
+            &["--strict"],
+            json!([1, ["warning CounterWithoutRate"]]),
+        ),
+        (
+            "sum(backlog_total)",
+            &["--strict", "--ignore=shortrange,CounterWithoutRate"],
+            json!([0, []]),
+        ),
+        ("sum(backlog_total)", &["--strict", &prometheus], json!([0, []])),
+        ("sum(served)", &[], json!([0, []])),
+        ("sum(served)", &[&prometheus], json!([1, ["error CounterWithoutRate"]])),
+        ("sum(rate(served[1m]))", &[], json!([0, ["warning ShortRange"]])),
+        (
+            "sum(rate(served[1m]))",
+            &["--scrape-interval=30s"],
+            json!([1, ["error ShortRange"]]),
+        ),
+        ("sum(rate(served[1m]))", &[&prometheus], json!([0, []])),
+        (
+            "sum(rate(backlog_total[1m]))",
+            &[&prometheus],
+            json!([0, ["warning RateOfGauge"]]),
+        ),
+        (
+            "sum(in_another_prometheus)",
+            &[&prometheus],
+            json!([0, ["warning NoSeries"]]),
+        ),
+    ] {
+        let metrics =
+            json!([{"prometheus": {"query": query}, "target": {"averageValue": 10_000}, "whenMissing": "Zero"}]);
+        let command = [&["lint", "-f", "-", "-o", "json"], flags].concat();
+        let (code, output, errors) = mas(&command, autoscaler(&metrics).to_string().as_bytes()).await;
+        let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+        let found = findings
+            .iter()
+            .map(|it| format!("{} {}", it["severity"], it["rule"]).replace('"', ""));
+        assert_eq!(
+            json!([code, found.collect::<Vec<_>>()]),
+            expected,
+            "{query} {flags:?}: {output}{errors}"
+        );
     }
 }

@@ -7,24 +7,10 @@ use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
 
-use super::SCALED_OBJECT;
+use super::{SCALED_OBJECT, metadata};
 
-/// Prefixes of annotations that are dropped without a note. They either hold the old object's state, or are converted
-/// to spec fields.
-const DROPPED_ANNOTATIONS: [&str; 2] = [
-    "kubectl.kubernetes.io/last-applied-configuration",
-    "autoscaling.alpha.kubernetes.io/",
-];
-
-/// Prefixes of annotations that control another component, each with advice on a replacement.
-const CONTROL_ANNOTATIONS: [(&str, &str); 3] = [
-    (
-        "metric-config.",
-        "the metrics adapter reads it only on HPAs, so write the metric as a query",
-    ),
-    ("autoscaling.keda.sh/", "to pause, set mode: Paused"),
-    ("scaledobject.keda.sh/", "only KEDA reads it"),
-];
+/// The JSON pointer of the note on the dry run, which every draft has.
+pub(super) const MODE: &str = "/spec/mode";
 
 #[derive(Debug)]
 pub(crate) struct Draft {
@@ -39,6 +25,18 @@ pub(crate) struct Note {
     pub(crate) text: String,
     /// The name of the unknown field inside the object at `place`, if the note is about such a field.
     pub(crate) unknown: Option<String>,
+    pub(crate) effect: Effect,
+}
+
+/// How the subject of a note affects scaling.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// The note does not affect a replay.
+    None,
+    /// The draft may scale differently from the original.
+    Uncertain,
+    /// The draft lacks a trigger, so `convert` exits with 1.
+    DroppedTrigger,
 }
 
 impl Draft {
@@ -52,14 +50,11 @@ impl Draft {
             notes: Vec::new(),
         };
         draft.note(
-            "/spec/mode",
+            MODE,
             "a dry run does not scale: keep the old autoscaler until you set mode: Active",
         );
         name(metadata, "metadata.name")?;
-        for field in ["name", "namespace", "labels"] {
-            draft.object["metadata"][field] = metadata[field].clone();
-        }
-        draft.object["metadata"]["annotations"] = draft.annotations(&metadata["annotations"]);
+        metadata::copy(&mut draft, metadata);
         for owner in metadata["ownerReferences"].as_array().into_iter().flatten() {
             let [kind, name] = ["kind", "name"].map(|field| owner[field].as_str().unwrap_or_default());
             ensure!(
@@ -74,24 +69,17 @@ impl Draft {
         Ok(draft)
     }
 
-    fn annotations(&mut self, old: &Value) -> Value {
-        let mut kept = Map::new();
-        for (name, value) in old.as_object().into_iter().flatten() {
-            if let Some((_, instead)) = CONTROL_ANNOTATIONS.iter().find(|(prefix, _)| name.starts_with(prefix)) {
-                self.note("/metadata", format!("the annotation {name} was dropped: {instead}"));
-            } else if !DROPPED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix)) {
-                kept.insert(name.clone(), value.clone());
-            }
-        }
-        if kept.is_empty() { Value::Null } else { kept.into() }
-    }
-
     pub(super) fn spec(&mut self) -> &mut Value {
         &mut self.object["spec"]
     }
 
     pub(super) fn note(&mut self, place: impl Into<String>, text: impl Into<String>) {
+        self.note_effect(Effect::None, place, text);
+    }
+
+    pub(super) fn note_effect(&mut self, effect: Effect, place: impl Into<String>, text: impl Into<String>) {
         self.notes.push(Note {
+            effect,
             place: place.into(),
             text: text.into(),
             unknown: None,
@@ -106,6 +94,7 @@ impl Draft {
                 place: place.to_owned(),
                 text: format!("{prefix}{name} has no equivalent, and was dropped"),
                 unknown: Some(name.clone()),
+                effect: Effect::None,
             });
         }
     }
@@ -138,6 +127,7 @@ impl Draft {
                         place: place.to_owned(),
                         text: format!("unknown field {name}: its value {value} was dropped"),
                         unknown: Some(name.clone()),
+                        effect: Effect::None,
                     }),
                 }
                 read.get(name).is_some()
@@ -177,8 +167,8 @@ fn ensure_rules(spec: &Spec) -> Result<()> {
     Ok(())
 }
 
-/// Removes null fields. Also converts fractional numbers to strings, because a Kubernetes quantity must be an integer
-/// or a string.
+/// Removes null fields. Also converts `2.0` to `2`, and fractional numbers to strings, because a Kubernetes quantity
+/// must be an integer or a string.
 pub(crate) fn clean(value: &mut Value) {
     match value {
         Value::Object(fields) => {
@@ -186,7 +176,13 @@ pub(crate) fn clean(value: &mut Value) {
             fields.values_mut().for_each(clean);
         }
         Value::Array(items) => items.iter_mut().for_each(clean),
-        Value::Number(number) if number.is_f64() => *value = number.to_string().into(),
+        Value::Number(number) if number.is_f64() => {
+            let text = number.to_string();
+            *value = text
+                .trim_end_matches(".0")
+                .parse::<i64>()
+                .map_or(text.into(), Value::from);
+        }
         _ => {}
     }
 }
@@ -196,12 +192,22 @@ pub(crate) fn clean(value: &mut Value) {
 fn target(old: &Value) -> Result<Value> {
     let (name, kind) = (
         name(old, "spec.scaleTargetRef.name")?,
-        old["kind"].as_str().unwrap_or("Deployment"),
+        old["kind"]
+            .as_str()
+            .map(str::trim)
+            .filter(|kind| !kind.is_empty())
+            .unwrap_or("Deployment"),
     );
     let is_gone = |version: &&str| {
         ["", "v1", "apps", "extensions/v1beta1"].contains(version) || version.starts_with("apps/v1beta")
     };
-    let api_version = match (old["apiVersion"].as_str().filter(|version| !is_gone(version)), kind) {
+    let api_version = match (
+        old["apiVersion"]
+            .as_str()
+            .map(str::trim)
+            .filter(|version| !is_gone(version)),
+        kind,
+    ) {
         (Some(version), _) => version,
         (None, "Deployment" | "StatefulSet" | "ReplicaSet") => "apps/v1",
         (None, "ReplicationController") => "v1",

@@ -1,15 +1,24 @@
 //! Converts the spec of a `ScaledObject`, and makes KEDA's defaults explicit. `docs/guide/coming-from-hpa.md` has the
 //! mapping.
 
-use anyhow::{Context, Result, bail, ensure};
+mod exporters;
+mod fields;
+mod formula;
+mod triggers;
+
+use anyhow::{Context, Result};
 use autoscaler_api::limits::{MAX_METRIC_NAME, MAX_SCHEDULES};
-use autoscaler_core::Quantity;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+use self::fields::{count, flag, optional};
 use super::cron;
-use super::draft::{Draft, is_label};
+use super::draft::{Draft, Effect, is_label};
 use super::schedules::Week;
+use crate::prometheus::bracketed;
+
+/// The seconds between two decisions of KEDA's HPA, which is also the operator's default.
+const HPA_INTERVAL: u32 = 15;
 
 const FIELDS: [&str; 9] = [
     "scaleTargetRef",
@@ -23,37 +32,26 @@ const FIELDS: [&str; 9] = [
     "triggers",
 ];
 
-/// The known metadata keys of the supported triggers. KEDA itself no longer reads `metricName`.
-const METADATA: [&str; 15] = [
-    "query",
-    "threshold",
-    "activationThreshold",
-    "ignoreNullValues",
-    "serverAddress",
-    "authModes",
-    "customHeaders",
-    "metricName",
-    "type",
-    "value",
-    "containerName",
-    "timezone",
-    "start",
-    "end",
-    "desiredReplicas",
-];
-
 pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
-    let (spec, advanced) = (&object["spec"], &object["spec"]["advanced"]);
-    ensure!(
-        advanced["scalingModifiers"]["formula"].is_null(),
-        "it has a formula in advanced.scalingModifiers: write that as one query"
-    );
+    let spec = &object["spec"];
+    let triggers = spec["triggers"].as_array().filter(|triggers| !triggers.is_empty());
+    let triggers: Vec<&Value> = triggers.context("it has no triggers")?.iter().collect();
+    let modifiers = &spec["advanced"]["scalingModifiers"];
+    let combined = optional(modifiers, "formula")
+        .map(|_| formula::trigger(modifiers, &triggers))
+        .transpose();
+    let combined = combined.context("write the formula in advanced.scalingModifiers as one query yourself")?;
+    if combined.is_some() {
+        let text = "the triggers and the formula of scalingModifiers became one query";
+        draft.note_effect(Effect::Uncertain, "/spec/metrics/0", text);
+    }
+    let triggers = combined.as_ref().map_or(triggers, |trigger| vec![trigger]);
     let least = count(spec, "minReplicaCount")?.unwrap_or(0);
     let most = count(spec, "maxReplicaCount")?.unwrap_or(100);
     let idle = count(spec, "idleReplicaCount")?;
     let would_sleep = least == 0 || idle == Some(0);
-    let (schedules, triggers) = split_triggers(spec, (least, most), would_sleep)?;
-    let (mut metrics, is_complete) = metrics(draft, &triggers)?;
+    let (schedules, triggers) = split_triggers(triggers, (least, most), would_sleep);
+    let (mut metrics, is_complete) = triggers::metrics(draft, &triggers)?;
     if idle.is_some_and(|idle| idle > 0) {
         draft.note(
             "/spec/minReplicas",
@@ -77,22 +75,23 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
             metric["activationValue"] = Value::Null;
         }
     }
-    let interval = count(spec, "pollingInterval")?;
+    // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
+    let interval = count(spec, "pollingInterval")?.filter(|seconds| *seconds < HPA_INTERVAL);
     let wait = count(spec, "cooldownPeriod")?.filter(|_| sleeps);
     let fields = [
         ("minReplicas", json!(if sleeps { 0 } else { least.max(1) })),
         ("maxReplicas", json!(most)),
         ("intervalSeconds", json!(interval)),
         ("metrics", metrics.into()),
-        (
-            "behavior",
-            advanced["horizontalPodAutoscalerConfig"]["behavior"].clone(),
-        ),
+        ("behavior", behavior(draft, object)),
         (
             "cooldown",
             wait.map(|seconds| json!({"scaleToZeroSeconds": seconds})).into(),
         ),
-        ("fallback", fallback(&spec["fallback"], interval.unwrap_or(15), most)?),
+        (
+            "fallback",
+            fallback(&spec["fallback"], interval.unwrap_or(HPA_INTERVAL), most)?,
+        ),
     ];
     for (name, value) in fields {
         draft.spec()[name] = value;
@@ -121,12 +120,10 @@ type Schedules = (String, Vec<Value>);
 /// All schedules share the time zone of the first. Nothing is converted unless a metric remains, because the target
 /// could then never scale down.
 fn split_triggers(
-    spec: &Value,
+    triggers: Vec<&Value>,
     (least, most): (u32, u32),
     would_sleep: bool,
-) -> Result<(Option<Schedules>, Vec<&Value>)> {
-    let triggers = spec["triggers"].as_array().filter(|triggers| !triggers.is_empty());
-    let triggers: Vec<&Value> = triggers.context("it has no triggers")?.iter().collect();
+) -> (Option<Schedules>, Vec<&Value>) {
     // With `idleReplicaCount`, `minReplicaCount` applies only while a trigger is active.
     let floor = if would_sleep { least } else { 0 };
     let (mut zone, mut schedules, mut periods, mut others) = (None, Vec::new(), Vec::new(), Vec::new());
@@ -152,17 +149,11 @@ fn split_triggers(
                 .schedules("outside.cron", "maxReplicas", 0),
         );
     }
-    let is_metric = |trigger: &&Value| {
-        trigger["type"]
-            .as_str()
-            .is_some_and(|kind| kind != "cron" && metric(kind, trigger).is_ok())
-    };
-    Ok(
-        match zone.filter(|_| others.iter().any(is_metric) && schedules.len() <= MAX_SCHEDULES) {
-            Some(zone) => (Some((zone, schedules)), others),
-            None => (None, triggers),
-        },
-    )
+    let is_metric = |trigger: &&Value| trigger["type"] != "cron" && triggers::convert(trigger).is_ok();
+    match zone.filter(|_| others.iter().any(is_metric) && schedules.len() <= MAX_SCHEDULES) {
+        Some(zone) => (Some((zone, schedules)), others),
+        None => (None, triggers),
+    }
 }
 
 /// The time zone, the replicas and the periods of a `cron` trigger.
@@ -171,7 +162,7 @@ type Cron = (String, u32, Vec<(i32, i32)>);
 /// Returns the settings of a `cron` trigger, if a schedule can replace it.
 fn exact_cron(trigger: &Value) -> Option<Cron> {
     let metadata = Some(&trigger["metadata"]).filter(|_| trigger["type"] == "cron")?;
-    let [start, end, zone] = ["start", "end", "timezone"].map(|field| text(metadata, field).ok());
+    let [start, end, zone] = ["start", "end", "timezone"].map(|field| optional(metadata, field));
     let zone = zone.filter(|zone| TimeZone::get(zone).is_ok())?;
     let replicas = count(metadata, "desiredReplicas")
         .ok()?
@@ -183,31 +174,60 @@ fn exact_cron(trigger: &Value) -> Option<Cron> {
         .then_some((zone, replicas, periods))
 }
 
+/// Returns the HPA's `behavior`, with each direction disabled that an annotation has paused.
+fn behavior(draft: &mut Draft, object: &Value) -> Value {
+    let mut behavior = object["spec"]["advanced"]["horizontalPodAutoscalerConfig"]["behavior"].clone();
+    for (paused, direction) in [("in", "scaleDown"), ("out", "scaleUp")] {
+        let annotation = format!("autoscaling.keda.sh/paused-scale-{paused}");
+        if flag(&object["metadata"]["annotations"], &annotation) == Some(true) {
+            json_patch::merge(&mut behavior, &json!({direction: {"selectPolicy": "Disabled"}}));
+            let text = format!("the annotation {annotation} became behavior.{direction}.selectPolicy: Disabled");
+            draft.note("/spec/behavior", text);
+        }
+    }
+    behavior
+}
+
 fn note_differences(draft: &mut Draft, spec: &Value) {
-    if draft.spec()["intervalSeconds"].as_u64() > Some(30) {
-        draft.note(
-            "/spec/intervalSeconds",
-            "this interval applies to all scaling, not only to waking from zero: KEDA's HPA decides every 15 s",
-        );
+    if spec["pollingInterval"].as_u64() > Some(30) {
+        let text =
+            "pollingInterval was dropped: the operator evaluates every 15 s, as KEDA's HPA does, also at zero replicas";
+        draft.note("/spec", text);
     }
-    if spec["fallback"].is_object() {
-        let place = if draft.spec()["fallback"].is_null() {
-            "/spec"
-        } else {
-            "/spec/fallback"
-        };
-        draft.note(
-            place,
-            "a fallback applies only while no metric at all can be read, and it never scales down",
-        );
+    let (old, is_converted) = (&spec["fallback"], draft.spec()["fallback"].is_object());
+    let text = match old["behavior"].as_str() {
+        _ if !old.is_object() => None,
+        Some("currentReplicas" | "currentReplicasIfHigher") if !is_converted => None,
+        _ if !is_converted => {
+            Some("fallback was dropped: the operator keeps the replica count while no metric can be read")
+        }
+        Some("currentReplicasIfHigher") if spec["triggers"][1].is_null() => None,
+        _ => Some("a fallback applies only while no metric at all can be read, and it never scales down"),
+    };
+    if let Some(text) = text {
+        draft.note(if is_converted { "/spec/fallback" } else { "/spec" }, text);
     }
-    draft.note_others("/spec", "spec.", spec, &FIELDS);
-    draft.note_others(
-        "/spec",
-        "fallback.",
-        &spec["fallback"],
-        &["failureThreshold", "replicas"],
-    );
+    let known: [(&str, &[&str]); 5] = [
+        ("", &FIELDS),
+        ("/fallback", &["failureThreshold", "replicas", "behavior"]),
+        (
+            "/advanced",
+            &[
+                "horizontalPodAutoscalerConfig",
+                "restoreToOriginalReplicaCount",
+                "scalingModifiers",
+            ],
+        ),
+        ("/advanced/horizontalPodAutoscalerConfig", &["name", "behavior"]),
+        (
+            "/advanced/scalingModifiers",
+            &["formula", "target", "activationTarget", "metricType"],
+        ),
+    ];
+    for (place, known) in known {
+        let fields = spec.pointer(place).unwrap_or(&Value::Null);
+        draft.note_others("/spec", &format!("spec{}.", place.replace('/', ".")), fields, known);
+    }
     if spec["advanced"]["restoreToOriginalReplicaCount"] == true {
         draft.note(
             "/spec",
@@ -217,150 +237,29 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
     }
 }
 
-/// Converts the supported triggers to metrics. Also returns whether all triggers are supported.
-fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Value>, bool)> {
-    let (mut metrics, mut unsupported) = (Vec::new(), Vec::new());
-    for trigger in triggers {
-        let place = format!("/spec/metrics/{}", metrics.len());
-        let kind = trigger["type"].as_str().unwrap_or("without a type");
-        match metric(kind, trigger) {
-            Ok((mut metric, note)) => {
-                let name = trigger["name"]
-                    .as_str()
-                    .filter(|name| is_label(name) && name.len() <= MAX_METRIC_NAME);
-                metric["name"] = name.into();
-                if let Some(note) = note {
-                    draft.note(&place, note);
-                }
-                draft.note_others(&place, "", &trigger["metadata"], &METADATA);
-                draft.note_others(
-                    &place,
-                    "",
-                    trigger,
-                    &["type", "name", "metricType", "metadata", "authenticationRef"],
-                );
-                metrics.push(metric);
-            }
-            Err(why) => unsupported.push(format!("the trigger {kind} cannot be converted: {why:#}")),
-        }
-    }
-    ensure!(!metrics.is_empty(), unsupported.join("; "));
-    let is_complete = unsupported.is_empty();
-    for why in unsupported {
-        draft.note("/spec/metrics", why);
-    }
-    Ok((metrics, is_complete))
-}
-
-/// Converts one trigger to a metric and an optional note. The metric's `name` is null, and the caller fills it in. It
-/// is set here so that it comes first in the YAML.
-fn metric(kind: &str, trigger: &Value) -> Result<(Value, Option<String>)> {
-    let metadata = &trigger["metadata"];
-    let target = trigger["metricType"].as_str().or(metadata["type"].as_str());
-    match kind {
-        "prometheus" => {
-            let field = if target == Some("Value") {
-                "value"
-            } else {
-                "averageValue"
-            };
-            let ignores = text(metadata, "ignoreNullValues")
-                .ok()
-                .is_none_or(|text| !["false", "f", "0"].contains(&text.to_ascii_lowercase().as_str()));
-            let (name, zero) = (Value::Null, ignores.then_some("Zero"));
-            let activation = metadata
-                .get("activationThreshold")
-                .map(|_| amount(metadata, "activationThreshold"))
-                .transpose()?;
-            let metric = json!({
-                "name": name, "prometheus": {"query": text(metadata, "query")?}, "target": {field: amount(metadata, "threshold")?},
-                "activationValue": activation, "whenMissing": zero, "whenNaN": zero,
-            });
-            let note = "the query goes to the operator's Prometheus, not to serverAddress: for another server, or for credentials, set prometheus.source";
-            Ok((metric, Some(note.to_owned())))
-        }
-        "cpu" | "memory" => {
-            let target = match target {
-                Some("Utilization") => {
-                    json!({"averageUtilization": count(metadata, "value")?.context("it has no value")?})
-                }
-                Some("AverageValue") => json!({"averageValue": amount(metadata, "value")?}),
-                _ => bail!("metricType must be Utilization or AverageValue"),
-            };
-            let container = metadata["containerName"].as_str().filter(|name| !name.is_empty());
-            let source = if container.is_some() {
-                "containerResource"
-            } else {
-                "resource"
-            };
-            Ok((
-                json!({"name": null, source: {"name": kind, "container": container, "target": target}}),
-                None,
-            ))
-        }
-        "cron" => {
-            let replicas = count(metadata, "desiredReplicas")?.context("it has no desiredReplicas")?;
-            let (start, end, zone) = (
-                text(metadata, "start")?,
-                text(metadata, "end")?,
-                text(metadata, "timezone")?,
-            );
-            let (query, note) = cron::query(replicas, [&start, &end], &zone)?;
-            Ok((
-                json!({"name": null, "prometheus": {"query": query}, "target": {"averageValue": 1}}),
-                Some(note),
-            ))
-        }
-        _ => bail!("write a query on the metrics of that system's Prometheus exporter"),
-    }
-}
-
 /// Returns a metric that recommends `replicas` while `metric` is above its activation value.
 fn floor(metric: &Value, replicas: u32) -> Option<Value> {
     let (query, above) = (
         metric["prometheus"]["query"].as_str()?,
         metric["activationValue"].as_str().unwrap_or("0"),
     );
-    // If the query ends in a comment, the closing parenthesis needs a new line.
-    let end = if query.contains('#') { "\n" } else { "" };
     Some(json!({
-        "prometheus": {"query": format!("{replicas} * (({query}{end}) > bool {above})")}, "target": {"averageValue": 1},
+        "prometheus": {"query": format!("{replicas} * ({} > bool {above})", bracketed(query))}, "target": {"averageValue": 1},
         "whenMissing": metric["whenMissing"], "whenNaN": metric["whenNaN"],
     }))
 }
 
-/// Converts KEDA's `fallback`. A fallback to 0 replicas is dropped, because the operator's fallback never scales down.
+/// Converts KEDA's `fallback`, if it can raise the replica count. The operator's fallback never lowers it.
 fn fallback(old: &Value, interval: u32, most: u32) -> Result<Value> {
-    let failures = count(old, "failureThreshold")?.unwrap_or(1).max(1);
-    let replicas = count(old, "replicas")?.filter(|replicas| *replicas > 0);
-    let fallback =
-        |replicas: u32| json!({"minReplicas": replicas.min(most), "afterSeconds": failures.saturating_mul(interval)});
-    Ok(replicas.map(fallback).into())
-}
-
-/// Returns a field as a string, whether or not it is quoted in the YAML.
-fn text(of: &Value, field: &str) -> Result<String> {
-    match &of[field] {
-        Value::Null => bail!("it has no {field}"),
-        Value::String(text) => Ok(text.trim().to_owned()),
-        other => Ok(other.to_string()),
-    }
-}
-
-fn amount(of: &Value, field: &str) -> Result<String> {
-    let text = text(of, field)?;
-    ensure!(
-        text.parse::<Quantity>().is_ok(),
-        "{field} is {text:?}, which is not a number"
-    );
-    Ok(text)
-}
-
-fn count(of: &Value, field: &str) -> Result<Option<u32>> {
-    let parse = |text: String| {
-        text.parse()
-            .ok()
-            .with_context(|| format!("{field} is {text:?}, which is not a whole number"))
-    };
-    text(of, field).ok().map(parse).transpose()
+    let raises =
+        optional(old, "behavior").is_none_or(|behavior| ["static", "currentReplicasIfHigher"].contains(&&*behavior));
+    let replicas = count(old, "replicas")?.filter(|replicas| raises && *replicas > 0);
+    // KEDA falls back once the failures exceed the threshold, and counts the requests of its HPA too.
+    let seconds = count(old, "failureThreshold")?
+        .unwrap_or(0)
+        .saturating_add(1)
+        .saturating_mul(interval);
+    Ok(replicas
+        .map(|replicas| json!({"minReplicas": replicas.min(most), "afterSeconds": seconds}))
+        .into())
 }

@@ -1,7 +1,16 @@
+mod keda;
+
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::file;
+use super::Converter;
+use crate::CommandOutput;
+
+fn file(text: &str) -> CommandOutput {
+    let mut converter = Converter::default();
+    converter.text(text);
+    converter.finish()
+}
 
 fn hpa(spec: &str) -> String {
     let target = "{apiVersion: extensions/v1beta1, kind: Deployment, name: web}";
@@ -99,7 +108,7 @@ fn conversion_writes_kedas_defaults_into_the_spec() {
             "prometheus": {"query": "sum(queue)"}, "target": {"averageValue": "2.5"},
             "activationValue": "3", "whenMissing": "Zero", "whenNaN": "Zero",
         }],
-        "cooldown": {"scaleToZeroSeconds": 30}, "fallback": {"minReplicas": 4, "afterSeconds": 30},
+        "cooldown": {"scaleToZeroSeconds": 30}, "fallback": {"minReplicas": 4, "afterSeconds": 40},
     });
     assert_eq!(spec, expected);
 }
@@ -116,8 +125,8 @@ fn unsupported_trigger_becomes_a_comment_and_disables_scale_to_zero() {
     let cpu = r#"{type: cpu, metricType: Utilization, metadata: {value: '60', "x\ny: 1": secret}}"#;
     let out = file(&scaled_object("", &[QUEUE, REDIS, cpu]));
     insta::assert_snapshot!(out.output);
-    assert!(!out.output.contains("secret") && out.errors.is_empty());
-    assert_eq!(out.warnings.len(), out.output.matches("# ").count());
+    assert!(!out.output.contains("secret") && out.errors[0].contains("trigger redis"));
+    assert_eq!(out.warnings.len() + out.errors.len(), out.output.matches("# ").count());
 }
 
 #[test]
@@ -215,4 +224,38 @@ fn cron_trigger_beside_cpu_switches_the_target_off_between_its_periods() {
 fn scaled_object_with_only_cron_triggers_is_converted_to_queries() {
     let spec = spec_of(&scaled_object("", &[&cron("Europe/Berlin")]));
     assert!(spec["schedules"].is_null() && spec["metrics"][0]["prometheus"].is_object());
+}
+
+#[test]
+fn lists_json_streams_and_whole_floats_are_converted_with_one_note_on_the_dry_run() {
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment ", "name": "web"});
+    let item =
+        json!({"metadata": {"name": "web"}, "spec": {"scaleTargetRef": target, "minReplicas": 2.0, "maxReplicas": 9}});
+    let mut whole = item.clone();
+    whole["kind"] = "HorizontalPodAutoscaler".into();
+    let expected = file(&json!({"kind": "List", "items": [whole, whole]}).to_string());
+    assert!(expected.output.contains("minReplicas: 2\n") && expected.output.contains("kind: Deployment\n"));
+    for text in [
+        json!({"kind": "HorizontalPodAutoscalerList", "items": [item, item]}).to_string(),
+        json!({"items": [whole, whole]}).to_string(),
+        format!("{whole:#}\n{whole:#}\n"),
+    ] {
+        let out = file(&text);
+        assert_eq!(
+            (out.output, out.errors.len(), out.warnings.len()),
+            (expected.output.clone(), 0, 1)
+        );
+    }
+}
+
+#[rstest]
+#[case::export("uid: x, ", false)]
+#[case::source("", true)]
+fn marks_of_deployment_tools_are_dropped_only_from_an_export(#[case] uid: &str, #[case] is_kept: bool) {
+    let marks = "labels: {app.kubernetes.io/managed-by: Helm, team: a}, annotations: {meta.helm.sh/release-name: shop}";
+    let out = file(&hpa("").replacen("{name: web}", &format!("{{name: web, {uid}{marks}}}"), 1));
+    assert_eq!(
+        ["Helm", "shop", "team: a"].map(|text| out.output.contains(text)),
+        [is_kept, is_kept, true]
+    );
 }

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::draft::Note;
-use crate::text::one_line;
+use crate::text::{one_line, yaml};
 
 pub(super) fn write(object: &Value, notes: &[Note]) -> String {
     lines(object, "", notes).into_iter().map(|line| line + "\n").collect()
@@ -34,7 +34,7 @@ fn lines(value: &Value, place: &str, notes: &[Note]) -> Vec<String> {
                     all.extend(indented("- ", lines(item, &place, notes)));
                 }
             }
-            _ => all.extend(plain(&json!({name: value}))),
+            _ => all.extend(yaml(&json!({name: value})).lines().map(str::to_owned)),
         }
     }
     all
@@ -43,11 +43,4 @@ fn lines(value: &Value, place: &str, notes: &[Note]) -> Vec<String> {
 fn indented(first: &'static str, lines: Vec<String>) -> impl Iterator<Item = String> {
     let prefixes = std::iter::once(first).chain(std::iter::repeat("  "));
     prefixes.zip(lines).map(|(prefix, line)| format!("{prefix}{line}"))
-}
-
-fn plain(field: &Value) -> Vec<String> {
-    // Disable line folding, because a folded query is harder to read and to search for.
-    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
-    let text = serde_saphyr::to_string_with_options(field, options).expect("JSON can be written as YAML");
-    text.lines().map(str::to_owned).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::convert::{HPA, SCALED_OBJECT};
@@ -12,8 +13,10 @@ use crate::text::one_line;
 
 /// The JSON pointer of the query, relative to its metric.
 pub(super) const QUERY: &str = "/prometheus/query";
+const FORMULA: &str = "/spec/advanced/scalingModifiers/formula";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
+#[value(rename_all = "PascalCase")]
 pub(super) enum Rule {
     Invalid,
     ShortRange,
@@ -29,15 +32,31 @@ pub(super) enum Rule {
     ProbeFailed,
     ForecastOfQueue,
     NoForecast,
+    RangeResult,
+    QuantileWithoutLe,
+    RateOfSum,
+    RateOfGauge,
+    MemoryUnit,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Severity {
+    Error,
+    /// A guess, which fails the run only with `--strict`.
+    Warning,
 }
 
 #[derive(Debug)]
 pub(super) struct Mistake {
-    rule: Rule,
+    pub(super) rule: Rule,
+    severity: Severity,
     /// The JSON pointer of the wrong field, relative to the object or to a metric.
     place: String,
     message: String,
     better: Option<String>,
+    /// What must be true for `better` to be right.
+    condition: Option<String>,
 }
 
 /// A mistake with its location. The order of the fields is the sort order of the output.
@@ -50,6 +69,7 @@ pub(super) struct Finding {
     name: String,
     field: String,
     pub(super) rule: Rule,
+    pub(super) severity: Severity,
     message: String,
     pub(super) better: Option<String>,
 }
@@ -62,12 +82,22 @@ impl Mistake {
             place,
             message,
             better: None,
+            severity: Severity::Error,
+            condition: None,
         }
     }
 
-    /// Returns whether Prometheus rejects the query.
-    pub(super) fn is_rejected_query(&self) -> bool {
-        self.rule == Rule::RefusedQuery
+    /// Makes the mistake a warning if it is only a guess.
+    pub(super) fn guessed(self, is_guess: bool) -> Self {
+        let severity = if is_guess { Severity::Warning } else { self.severity };
+        Self { severity, ..self }
+    }
+
+    /// Makes the mistake a warning whose fix applies only if `condition` holds. The fix could break a working
+    /// autoscaler otherwise.
+    pub(super) fn only_if(self, condition: impl Into<String>) -> Self {
+        let condition = Some(condition.into());
+        Self { condition, ..self }.guessed(true)
     }
 
     pub(super) fn better(self, better: impl Into<Option<String>>) -> Self {
@@ -88,23 +118,28 @@ impl Mistake {
             field: field(&self.place),
             rule: self.rule,
             message: self.message,
-            better: self.better,
+            severity: self.severity,
+            better: self.better.map(|better| match self.condition {
+                Some(condition) => format!("only if {condition}: {better}"),
+                None => better,
+            }),
         }
     }
 
     /// Converts a mistake in `metric` to a `Finding` with its location. Returns `None` if the metric is not in the
     /// manifest, because the conversion generated it.
     pub(super) fn locate_in_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
-        self.place = if manifest.kind() == SCALED_OBJECT {
+        self.place = if manifest.object.pointer(FORMULA).is_some_and(|formula| formula != "") {
+            // A fix would refer to the combined query, which is not in the manifest.
+            self.better = None;
+            FORMULA.to_owned()
+        } else if manifest.kind() == SCALED_OBJECT {
             let index = metric.trigger_in(&manifest.object)?;
             self.better = self.better.map(|better| for_keda(&better));
-            if self.rule == Rule::OrVectorZero {
-                "or vector(0) turns a failed scrape into no load, which scales down; KEDA does the same unless you set ignoreNullValues: \"false\"".clone_into(&mut self.message);
-            }
-            let field = if self.place == QUERY {
-                "metadata/query"
-            } else {
-                "metricType"
+            let field = match self.rule {
+                _ if self.place == QUERY => "metadata/query",
+                Rule::MemoryUnit => "metadata/value",
+                _ => "metricType",
             };
             format!("/spec/triggers/{index}/{field}")
         } else {
@@ -129,7 +164,7 @@ fn for_keda(better: &str) -> String {
         .and_then(|target| target.trim_end_matches('}').rsplit(", ").next());
     match target.and_then(|target| target.split_once(": ")) {
         Some(("averageUtilization", percent)) => format!("metadata: {{value: \"{percent}\"}}"),
-        Some(("averageValue", _)) => "metricType: AverageValue".to_owned(),
+        Some(("averageValue", load)) => format!("metricType: AverageValue, with the target value {load}"),
         Some(("value", _)) => "metricType: Value".to_owned(),
         _ => better.replace("whenMissing: Zero", "ignoreNullValues: \"true\""),
     }
@@ -150,7 +185,16 @@ impl fmt::Display for Finding {
             Some((file, line)) => format!("{file}:{line}: {kind} {name}"),
             None => format!("{kind} {namespace}/{name}: {field}"),
         };
-        writeln!(formatter, "{}", one_line(&format!("{place}: {message} ({rule:?})")))?;
+        let severity = if self.severity == Severity::Warning {
+            "warning: "
+        } else {
+            ""
+        };
+        writeln!(
+            formatter,
+            "{}",
+            one_line(&format!("{place}: {severity}{message} ({rule:?})"))
+        )?;
         match &self.better {
             // Do not use `one_line`, because whitespace inside a query's strings is significant.
             Some(better) => writeln!(formatter, "    better: {}", better.replace(char::is_control, " ")),

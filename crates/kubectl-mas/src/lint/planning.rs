@@ -23,7 +23,11 @@ pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mis
                       one replica can process as its averageValue";
         for metric in with_forecast() {
             let place = format!("/spec/metrics/{}{QUERY}", metric.index);
-            mistakes.push(Mistake::new(Rule::ForecastOfQueue, place, message).better(better.to_owned()));
+            mistakes.push(
+                Mistake::new(Rule::ForecastOfQueue, place, message)
+                    .better(better.to_owned())
+                    .guessed(true),
+            );
         }
     }
     let why = |metric: &Metric| {

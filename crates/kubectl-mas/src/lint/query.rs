@@ -1,10 +1,12 @@
 //! Finds mistakes in the text of a query, without running it.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use autoscaler_api::v1beta1::Spec;
-use autoscaler_promql::plan::Fix;
-use autoscaler_promql::{PlanError, PlannedQuery};
+use autoscaler_core::WhenMissing;
+use autoscaler_promql::plan::{Fix, Pitfall};
+use autoscaler_promql::{PlanError, PlannedQuery, QueryPlan};
 use jiff::SignedDuration;
 
 use super::finding::{Mistake, QUERY, Rule};
@@ -14,11 +16,16 @@ use crate::metric::Metric;
 /// one failed and one late scrape.
 const SCRAPES_IN_A_RANGE: i32 = 4;
 
-/// The scrape interval, and whether it was measured or assumed.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Scrapes {
-    Assumed(SignedDuration),
-    Measured(SignedDuration),
+/// The scrape interval to assume if the user gives none.
+const USUAL_SCRAPE_INTERVAL: SignedDuration = SignedDuration::from_mins(1);
+
+/// What Prometheus knows about the series of a query.
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    pub(super) has_prometheus: bool,
+    pub(super) scrape_interval: Option<SignedDuration>,
+    /// Whether a metric is a counter, for each metric whose type is known.
+    pub(super) is_counter: HashMap<String, bool>,
 }
 
 /// Returns the syntax errors in the queries of `busyPods` and `maxReplicasFrom`.
@@ -35,54 +42,113 @@ fn refusal(error: &PlanError, place: &str, has_prometheus: bool) -> Option<Mista
         PlanError::NotParsed { why } if !has_prometheus => format!("this does not look like PromQL: {why}"),
         _ => return None,
     };
-    Some(Mistake::new(Rule::RefusedQuery, place, message))
+    // Other servers have more functions than the built-in parser knows.
+    let is_guess = message.contains("unknown function");
+    Some(Mistake::new(Rule::RefusedQuery, place, message).guessed(is_guess))
 }
 
-/// Returns the mistakes in a query's text. With `has_prometheus`, a parse error is not reported, because Prometheus
-/// checks the syntax itself.
-pub(super) fn mistakes(metric: &Metric, scrapes: Scrapes, has_prometheus: bool) -> Vec<Mistake> {
+/// Returns the mistakes in a query's text. `given` is the user's `--scrape-interval`. A parse error is not reported if
+/// there is a Prometheus, which checks the syntax itself.
+pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDuration>) -> Vec<Mistake> {
     let Some(query) = &metric.query else { return Vec::new() };
-    let mistake = |rule, message: String| Mistake::new(rule, QUERY, message);
     let plan = match query.plan() {
         Ok(plan) => plan,
-        Err(error) => return refusal(error, QUERY, has_prometheus).into_iter().collect(),
+        Err(error) => return refusal(error, QUERY, facts.has_prometheus).into_iter().collect(),
     };
-    let (interval, how_often) = match scrapes {
-        Scrapes::Measured(interval) => (interval, format!("its series are scraped every {interval:#}")),
-        Scrapes::Assumed(interval) => (
-            interval,
-            format!("if Prometheus scrapes every {interval:#} (--scrape-interval)"),
-        ),
-    };
+    let known = facts.scrape_interval.or(given);
+    let interval = known.unwrap_or(USUAL_SCRAPE_INTERVAL);
     let least = interval.saturating_mul(SCRAPES_IN_A_RANGE);
     let range = least.unsigned_abs().max(Duration::from_secs(1));
-    let shortest = plan
+    let shortest = plan.leaves.iter().filter_map(|leaf| leaf.range).min();
+    let short = shortest.filter(|range| *range < least).map(|range| {
+        let how_often = match facts.scrape_interval {
+            Some(_) => format!("its series are scraped every {interval:#}"),
+            None => format!("if Prometheus scrapes every {interval:#} (--scrape-interval)"),
+        };
+        let message = format!(
+            "a range of {range:#} covers fewer than four scrapes, so the query may return nothing: {how_often}"
+        );
+        Mistake::new(Rule::ShortRange, QUERY, message)
+            .better(query.with_fixes(&[Fix::Ranges(least.unsigned_abs())]))
+            .guessed(known.is_none())
+    });
+    let is_zero_anyway = metric.policy.when_missing == WhenMissing::Zero;
+    let zero = query
+        .with_fixes(&[Fix::Zero])
+        .filter(|_| !is_zero_anyway)
+        .map(|better| {
+            let message = "or vector(0) turns a wrong name or label into no load, which scales down";
+            Mistake::new(Rule::OrVectorZero, QUERY, message)
+                .better(better)
+                .only_if("an empty result can mean lost data")
+        });
+    let others = query.pitfalls().into_iter().filter_map(|pitfall| match pitfall {
+        Pitfall::RawMetric(name) => raw_counter(&name, plan, facts, query.with_fixes(&[Fix::Rate(range)])),
+        other => pitfall_mistake(&other, metric),
+    });
+    short
+        .into_iter()
+        .chain(zero)
+        .chain(others)
+        .chain(rate_of_gauge(plan, facts))
+        .collect()
+}
+
+/// Reports a counter without a rate. The fix asks for a new target value, because the old one would scale down.
+fn raw_counter(name: &str, plan: &QueryPlan, facts: &Facts, with_rate: Option<String>) -> Option<Mistake> {
+    let is_known = facts.is_counter.get(name).copied();
+    let what = match is_known {
+        Some(true) => "is a counter",
+        None if plan.counter.is_some() => "is named like a counter",
+        Some(false) | None => return None,
+    };
+    let message = format!("{name} {what}: a counter only increases, so the replica count would only increase too");
+    let better = with_rate.unwrap_or_else(|| format!("rate({name}[…]) in place of {name}"));
+    let mistake = Mistake::new(Rule::CounterWithoutRate, QUERY, message);
+    let mistake = mistake.better(format!("choose a target value per second, and query {better}"));
+    Some(if is_known.is_some() {
+        mistake
+    } else {
+        mistake.only_if(format!("{name} is a counter"))
+    })
+}
+
+/// Reports the rate of a gauge as a warning, because some exporters declare counters as gauges.
+fn rate_of_gauge(plan: &QueryPlan, facts: &Facts) -> Option<Mistake> {
+    let mut names = plan
         .leaves
         .iter()
-        .filter_map(|leaf| leaf.range)
-        .min()
-        .filter(|range| *range < least);
-    let short = shortest.map(|range| {
-        format!("a range of {range:#} covers fewer than four scrapes, so the query may return nothing: {how_often}")
-    });
-    let counter = plan.counter.as_ref().map(|name| {
-        format!(
-            "{name} is named like a counter: its value only increases, so the replica count would only increase too"
-        )
-    });
-    let zero = query.with_fixes(&[Fix::Zero]).map(|_| {
-        "or vector(0) turns a wrong name or label into no load, which scales down; if an empty result really means \
-         no load, set whenMissing: Zero"
-            .to_owned()
-    });
-    // Suggest one query that fixes all mistakes, so that the user does not get another finding after pasting it.
-    let better = query.with_fixes(&[Fix::Ranges(range), Fix::Rate(range), Fix::Zero]);
-    let all = [
-        (Rule::ShortRange, short),
-        (Rule::CounterWithoutRate, counter),
-        (Rule::OrVectorZero, zero),
-    ];
-    all.into_iter()
-        .filter_map(|(rule, message)| Some(mistake(rule, message?).better(better.clone())))
-        .collect()
+        .filter(|leaf| leaf.is_in_rate)
+        .map(|leaf| leaf.selector.name());
+    let name = names.find(|name| facts.is_counter.get(*name) == Some(&false))?;
+    let message = format!("{name} is declared as a gauge, but rate treats each decrease as the restart of a counter");
+    Some(Mistake::new(Rule::RateOfGauge, QUERY, message).guessed(true))
+}
+
+fn pitfall_mistake(pitfall: &Pitfall, metric: &Metric) -> Option<Mistake> {
+    let written = metric.spec.prometheus.as_ref()?;
+    let (rule, message, better) = match pitfall {
+        Pitfall::RangeResult => (
+            Rule::RangeResult,
+            "the query returns a range of samples, but must return one number",
+            "remove the range, or put it inside a function such as rate or max_over_time",
+        ),
+        Pitfall::ByPod if written.query.per_pod.is_none() && written.series.is_none() => (
+            Rule::SeveralSeries,
+            "the query returns one series for each pod, but must return one",
+            "remove by (pod), so that the query aggregates all pods",
+        ),
+        Pitfall::WithoutLe => (
+            Rule::QuantileWithoutLe,
+            "histogram_quantile returns nothing, because the aggregation inside it drops the label le",
+            "keep the label, as in sum by (le) (…)",
+        ),
+        Pitfall::RateOfSum => (
+            Rule::RateOfSum,
+            "the rate of a sum jumps whenever one of its counters restarts or ends",
+            "take the rate first, as in sum(rate(…[5m]))",
+        ),
+        Pitfall::ByPod | Pitfall::Quantile | Pitfall::RawMetric(_) => return None,
+    };
+    Some(Mistake::new(rule, QUERY, message).better(better.to_owned()))
 }

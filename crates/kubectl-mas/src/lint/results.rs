@@ -10,22 +10,26 @@ use autoscaler_promql::{PlanError, PlannedQuery, When, label};
 use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
-
+use super::query::Facts;
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 use crate::prometheus::{bracketed, is_query_error, picked, scrape_interval, to_error};
 
-/// Returns the mistakes in a metric's current result, and the scrape interval of its series if that can be measured.
+/// Returns the mistakes in a metric's current result, and what Prometheus knows about its series.
 pub(super) async fn mistakes(
     archive: &Archive,
     autoscaler: &Autoscaler,
     metric: &Metric,
-) -> Result<(Vec<Mistake>, Option<SignedDuration>)> {
+) -> Result<(Vec<Mistake>, Facts)> {
+    let mut facts = Facts {
+        has_prometheus: true,
+        ..Facts::default()
+    };
     let (Some(query), Some(written)) = (&metric.query, &metric.spec.prometheus) else {
-        return Ok((Vec::new(), None));
+        return Ok((Vec::new(), facts));
     };
     if query.plan().is_err_and(PlanError::prevents_sending) {
-        return Ok((Vec::new(), None));
+        return Ok((Vec::new(), facts));
     }
     let (namespace, now) = (&autoscaler.namespace, Timestamp::now());
     let text = picked(query.text(), written.series.as_ref());
@@ -34,21 +38,42 @@ pub(super) async fn mistakes(
         Err(rejection) if is_query_error(&rejection) => {
             return Ok((
                 vec![Mistake::new(Rule::RefusedQuery, QUERY, to_error(rejection).to_string())],
-                None,
+                facts,
             ));
         }
         Err(rejection) => return Err(to_error(rejection)),
     };
     let (slowest, absent) = selectors(archive, query, namespace, now).await.map_err(to_error)?;
+    facts.scrape_interval = slowest;
+    for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
+        let name = leaf.selector.name();
+        facts.is_counter.extend(
+            archive
+                .is_counter(name, namespace)
+                .await
+                .map(|is| (name.to_owned(), is)),
+        );
+    }
+    let is_raw_counter = |name: &String| facts.is_counter.get(name) != Some(&false);
+    let is_load = query
+        .plan()
+        .ok()
+        .is_none_or(|plan| !plan.counter.as_ref().is_some_and(is_raw_counter));
 
     let mistake = match (series.as_slice(), &written.query.per_pod) {
-        ([], _) if metric.policy.when_missing == WhenMissing::Hold => Some(no_series(absent)),
-        ([], _) => None,
+        // The series may well exist in another source than the one that was asked.
+        ([], _) if metric.policy.when_missing == WhenMissing::Hold => {
+            Some(no_series(absent).guessed(written.source.is_some()))
+        }
+        ([], _) => absent.map(|selector| unused_selector(&selector, metric)),
         (series, Some(labels)) => several_for_a_pod(query, series, [labels.namespace_label(), labels.pod_label()]),
-        ([one], None) => above_max_replicas(autoscaler, metric, one),
+        ([_], None) if absent.is_some() && query.plan().is_ok_and(|plan| plan.has_constant) => {
+            absent.map(|selector| unused_selector(&selector, metric))
+        }
+        ([one], None) => above_max_replicas(autoscaler, metric, one).filter(|_| is_load),
         (series, None) => Some(several(metric, written, series.len())),
     };
-    Ok((mistake.into_iter().collect(), slowest))
+    Ok((mistake.into_iter().collect(), facts))
 }
 
 /// Returns the longest scrape interval among the query's selectors, and the first selector that matches no series.
@@ -81,6 +106,20 @@ fn no_series(absent: Option<String>) -> Mistake {
         absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
     let message = format!("the query returns no series right now{}", why.unwrap_or_default());
     Mistake::new(Rule::NoSeries, QUERY, message).better(better)
+}
+
+/// Reports a selector without series whose absence does not hold the replicas. The series may just be idle.
+fn unused_selector(selector: &str, metric: &Metric) -> Mistake {
+    let effect = if metric.policy.when_missing == WhenMissing::Ignore {
+        "is ignored"
+    } else {
+        "counts as no load, which scales down"
+    };
+    let message = format!(
+        "{selector} has had no series for an hour, and that {effect}: check its name and labels, and that this is the \
+         right Prometheus"
+    );
+    Mistake::new(Rule::NoSeries, QUERY, message).guessed(true)
 }
 
 fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
@@ -130,12 +169,6 @@ fn above_max_replicas(autoscaler: &Autoscaler, metric: &Metric, series: &Points)
         .policy
         .target
         .filter(|target| target.kind() == TargetKind::AverageValue)?;
-    // Skip a raw counter, because its value does not measure load.
-    metric
-        .query
-        .as_ref()?
-        .plan()
-        .map_or(Some(()), |plan| plan.counter.is_none().then_some(()))?;
     let load = Quantity::from_f64(series.points.first()?.1)?;
     let (needed, most) = (
         Ratio::new(load, target.amount()).times_ceil(Replicas::new(1)),
@@ -147,10 +180,9 @@ fn above_max_replicas(autoscaler: &Autoscaler, metric: &Metric, series: &Points)
             "the query returns {load} right now: at this target value, that load needs {needed} \
          replicas, but at most {most} are allowed"
         );
-        let better = format!(
-            "a maximum of {needed} replicas, or a target of {}",
-            load.shared_by(most)
-        );
-        Mistake::new(Rule::UnreachableTarget, place, message).better(better)
+        let mistake = Mistake::new(Rule::UnreachableTarget, place, message);
+        mistake
+            .better(format!("a maximum of {needed} replicas"))
+            .only_if("this load is real, and the cluster has room")
     })
 }

@@ -1,66 +1,86 @@
-//! Finds fields that the API server would reject or silently drop.
+//! Finds what the API server or the operator would reject or ignore in a manifest.
 
 use anyhow::Error;
-use autoscaler_api::{GROUP, KIND, SpecError, VERSION, v1beta1};
-use serde_json::Value;
+use autoscaler_api::{GROUP, KIND, SpecError};
+use serde_json::{Value, json};
 
 use super::finding::{Mistake, Rule};
+use super::validator::Validator;
 use crate::autoscaler::Autoscaler;
+use crate::convert::HPA;
+use crate::documents::Document;
 use crate::manifest::Manifest;
 use crate::setting::pointer;
 
-/// Returns the mistake that makes an autoscaler invalid. Returns `None` for an HPA or a `ScaledObject` that is valid
-/// but cannot be converted.
-pub(super) fn rejection(manifest: &Manifest, error: &Error) -> Option<Mistake> {
+/// The schemas of all kinds of autoscaler.
+pub(super) struct Schemas {
+    /// The schema of a whole object, by kind and API version.
+    all: Value,
+    validator: Validator,
+}
+
+impl Schemas {
+    pub(super) fn new() -> Self {
+        let text = include_str!("schemas.yaml");
+        let mut written: Value = Document { text, line: 1 }
+            .parse()
+            .expect("the built-in schemas are valid YAML");
+        let mut all = written["specs"].take();
+        let definition = autoscaler_api::schema::custom_resource_definition();
+        for version in definition["spec"]["versions"].as_array().into_iter().flatten().rev() {
+            let name = format!("{GROUP}/{}", version["name"].as_str().unwrap_or_default());
+            all[KIND][name] = version["schema"]["openAPIV3Schema"]["properties"]["spec"].clone();
+        }
+        let kinds = all.as_object_mut().into_iter().flatten();
+        for (_, spec) in kinds.filter_map(|(_, versions)| versions.as_object_mut()).flatten() {
+            let fields =
+                json!({"apiVersion": {}, "kind": {}, "metadata": written["metadata"], "spec": spec, "status": {}});
+            *spec = json!({"required": ["spec"], "properties": fields});
+        }
+        Self {
+            all,
+            validator: Validator::new(),
+        }
+    }
+
+    /// Returns the reasons for which the API server would reject a manifest.
+    pub(super) fn mistakes(&mut self, manifest @ Manifest { object, .. }: &Manifest) -> Vec<Mistake> {
+        if !manifest.is_from_a_file() {
+            return Vec::new();
+        }
+        let versions = &self.all[manifest.kind()];
+        let Some(schema) = versions.get(object["apiVersion"].as_str().unwrap_or_default()) else {
+            let current = versions.as_object().and_then(|versions| versions.keys().next());
+            let message = "the API version is unknown, or is no longer served";
+            let better = current.map(|version| format!("apiVersion: {version}, with the fields of that version"));
+            return vec![Mistake::new(Rule::Invalid, "/apiVersion", message).better(better)];
+        };
+        let lacks = |pointer: &str| object.pointer(pointer).is_none();
+        let is_patch = match manifest.kind() {
+            KIND => false,
+            HPA => lacks("/spec/scaleTargetRef") || lacks("/spec/scaleTargetRef/kind") && lacks("/spec/maxReplicas"),
+            _ => lacks("/spec/scaleTargetRef"),
+        };
+        self.validator.mistakes(schema, object.clone(), is_patch)
+    }
+}
+
+/// Returns the mistake for which the operator rejects a `MetricAutoscaler`.
+pub(super) fn rejection(error: &Error) -> Mistake {
     let place = error
         .downcast_ref()
         .map_or("/spec".to_owned(), |error: &SpecError| pointer(&error.path));
-    let is_invalid = manifest.kind() == KIND || place == "/spec/minReplicas";
-    is_invalid.then(|| Mistake::new(Rule::Invalid, place, format!("{error:#}")))
+    Mistake::new(Rule::Invalid, place, format!("{error:#}"))
 }
 
-/// Returns the remaining mistakes in a `MetricAutoscaler` or an HPA that was parsed successfully, such as unknown
-/// fields.
-pub(super) fn mistakes(Manifest { object, .. }: &Manifest, autoscaler: &Autoscaler) -> Vec<Mistake> {
-    let unknown = autoscaler
-        .notes
-        .iter()
-        .filter_map(|note| Some((&note.place, note.unknown.as_ref()?)));
-    let unknown = unknown.map(|(place, name)| {
-        Mistake::new(
+/// Returns the fields of a `MetricAutoscaler` that its schema lets through, but that the operator ignores.
+pub(super) fn ignored_fields(autoscaler: &Autoscaler) -> impl Iterator<Item = Mistake> {
+    autoscaler.notes.iter().filter_map(|note| {
+        let name = note.unknown.as_ref()?;
+        Some(Mistake::new(
             Rule::Invalid,
-            format!("{place}/{name}"),
+            format!("{}/{name}", note.place),
             format!("unknown field {name}"),
-        )
-    });
-    let mut mistakes: Vec<_> = unknown.collect();
-    if autoscaler.kind != KIND {
-        return mistakes;
-    }
-    let versions = [v1beta1::VERSION, VERSION].map(|version| format!("{GROUP}/{version}"));
-    if versions.iter().all(|version| object["apiVersion"] != *version) {
-        mistakes.push(
-            Mistake::new(Rule::Invalid, "/apiVersion", "unknown API version")
-                .better(format!("apiVersion: {}", versions[0])),
-        );
-    }
-    // The API server rejects an unquoted fraction only in these fields. The target values of HPA-style metrics accept
-    // one.
-    let amounts = |index| {
-        ["target/value", "target/averageValue", "activationValue"].map(|field| format!("/spec/metrics/{index}/{field}"))
-    };
-    let tolerances = ["scaleUp", "scaleDown"].map(|direction| format!("/spec/behavior/{direction}/tolerance"));
-    for place in (0..autoscaler.spec.metrics.len()).flat_map(amounts).chain(tolerances) {
-        if let Some(fraction) = object
-            .pointer(&place)
-            .and_then(Value::as_f64)
-            .filter(|number| number.fract() != 0.0)
-        {
-            let better = format!("{}: \"{fraction}\"", place.rsplit('/').next().unwrap_or_default());
-            mistakes.push(
-                Mistake::new(Rule::Invalid, place, "a fractional number in this field must be quoted").better(better),
-            );
-        }
-    }
-    mistakes
+        ))
+    })
 }

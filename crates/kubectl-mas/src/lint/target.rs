@@ -1,47 +1,81 @@
 //! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
+use autoscaler_promql::plan::Pitfall;
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
 use crate::metric::Metric;
 use crate::text::figure;
+use crate::workload::{limit, measured, request, total_request};
+
+/// The placeholder for a new target value. The old value refers to all replicas, so reusing it could scale far down.
+const LOAD: &str = "THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE";
+
+/// A memory target value below one mebibyte lacks its unit, or has the wrong one.
+const LEAST_MEMORY: f64 = 1_048_576.0;
 
 /// Returns the mistake in a metric's `target` field, if there is one. `tolerance` is the scale-up tolerance.
 pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
     let is_one_number = metric.spec.query().is_none_or(|query| query.per_pod.is_none());
-    let (rule, message, better) = match target.kind() {
-        TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => (
-            Rule::ValueForQueue,
-            "with a target of type value, a long queue multiplies the replicas at every decision, up to maxReplicas: \
-             set the queue length per replica instead",
-            "averageValue",
-        ),
-        TargetKind::Value if is_a_total(metric) => (
-            Rule::UnreachableTarget,
-            "a total does not fall with more replicas, so a target of type value drives the replicas to maxReplicas \
-             or minReplicas: set the load per replica instead",
-            "averageValue",
-        ),
-        TargetKind::AverageValue if metric.is_mean() && is_one_number && !metric.is_a_queue() => (
-            Rule::UnreachableTarget,
-            "the query returns an average or a ratio, and averageValue divides it by the replicas again",
-            "value",
-        ),
-        TargetKind::Utilization | TargetKind::AverageValue => {
-            return unreachable_resource_target(metric, &place, workload?, tolerance);
-        }
-        TargetKind::Value => return None,
+    let is_quantile = || {
+        metric
+            .query
+            .as_ref()
+            .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
     };
     // The `target` of an HPA-style metric needs a `type` field, but the `target` of a Prometheus metric has none.
-    let kind = match (&metric.query, better) {
-        (Some(_), _) => "",
-        (None, "value") => "type: Value, ",
-        (None, _) => "type: AverageValue, ",
+    let kind = if metric.query.is_some() {
+        ""
+    } else {
+        "type: AverageValue, "
     };
-    Some(Mistake::new(rule, place, message).better(format!("target: {{{kind}{better}: {written}}}")))
+    let per_replica =
+        |rule, message| Mistake::new(rule, &place, message).better(format!("target: {{{kind}averageValue: {LOAD}}}"));
+    let as_value = |message| {
+        Mistake::new(Rule::UnreachableTarget, &place, message).better(format!("target: {{value: {written}}}"))
+    };
+    Some(match target.kind() {
+        TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => {
+            let message = "the metric is named like a queue: with a target of type value, a long queue multiplies the \
+                           replicas at every decision, up to maxReplicas";
+            per_replica(Rule::ValueForQueue, message).only_if("it is the length of a queue")
+        }
+        TargetKind::Value if is_a_total(metric) => {
+            let message = "a total does not fall with more replicas, so a target of type value drives the replicas to \
+                           maxReplicas or minReplicas";
+            per_replica(Rule::UnreachableTarget, message).only_if("it is the total load")
+        }
+        TargetKind::AverageValue if is_one_number && is_quantile() => {
+            as_value("the query returns a quantile, such as a latency, and averageValue divides it by the replicas")
+        }
+        TargetKind::AverageValue if is_one_number && metric.is_mean() && !metric.is_a_queue() => {
+            as_value("the query returns an average or a ratio, and averageValue divides it by the replicas again")
+                .only_if("it is an average over this workload's pods, and not over copies of one total")
+        }
+        TargetKind::AverageValue
+            if metric.resource().is_some_and(|(name, _)| name == "memory")
+                && target.amount().as_f64() < LEAST_MEMORY =>
+        {
+            let written = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
+            let message = format!(
+                "a memory target value of {written} is {} bytes, which every pod exceeds",
+                target.amount()
+            );
+            let better = written
+                .trim_end_matches('m')
+                .parse::<u32>()
+                .ok()
+                .map(|number| format!("{number}Mi, if you meant mebibytes"));
+            Mistake::new(Rule::MemoryUnit, &place, message).better(better)
+        }
+        TargetKind::Utilization | TargetKind::AverageValue => {
+            unreachable_resource_target(metric, &place, workload?, tolerance)?
+        }
+        TargetKind::Value => return None,
+    })
 }
 
 /// Returns whether the query is a plain sum of one rate.
@@ -61,34 +95,25 @@ fn is_a_total(metric: &Metric) -> bool {
 fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, tolerance: Quantity) -> Option<Mistake> {
     let ((resource, only), target) = (metric.resource()?, metric.policy.target?);
     let mistake = |message: String| Mistake::new(Rule::UnreachableTarget, place, message);
-    let amount = |of: &Value, part: &str| amount(&of["resources"][part][resource]);
-    let request = |of: &Value| amount(of, "requests").or(amount(of, "limits"));
-    let measured = measured(workload.pointer("/spec/template/spec")?, resource, only);
+    let measured = measured(workload, resource, only);
     if measured.is_empty() {
-        return Some(mistake(format!(
-            "the pods have no container {}, unless one is injected",
-            only?
-        )));
+        let message = format!("the pods have no container {}, unless one is injected", only?);
+        return Some(mistake(message).guessed(true));
     }
-    let limits: Option<f64> = measured.iter().map(|it| amount(it, "limits")).sum();
+    let limits: Option<f64> = measured.iter().map(|it| limit(it, resource)).sum();
     let (mut unit, mut field) = (1.0, "type: AverageValue, averageValue");
     if target.kind() == TargetKind::Utilization {
-        let requests = measured
-            .iter()
-            .map(|it| request(it))
-            .sum::<Option<f64>>()
-            .filter(|sum| *sum > 0.0);
-        let Some(requests) = requests else {
-            let name = measured.iter().find(|it| request(it).is_none()).or(measured.first())?["name"]
-                .as_str()
-                .unwrap_or_default();
+        let Some(requests) = total_request(workload, resource, only) else {
+            let container = measured
+                .iter()
+                .find(|it| request(it, resource).is_none())
+                .or(measured.first())?;
+            let name = container["name"].as_str().unwrap_or_default();
             let message = format!(
                 "container {name} requests no {resource}, so utilization cannot be computed unless a LimitRange adds a request"
             );
-            let example = if resource == "cpu" { "100m" } else { "128Mi" };
-            return Some(mistake(message).better(format!(
-                "in that container, resources: {{requests: {{{resource}: {example}}}}}"
-            )));
+            let better = format!("in that container, set resources.requests.{resource} to its usual usage");
+            return Some(mistake(message).better(better).guessed(true));
         };
         (unit, field) = (requests / 100.0, "type: Utilization, averageUtilization");
     }
@@ -106,19 +131,4 @@ fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, t
         };
         mistake(message).better(format!("target: {{{field}: {better}}}"))
     })
-}
-
-/// Returns the containers and sidecars whose resources count, or the pod itself if it has pod-level requests.
-fn measured<'a>(pod: &'a Value, resource: &str, only: Option<&str>) -> Vec<&'a Value> {
-    if only.is_none() && !pod["resources"]["requests"][resource].is_null() {
-        return vec![pod];
-    }
-    let list = |field: &str| pod[field].as_array().into_iter().flatten();
-    let all = list("containers").chain(list("initContainers").filter(|it| it["restartPolicy"] == "Always"));
-    all.filter(|it| only.is_none_or(|name| it["name"] == name)).collect()
-}
-
-fn amount(written: &Value) -> Option<f64> {
-    let text = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
-    text.parse().ok().map(Quantity::as_f64)
 }

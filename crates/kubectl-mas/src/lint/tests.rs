@@ -1,6 +1,7 @@
 use rstest::rstest;
 
 use super::*;
+use crate::manifest;
 
 const WEB: &str = "# A comment counts as a line.
 apiVersion: metricautoscaler.dev/v1beta1
@@ -25,17 +26,29 @@ fn valid() -> String {
     web("sum(rate(a_total[4m]))", "averageValue")
 }
 
-/// Lints the text, and returns the line, the rule and the suggested fix of each finding.
+const HPA: &str =
+    "apiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec:\n  maxReplicas: 3\n";
+
+/// Lints the text with a scrape interval of one minute, and returns the findings and the other warnings.
+async fn findings(text: &str) -> (Vec<Finding>, Vec<String>) {
+    let manifests = manifest::parse("web.yaml", text, "shop", &mut Vec::new());
+    let mut linter = Linter::new(&manifests, Some(SignedDuration::from_mins(1)), &[]);
+    (linter.findings(&Filter::default()).await.unwrap(), linter.warnings)
+}
+
+/// Lints the text, and returns the line, the rule and the fix of each finding. A warning's rule ends with `?`.
 async fn linted(text: &str) -> Vec<String> {
-    let (mut errors, minute) = (Vec::new(), SignedDuration::from_mins(1));
-    let manifests = manifest::parse("web.yaml", text, "shop", &mut errors);
-    let (found, _) = findings(&manifests, None, minute, &mut errors).await.unwrap();
-    assert!(errors.iter().all(|error| error.contains("trigger kafka")), "{errors:?}");
+    let (found, warnings) = findings(text).await;
+    assert!(
+        warnings.iter().all(|warning| warning.contains("trigger kafka")),
+        "{warnings:?}"
+    );
     let describe = |it: &Finding| {
         format!(
-            "{} {:?} {}",
+            "{} {:?}{} {}",
             it.line.unwrap(),
             it.rule,
+            if it.severity == Severity::Warning { "?" } else { "" },
             it.better.as_deref().unwrap_or("-")
         )
     };
@@ -44,16 +57,38 @@ async fn linted(text: &str) -> Vec<String> {
 
 #[rstest]
 #[case("sum(rate(a_total[1m]))", "averageValue", "12 ShortRange sum(rate(a_total[4m]))")]
-#[case("sum(a_total)", "averageValue", "12 CounterWithoutRate sum(rate(a_total[4m]))")]
-#[case("sum(a) or vector(0)", "averageValue", "12 OrVectorZero sum(a)")]
+#[case(
+    "sum(a_total)",
+    "averageValue",
+    "12 CounterWithoutRate? only if a_total is a counter: choose a target value per second, and query sum(rate(a_total[4m]))"
+)]
+#[case(
+    "sum(a) or vector(0)",
+    "averageValue",
+    "12 OrVectorZero? only if an empty result can mean lost data: sum(a)"
+)]
 #[case("sum(rate(a[5m])", "averageValue", "12 RefusedQuery -")]
+#[case("sum(range_avg(a))", "averageValue", "12 RefusedQuery? -")]
 #[case(
     "sum(kafka_consumergroup_lag)",
     "value",
-    "13 ValueForQueue target: {averageValue: 50}"
+    "13 ValueForQueue? only if it is the length of a queue: target: {averageValue: THE_LOAD"
 )]
-#[case("sum(rate(a_total[5m]))", "value", "13 UnreachableTarget target: {averageValue: 50}")]
-#[case("avg(a)", "averageValue", "13 UnreachableTarget target: {value: 50}")]
+#[case(
+    "sum(rate(a_total[5m]))",
+    "value",
+    "13 UnreachableTarget? only if it is the total load: target: {averageValue: THE_LOAD"
+)]
+#[case("avg(a)", "averageValue", "13 UnreachableTarget? only if")]
+#[case(
+    "histogram_quantile(0.9, sum by (le) (rate(a_bucket[5m])))",
+    "averageValue",
+    "13 UnreachableTarget target: {value: 50}"
+)]
+#[case("histogram_quantile(0.9, sum(rate(a_bucket[5m])))", "value", "12 QuantileWithoutLe")]
+#[case("sum by (pod) (rate(a_total[5m]))", "averageValue", "12 SeveralSeries")]
+#[case("a[5m]", "averageValue", "12 RangeResult")]
+#[case("rate(sum(a_total)[5m:])", "averageValue", "12 RateOfSum")]
 #[case("sum(a)", "averageValue: 1, value", "13 Invalid -")]
 #[case("sum(a)", "averageValue: 1, vlaue", "13 Invalid -")]
 #[tokio::test]
@@ -62,7 +97,8 @@ async fn lint_reports_the_line_the_rule_and_a_fix_for_each_mistake(
     #[case] target: &str,
     #[case] expected: &str,
 ) {
-    assert_eq!(linted(&web(query, target)).await, [expected]);
+    let found = linted(&web(query, target)).await;
+    assert!(found.len() == 1 && found[0].starts_with(expected), "{found:?}");
 }
 
 #[rstest]
@@ -80,9 +116,9 @@ async fn lint_finds_no_mistake_in_a_valid_query_and_target_value(#[case] query: 
 
 #[rstest]
 #[case("", "{requests: {cpu: 1}}", &[])]
-#[case("replicas: 2, ", "{requests: {cpu: 0.5}, limits: {cpu: 1}}", &["17 TwoWriters remove spec.replicas"])]
+#[case("replicas: 2, ", "{requests: {cpu: 0.5}, limits: {cpu: 1}}", &[&*format!("17 TwoWriters {}", writers::HAND_OVER)])]
 #[case("", "{limits: {cpu: 500m}}", &["9 UnreachableTarget target: {type: Utilization, averageUtilization: 70}"])]
-#[case("", "{}", &["9 UnreachableTarget in that container, resources: {requests: {cpu: 100m}}"])]
+#[case("", "{}", &["9 UnreachableTarget? in that container, set resources.requests.cpu to its usual usage"])]
 #[tokio::test]
 async fn lint_reports_workload_replicas_and_resources_that_hinder_autoscaling(
     #[case] replicas: &str,
@@ -99,24 +135,67 @@ async fn lint_reports_workload_replicas_and_resources_that_hinder_autoscaling(
 
 #[tokio::test]
 async fn lint_reports_a_spec_that_the_api_server_would_reject() {
-    let text = valid().replace(": 50", ": 0.5").replace("v1beta1", "v9") + "  minReplica: 2\n";
-    let expected = [
-        "2 Invalid apiVersion: metricautoscaler.dev/v1beta1",
-        "13 Invalid averageValue: \"0.5\"",
-        "14 Invalid -",
-    ];
-    assert_eq!(linted(&text).await, expected);
+    let text = valid().replace(": 50", ": 0.5") + "  minReplica: 2\n";
+    assert_eq!(
+        linted(&text).await,
+        ["13 Invalid averageValue: \"0.5\"", "14 Invalid -"]
+    );
+    let expected = "2 Invalid apiVersion: metricautoscaler.dev/v1beta1, with the fields of that version";
+    assert_eq!(linted(&valid().replace("v1beta1", "v9")).await, [expected]);
 }
 
 #[tokio::test]
-async fn lint_reports_a_mistyped_hpa_field() {
-    let hpa = "kind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec:\n  scaleTargetRef: {name: web}\n  maxReplicas: 3\n  minReplica: 2";
-    assert_eq!(linted(hpa).await, ["6 Invalid -"]);
+async fn kustomize_patch_is_checked_only_for_the_fields_that_it_has() {
+    let (found, warnings) = findings(&format!("{HPA}  $patch: merge")).await;
+    assert!(found.is_empty() && warnings[0].contains("is not checked"), "{found:?}");
+    assert_eq!(linted(&format!("{HPA}  minReplica: 2")).await, ["6 Invalid -"]);
+}
+
+#[rstest]
+#[case("500m", &["7 MemoryUnit 500Mi, if you meant mebibytes"])]
+#[case("500", &["7 MemoryUnit 500Mi, if you meant mebibytes"])]
+#[case("500M", &[])]
+#[tokio::test]
+async fn memory_target_value_needs_a_unit_of_bytes(#[case] amount: &str, #[case] expected: &[&str]) {
+    let metric = format!(
+        "{{type: Resource, resource: {{name: memory, target: {{type: AverageValue, averageValue: {amount}}}}}}}"
+    );
+    let text =
+        format!("{HPA}  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: web}}\n  metrics: [{metric}]");
+    assert_eq!(linted(&text).await, expected);
+}
+
+#[rstest]
+#[case("minReplicaCont: 3", "'5'", "6 Invalid -")]
+#[case("advanced: {behavior: {}}", "'5'", "6 Invalid -")]
+#[case("minReplicaCount: 101", "'5'", "6 Invalid -")]
+#[case("fallback: {replicas: 2}", "'5'", "6 Invalid -")]
+#[case("", "abc", "7 Invalid -")]
+#[case("", "5", "7 Invalid threshold: \"5\"")]
+#[tokio::test]
+async fn lint_reports_an_invalid_scaled_object(#[case] field: &str, #[case] threshold: &str, #[case] expected: &str) {
+    let text = format!(
+        "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\nmetadata: {{name: web}}\nspec:\n  scaleTargetRef: {{name: web}}\n  {field}\n  \
+         triggers: [{{type: prometheus, metadata: {{query: sum(a), threshold: {threshold}}}}}]"
+    );
+    assert_eq!(linted(&text).await, [expected]);
+}
+
+#[tokio::test]
+async fn annotation_silences_only_the_rules_that_it_names() {
+    let with = |rules: &str| {
+        let metadata = format!("{{name: web, annotations: {{{IGNORE}: '{rules}'}}}}");
+        web("sum(rate(a[1m])) or vector(0)", "averageValue").replace("{name: web}", &metadata)
+    };
+    assert_eq!(linted(&with("shortrange; OrVectorZero")).await, [""; 0]);
+    let (found, warnings) = findings(&with("ShortRange, OrVector0")).await;
+    assert_eq!(found.iter().map(|it| it.rule).collect::<Vec<_>>(), [Rule::OrVectorZero]);
+    assert!(warnings[0].contains("OrVector0"), "{warnings:?}");
 }
 
 #[tokio::test]
 async fn hpa_on_the_same_target_is_a_conflict_except_in_dry_run() {
-    let hpa = "---\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec: {maxReplicas: 3, scaleTargetRef: {kind: Deployment, name: web}}";
+    let hpa = &format!("---\n{HPA}  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: web}}");
     assert_eq!(
         linted(&(valid() + hpa)).await,
         ["6 TwoWriters until then, mode: DryRun"]
@@ -130,10 +209,10 @@ async fn hpa_on_the_same_target_is_a_conflict_except_in_dry_run() {
 
 #[tokio::test]
 async fn lint_uses_kedas_field_names_for_a_mistake_in_a_keda_trigger() {
-    let list = "---
-kind: List
+    let list = "apiVersion: keda.sh/v1alpha1
+kind: ScaledObjectList
 items:
-- kind: ScaledObject
+-
   metadata: {name: worker}
   spec:
     scaleTargetRef: {name: worker}
@@ -143,13 +222,14 @@ items:
       metricType: Value
       metadata:
         threshold: '5'
+        ignoreNullValues: 'false'
         query: |
           sum(jobs_pending)
           or vector(0)
 ";
     let expected = [
-        "11 ValueForQueue metricType: AverageValue",
-        "14 OrVectorZero sum(jobs_pending)",
+        "11 ValueForQueue? only if it is the length of a queue: metricType: AverageValue, with the target value THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE",
+        "15 OrVectorZero? only if an empty result can mean lost data: sum(jobs_pending)",
     ];
     assert_eq!(linted(list).await, expected);
 }
@@ -173,16 +253,17 @@ async fn lint_warns_about_a_datadog_metric_without_the_always_active_annotation(
         .next()
         .unwrap()
         .replace("MetricAutoscaler", kind);
+    let head = if kind == KIND {
+        head
+    } else {
+        head.replace("metricautoscaler.dev/v1beta1", "autoscaling/v2")
+    };
     let text = format!(
-        "{head}  - external: {{metric: {{name: '{metric}'}}, target: {{averageValue: 1}}}}\n---\n\
+        "{head}  - {{type: External, external: {{metric: {{name: '{metric}'}}, target: {{type: AverageValue, averageValue: 1}}}}}}\n---\n\
          kind: DatadogMetric\nmetadata: {{name: queue, annotations: {{{annotation}: '{is_active}'}}}}\n"
     );
-    let mut warnings = Vec::new();
-    let manifests = manifest::parse("web.yaml", &text, "shop", &mut warnings);
-    let (found, count) = findings(&manifests, None, SignedDuration::from_mins(1), &mut warnings)
-        .await
-        .unwrap();
-    assert_eq!((found.len(), count, warnings.len()), (0, 1, expected), "{warnings:?}");
+    let (found, warnings) = findings(&text).await;
+    assert_eq!((found.len(), warnings.len()), (0, expected), "{found:?} {warnings:?}");
     assert!(warnings.iter().all(|warning| warning.contains(annotation)));
 }
 

@@ -1,13 +1,19 @@
 //! Finds workloads whose replicas are set by more than one writer (R22).
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use autoscaler_api::KIND;
 
 use super::finding::{Finding, Mistake, Rule};
 use crate::manifest::Manifest;
 
-pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
+pub(super) const HAND_OVER: &str = "do not just delete the field, because the next apply would set 1 replica. With plain kubectl \
+    apply, delete it and run kubectl apply set-last-applied -f FILE before you apply again. For server-side apply, \
+    Helm, Flux and Argo CD, follow docs/guide/gitops.md";
+
+/// Returns each finding with the autoscaler that it concerns.
+pub(super) fn findings(manifests: &[Manifest]) -> Vec<(&Manifest, Finding)> {
     let mut writers: Vec<&Manifest> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
     // Sort as the operator does in a conflict: HPAs and `ScaledObject`s take precedence over a `MetricAutoscaler`, and
     // older objects over newer ones.
@@ -22,13 +28,25 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
         let other: &Manifest = first.entry(writer.target()).or_insert(writer);
         if other.identity() != writer.identity() {
             let ([_, kind, name], [_, other_kind, other_name]) = (writer.target(), other.identity());
-            let message = format!("{other_kind} {other_name} scales {kind} {name} too: delete one of the two");
+            let restores = |it: &Manifest| it.object["spec"]["advanced"]["restoreToOriginalReplicaCount"] == true;
+            let first = if restores(writer) || restores(other) {
+                "remove restoreToOriginalReplicaCount, and then "
+            } else {
+                ""
+            };
+            let message = format!("{other_kind} {other_name} scales {kind} {name} too: {first}delete one of the two");
             let better = (writer.kind() == KIND).then(|| "until then, mode: DryRun".to_owned());
-            findings.push(
-                Mistake::new(Rule::TwoWriters, "/spec/scaleTargetRef", message)
-                    .better(better)
-                    .locate(writer),
-            );
+            let mistake = Mistake::new(Rule::TwoWriters, "/spec/scaleTargetRef", message);
+            // Directories often stand for different clusters or namespaces, as kustomize's overlays do.
+            let [own, others] = [writer, other].map(|it| it.place("").and_then(|(file, _)| Path::new(file).parent()));
+            let mistake = if own == others {
+                mistake.better(better)
+            } else {
+                mistake
+                    .better("keep only one of them".to_owned())
+                    .only_if("both directories are applied to one namespace")
+            };
+            findings.push((writer, mistake.locate(writer)));
         }
     }
     // Skip workloads that have a UID. They come from a cluster, where `spec.replicas` is always set.
@@ -45,7 +63,7 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<Finding> {
                 writer.name()
             );
             let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message);
-            findings.push(mistake.better("remove spec.replicas".to_owned()).locate(workload));
+            findings.push((writer, mistake.better(HAND_OVER.to_owned()).locate(workload)));
         }
     }
     findings

@@ -16,7 +16,7 @@ impl Lines {
     pub(super) fn line_of(&self, pointer: &str) -> usize {
         let (mut line, mut lines) = (1, self);
         for step in pointer.split('/').skip(1) {
-            let Some((found, within)) = lines.0.get(step) else {
+            let Some((found, within)) = lines.0.get(&step.replace("~1", "/").replace("~0", "~")) else {
                 break;
             };
             (line, lines) = (line.max(*found), within);

@@ -1,14 +1,20 @@
 //! Selects the autoscalers to replay: the one that scales the workload now, and optionally a changed one to compare
-//! with.
+//! with. Also checks that their queries are meant for the chosen Prometheus.
 
-use anyhow::{Context, Result, bail};
+use std::collections::HashMap;
+
+use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::KIND;
 use autoscaler_core::Policy;
+use serde_json::Value;
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::{HPA, SCALED_OBJECT};
-use crate::manifest::Manifest;
+use crate::convert::TENANT_FIELDS;
+use crate::manifest::{Identity, Manifest};
+use crate::prometheus::{Server, split_url};
 use crate::setting::Setting;
+
+const ALONE: &str = "replay it alone, with that server in --prometheus";
 
 #[derive(Debug)]
 pub(super) struct Choice {
@@ -21,6 +27,10 @@ pub(super) struct Choice {
     pub(super) settings: Vec<Setting>,
     /// The autoscaler `named`, with `settings` applied. `None` if the result would equal `present`.
     pub(super) changed: Option<Autoscaler>,
+    /// The scale target, if it is among the manifests.
+    pub(super) workload: Option<Value>,
+    /// Whether the user selected several autoscalers.
+    pub(super) is_one_of_many: bool,
 }
 
 impl Choice {
@@ -37,65 +47,96 @@ impl Choice {
     pub(super) fn policies(&self) -> Vec<&Policy> {
         self.all().map(|autoscaler| &autoscaler.policy).collect()
     }
+
+    /// Fails if a query is meant for another source than `server`, which could have another tenant's data, or none.
+    pub(super) fn ensure_source(&self, server: &Server) -> Result<()> {
+        for Autoscaler {
+            spec,
+            original,
+            namespace,
+            ..
+        } in self.all()
+        {
+            if let Some(source) = spec
+                .metrics
+                .iter()
+                .find_map(|metric| metric.prometheus.as_ref()?.source.as_ref())
+            {
+                bail!("it names the source {source}: {ALONE}");
+            }
+            let triggers = original["spec"]["triggers"].as_array().into_iter().flatten();
+            for trigger in triggers.filter(|trigger| trigger["type"] == "prometheus") {
+                let text = |field: &str| {
+                    trigger["metadata"][field]
+                        .as_str()
+                        .filter(|text| !text.trim().is_empty())
+                };
+                if let Some(url) = text("serverAddress") {
+                    let (host, path) = split_url(url);
+                    ensure!(
+                        server.has_url(url, namespace),
+                        "its serverAddress is {host}/{path}: {ALONE}"
+                    );
+                }
+                let tenant = TENANT_FIELDS.into_iter().find(|it| text(it).is_some());
+                if let Some(field) = tenant {
+                    bail!("its {field} may select another tenant: {ALONE}");
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
-pub(super) fn choose(manifests: &[Manifest], requested: Option<&str>, settings: &[Setting]) -> Result<Choice> {
-    let mut all: Vec<&Manifest> = manifests.iter().filter(|manifest| manifest.is_autoscaler()).collect();
-    // Sort by precedence, so that the autoscaler that really scales comes first (R22).
-    all.sort_by_key(|manifest| (!manifest.acts(), manifest.kind() == KIND));
-    let (kind, name) = match requested.map(|requested| requested.trim().split_once('/').ok_or(requested.trim())) {
-        Some(Ok((kind, name))) => (Some(kind_of(kind)?), Some(name)),
-        Some(Err(name)) => (None, Some(name)),
-        None => (None, None),
-    };
-    let fits = |it: &&&Manifest| kind.is_none_or(|kind| it.kind() == kind) && name.is_none_or(|name| it.name() == name);
-    let fitting: Vec<&Manifest> = all.iter().filter(fits).copied().collect();
-    let named = match fitting.as_slice() {
-        [] if all.is_empty() => bail!("there is no {KIND}, {HPA} or {SCALED_OBJECT} here"),
-        [] => bail!(
-            "there is no autoscaler {}; there are: {}",
-            requested.unwrap_or_default(),
-            names(&all)
-        ),
-        [only] => only,
-        [first, second] if first.target() == second.target() => second,
-        several => bail!("there are several autoscalers, so name one: {}", names(several)),
-    };
-    let writer = all
-        .iter()
-        .find(|other| other.target() == named.target() && other.acts());
-    let writer = writer.filter(|writer| writer.identity() != named.identity());
-    let read = |manifest: &Manifest| {
-        Autoscaler::from_manifest(manifest).with_context(|| format!("{} {}", manifest.kind(), manifest.name()))
-    };
-    let (present, named) = (read(writer.unwrap_or(named))?, read(named)?);
-    let changed = (writer.is_some() || !settings.is_empty()).then(|| named.with(settings).context("--set"));
-    Ok(Choice {
-        present,
-        settings: settings.to_vec(),
-        changed: changed.transpose()?,
-        named,
-    })
+/// Returns the autoscaler that the user means, if the selection is about one workload. Of an autoscaler and its
+/// replacement, that is the replacement.
+pub(super) fn only<'a>(selected: &[&'a Manifest]) -> Option<&'a Manifest> {
+    match *selected {
+        [only] => Some(only),
+        [one, other] if one.target() == other.target() => [one, other].into_iter().max_by_key(|it| precedence(it)),
+        _ => None,
+    }
 }
 
-/// Parses a kind in any form that kubectl accepts or that `-o name` prints.
-fn kind_of(word: &str) -> Result<&'static str> {
-    let plain = word.split('.').next().unwrap_or(word).to_ascii_lowercase();
-    let fits = |(short, kind): &(&str, &str)| plain == *short || plain.trim_end_matches('s').eq_ignore_ascii_case(kind);
-    let found = SHORT.into_iter().find(fits).map(|(_, kind)| kind);
-    found.with_context(|| format!("{word} is not an autoscaler kind: use mas, hpa or so"))
+/// Returns a sort key by which the autoscaler that really scales comes first (R22).
+pub(super) fn precedence(autoscaler: &Manifest) -> (bool, bool) {
+    (!autoscaler.acts(), autoscaler.kind() == KIND)
 }
 
-const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJECT)];
+/// The workloads among some manifests, and the autoscaler that scales each.
+pub(super) struct Workloads<'a> {
+    objects: HashMap<Identity<'a>, &'a Value>,
+    writers: HashMap<Identity<'a>, &'a Manifest>,
+}
 
-fn names(manifests: &[&Manifest]) -> String {
-    let name = |it: &&Manifest| {
-        Some(format!(
-            "{}/{}",
-            SHORT.iter().find(|(_, kind)| *kind == it.kind())?.0,
-            it.name()
-        ))
-    };
-    let names: Vec<String> = manifests.iter().filter_map(name).take(20).collect();
-    names.join(", ") + if manifests.len() > names.len() { " and more" } else { "" }
+impl<'a> Workloads<'a> {
+    pub(super) fn new(manifests: &'a [Manifest]) -> Self {
+        let mut writers: Vec<_> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
+        writers.sort_by_key(|it| precedence(it));
+        Self {
+            objects: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
+            writers: writers.into_iter().rev().map(|it| (it.target(), it)).collect(),
+        }
+    }
+
+    pub(super) fn choose(&self, named: &Manifest, settings: &[Setting]) -> Result<Choice> {
+        let writer = self
+            .writers
+            .get(&named.target())
+            .copied()
+            .filter(|it| it.identity() != named.identity());
+        let workload = self.objects.get(&named.target()).copied().cloned();
+        let read =
+            |it: &Manifest| Autoscaler::from_manifest(it).with_context(|| format!("{} {}", it.kind(), it.name()));
+        let (present, named) = (read(writer.unwrap_or(named))?, read(named)?);
+        let changed = (writer.is_some() || !settings.is_empty()).then(|| named.with(settings).context("--set"));
+        Ok(Choice {
+            present,
+            settings: settings.to_vec(),
+            changed: changed.transpose()?,
+            named,
+            workload,
+            is_one_of_many: false,
+        })
+    }
 }

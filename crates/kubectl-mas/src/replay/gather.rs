@@ -1,16 +1,19 @@
 //! Fetches the data of a replay from Prometheus: the recorded replicas and each metric's load. Records which data is
 //! missing.
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+mod pods;
+
+use anyhow::{Context, Result, anyhow, ensure};
 
 use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
 use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
+use serde_json::Value;
 
 use super::Assumptions;
 use super::choose::Choice;
 use super::forecasts::{history_points, is_total_load};
-use super::queries::{Hints, Queries};
+use super::queries::{Hints, Installation, Queries};
 use super::ranges::Ranges;
 use super::record;
 use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline};
@@ -26,6 +29,8 @@ const RESOLUTION: SignedDuration = SignedDuration::from_secs(15);
 pub(super) struct Gatherer<'a> {
     ranges: Ranges<'a>,
     hints: &'a Hints,
+    workload: Option<&'a Value>,
+    installation: Installation,
     /// Results by query text, so that each query is sent only once.
     results: Vec<(String, Vec<Sample>)>,
     record: Option<Record>,
@@ -33,8 +38,10 @@ pub(super) struct Gatherer<'a> {
 }
 
 impl<'a> Gatherer<'a> {
-    pub(super) fn new(ranges: Ranges<'a>, hints: &'a Hints) -> Self {
+    pub(super) fn new(ranges: Ranges<'a>, hints: &'a Hints, workload: Option<&'a Value>) -> Self {
         Self {
+            workload,
+            installation: Installation::default(),
             ranges,
             hints,
             results: Vec::new(),
@@ -59,10 +66,15 @@ impl<'a> Gatherer<'a> {
         let (record, ready_after) = record::read(&mut self.ranges, &queries, pace, &mut self.missing).await?;
         self.record = record;
         let mut loads = Vec::new();
-        let mut earlier = Gatherer::new(self.ranges.with_grid(self.ranges.grid.week_before()), self.hints);
+        let mut earlier = Gatherer::new(
+            self.ranges.with_grid(self.ranges.grid.week_before()),
+            self.hints,
+            self.workload,
+        );
         for autoscaler in choice.all() {
             let mut own = self.loads(autoscaler).await?;
             if suggests || autoscaler.spec.forecast.is_some() {
+                earlier.installation = self.installation;
                 self.missing.extend(earlier.add_history(autoscaler, &mut own).await);
             }
             loads.push(own);
@@ -104,7 +116,7 @@ impl<'a> Gatherer<'a> {
         let mut failures = Vec::new();
         let metrics = autoscaler.metrics.iter();
         for metric in metrics.filter(|it| it.supports_forecast || is_total_load(it)) {
-            let week = self.load(self.queries(autoscaler), metric).await;
+            let week = self.load(autoscaler, metric).await;
             match (week, loads.get_mut(metric.name())) {
                 (Ok(week), Some(load)) => load.earlier = history_points(&week.totals, self.ranges.grid).collect(),
                 (Err(error), _) => failures.push(format!(
@@ -144,14 +156,19 @@ impl<'a> Gatherer<'a> {
         let is_idle = |step: usize| scraping.get(step) == Some(&true) && is_recorded(step);
         let has_number = |step: usize| measured.is_empty() || measured.iter().any(|load| load[step].number().is_some());
         let first = (0..self.ranges.grid.steps).find(|step| has_number(*step) || is_idle(*step));
-        first.context("no metric has a value in that period")
+        first.with_context(|| {
+            format!(
+                "no metric has a value in that period. {}",
+                self.missing.last().map_or("", String::as_str)
+            )
+        })
     }
 
     async fn loads(&mut self, autoscaler: &Autoscaler) -> Result<Loads> {
         let mut loads = Loads::new();
         for metric in &autoscaler.metrics {
             let about = || format!("metric {} of {} {}", metric.name(), autoscaler.kind, autoscaler.name);
-            let load = self.load(self.queries(autoscaler), metric).await.with_context(about)?;
+            let load = self.load(autoscaler, metric).await.with_context(about)?;
             let has = |sample| load.totals.contains(&sample);
             if load.totals.iter().all(|total| total.number().is_none()) {
                 let may_be_absent =
@@ -197,16 +214,20 @@ impl<'a> Gatherer<'a> {
         })
     }
 
-    async fn load(&mut self, queries: Queries<'_>, metric: &Metric) -> Result<Load> {
+    async fn load(&mut self, autoscaler: &Autoscaler, metric: &Metric) -> Result<Load> {
         if let Some(resource) = metric.resource() {
-            return self.resource(queries, metric, resource).await;
+            let totals = self.resource(autoscaler, metric, resource).await?;
+            return Ok(self.per_pod_load(metric, totals, RESOLUTION));
         }
-        let (query, is_of_pods) = queries.metric_query(metric)?;
-        let mut totals = self.fetch(&format!("metric {}", metric.name()), &query).await?;
+        let (query, is_of_pods) = self.queries(autoscaler).metric_query(metric)?;
+        let about = format!("metric {}", metric.name());
+        let mut totals = self.fetch(&about, &query).await?;
         let spans = metric.query.as_ref().map_or(RESOLUTION, PlannedQuery::spans);
         if is_of_pods {
-            if metric.query.is_some() && is_empty(&totals) {
-                self.ensure_pods(queries).await?;
+            if metric.query.is_some() && is_empty(&totals) && self.switch_to_pod_names(autoscaler).await? {
+                totals = self
+                    .fetch(&about, &self.queries(autoscaler).metric_query(metric)?.0)
+                    .await?;
             }
             return Ok(self.per_pod_load(metric, totals, spans));
         }
@@ -245,49 +266,6 @@ impl<'a> Gatherer<'a> {
         })
     }
 
-    /// Fetches the total CPU or memory usage. For a `Utilization` target, divides it by the resource request of one
-    /// pod.
-    async fn resource(
-        &mut self,
-        queries: Queries<'_>,
-        metric: &Metric,
-        (resource, container): (&str, Option<&str>),
-    ) -> Result<Load> {
-        let given = self.hints.query(metric);
-        let (name, usage) = queries.usage(resource, container)?;
-        let mut totals = self
-            .fetch(&format!("the {resource} usage"), given.unwrap_or(&usage))
-            .await?;
-        if given.is_none() && is_empty(&totals) {
-            self.ensure_pods(queries).await?;
-            bail!(
-                "Prometheus has no {name} of the target's pods. cAdvisor exports it: scrape /metrics/cadvisor of \
-                 the kubelets"
-            );
-        }
-        if metric
-            .policy
-            .target
-            .is_some_and(|target| target.kind() == TargetKind::Utilization)
-        {
-            let requests = self
-                .fetch(
-                    &format!("the {resource} requests"),
-                    &queries.request(resource, container),
-                )
-                .await?;
-            ensure!(
-                !is_empty(&requests),
-                "Prometheus has no kube_pod_container_resource_requests of the target's pods. kube-state-metrics \
-                 exports it, if the pods request {resource}"
-            );
-            for (total, request) in totals.iter_mut().zip(requests) {
-                *total = total.map(|used| Quantity::from_f64(used.as_f64() / request.number()?.as_f64()));
-            }
-        }
-        Ok(self.per_pod_load(metric, totals, RESOLUTION))
-    }
-
     /// Builds the load of a per-pod metric. A missing sample counts as zero while the workload had no replicas.
     fn per_pod_load(&self, metric: &Metric, mut totals: Vec<Sample>, spans: SignedDuration) -> Load {
         for (total, size) in totals
@@ -307,19 +285,6 @@ impl<'a> Gatherer<'a> {
         }
     }
 
-    async fn ensure_pods(&mut self, queries: Queries<'_>) -> Result<()> {
-        let pods = self.fetch("the pods", &format!("count({})", queries.pods())).await?;
-        let Autoscaler { namespace, spec, .. } = queries.autoscaler;
-        ensure!(
-            !is_empty(&pods),
-            "Prometheus has no pod of {} {} in the namespace {namespace}. kube-state-metrics has them, in kube_pod_owner and \
-             kube_replicaset_owner: scrape it with honor_labels",
-            spec.scale_target_ref.kind,
-            spec.scale_target_ref.name
-        );
-        Ok(())
-    }
-
     async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
         if let Some((_, samples)) = self.results.iter().find(|(text, _)| text == query) {
             return Ok(samples.clone());
@@ -336,6 +301,7 @@ impl<'a> Gatherer<'a> {
         Queries {
             autoscaler,
             hints: self.hints,
+            installation: self.installation,
         }
     }
 }

@@ -10,12 +10,12 @@ use jiff::civil::DateTime;
 use plotters::prelude::*;
 use serde_json::{Value, json};
 
-use super::choose::choose;
 use super::forecasts::{Forecasts, forecasts};
 use super::grid::Grid;
 use super::need::Need;
 use super::score::Score;
 use super::simulate::simulate;
+use super::tests::choose;
 use super::tests::manifest;
 use super::timeline::{Load, Loads, Sample, Sharing, Timeline};
 

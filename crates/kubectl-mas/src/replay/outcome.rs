@@ -92,7 +92,14 @@ impl Outcome {
             needs: &needs,
             present: &present.replica_counts,
         };
-        let search = suggests.then(|| data.search_and_validate()).transpose()?;
+        let search = match suggests.then(|| data.search_and_validate()).transpose() {
+            // One of many autoscalers may be too new for a search. Its replay is still worth showing.
+            Err(error) if choice.is_one_of_many => {
+                missing.push(format!("{error:#}."));
+                None
+            }
+            search => search?,
+        };
         let trust = Trust::new(&present.replica_counts, timeline, policy.interval);
         let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {

@@ -14,6 +14,23 @@ const LEGEND: &str = "Each line shows the mean, and its band the lowest and the 
     plot show overloaded minutes, in the color of their line. Times are in UTC.";
 
 pub(super) fn page(outcome: &Outcome, timeline: &Timeline, blocks: &[Block]) -> Result<String> {
+    let title = format!("Replay of {}/{}", outcome.autoscaler.namespace, outcome.autoscaler.name);
+    Ok(document(&title, &body(outcome, timeline, blocks)?))
+}
+
+pub(super) fn document(title: &str, body: &str) -> String {
+    let title = escaped(title);
+    format!(
+        "<!doctype html>\n<html lang=en>\n<meta charset=utf-8>\n<meta name=viewport content='width=device-width, initial-scale=1'>\n\
+         <title>{title}</title>\n<style>\n{STYLE}</style>\n<h1>{title}</h1>\n{body}</html>\n"
+    )
+}
+
+pub(super) fn body<'a>(
+    outcome: &Outcome,
+    timeline: &Timeline,
+    blocks: impl IntoIterator<Item = &'a Block>,
+) -> Result<String> {
     // Draw each plot at two widths, because the labels of a wide plot are unreadable on a phone.
     let figure = |steps: Range<usize>, caption: &str| {
         let [wide, narrow] = [WIDE, NARROW].map(|size| plot::plot(outcome, timeline, steps.clone(), size));
@@ -44,15 +61,7 @@ pub(super) fn page(outcome: &Outcome, timeline: &Timeline, blocks: &[Block]) -> 
             ),
         })
     };
-    let title = escaped(&format!(
-        "Replay of {}/{}",
-        outcome.autoscaler.namespace, outcome.autoscaler.name
-    ));
-    let body: String = blocks.iter().map(html).collect::<Result<_>>()?;
-    Ok(format!(
-        "<!doctype html>\n<html lang=en>\n<meta charset=utf-8>\n<meta name=viewport content='width=device-width, initial-scale=1'>\n\
-         <title>{title}</title>\n<style>\n{STYLE}</style>\n<h1>{title}</h1>\n{body}</html>\n"
-    ))
+    blocks.into_iter().map(html).collect()
 }
 
 fn row((line, cells): (usize, &Vec<String>)) -> String {
@@ -60,11 +69,11 @@ fn row((line, cells): (usize, &Vec<String>)) -> String {
     format!("<tr>{}</tr>\n", cells.iter().enumerate().map(cell).collect::<String>())
 }
 
-fn element(name: &str, text: &str) -> String {
+pub(super) fn element(name: &str, text: &str) -> String {
     format!("<{name}>{}</{name}>\n", escaped(text))
 }
 
 /// Escapes text for use between tags. Quotes are not escaped, because no attribute contains user input.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -1,4 +1,6 @@
-//! Progress bars for the slow steps of a replay.
+//! Shows the progress of a replay on standard error.
+
+use std::io::{self, Write};
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
@@ -9,4 +11,9 @@ pub(super) fn progress(about: &str, length: usize) -> ProgressBar {
     let style = ProgressStyle::with_template("{msg} [{bar:30}] {percent}%").expect("the template is valid");
     let bar = ProgressBar::new(length as u64).with_style(style.progress_chars("=> "));
     bar.with_message(one_line(about)).with_finish(ProgressFinish::AndClear)
+}
+
+/// Prints a line. Unlike a bar, it also appears in the log of a pipeline.
+pub(super) fn say(text: &str) {
+    drop(writeln!(io::stderr(), "{}", one_line(text)));
 }

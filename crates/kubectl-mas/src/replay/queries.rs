@@ -3,6 +3,8 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::PerPod;
+use autoscaler_core::Quantity;
+use jiff::SignedDuration;
 use serde_json::json;
 
 use crate::autoscaler::Autoscaler;
@@ -12,23 +14,35 @@ use crate::prometheus::{bracketed, picked};
 use crate::text::quoted;
 
 /// The kube-state-metrics series for the desired and the Ready replicas of each workload kind.
-const REPLICA_METRICS: [(&str, &str, &str); 3] = [
+/// Some installations keep only a Deployment's available replicas.
+const REPLICA_METRICS: [(&str, &str, &[&str]); 3] = [
     (
         "Deployment",
         "kube_deployment_spec_replicas",
-        "kube_deployment_status_replicas_ready",
+        &[
+            "kube_deployment_status_replicas_ready",
+            "kube_deployment_status_replicas_available",
+        ],
     ),
     (
         "StatefulSet",
         "kube_statefulset_replicas",
-        "kube_statefulset_status_replicas_ready",
+        &["kube_statefulset_status_replicas_ready"],
     ),
     (
         "ReplicaSet",
         "kube_replicaset_spec_replicas",
-        "kube_replicaset_status_ready_replicas",
+        &["kube_replicaset_status_ready_replicas"],
     ),
 ];
+
+const CPU: &str = "container_cpu_usage_seconds_total";
+const MEMORY: &str = "container_memory_working_set_bytes";
+
+/// The characters of the random parts in the names of pods. They include no vowels, so they spell no words.
+const RANDOM: &str = "[bcdfghjklmnpqrstvwxz2456789]";
+/// The longest name of a Deployment whose pods' names are never shortened.
+const LONGEST_WHOLE_NAME: usize = 46;
 
 const OPERATOR_METRIC: &str = "metric_autoscaler_current_replicas";
 
@@ -41,6 +55,18 @@ pub(super) struct Hints {
     /// A label that the series of kube-state-metrics, cAdvisor and the operator must have, such as cluster=prod
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
     labels: Vec<(String, String)>,
+    /// The request of one pod, such as cpu=500m or memory=1Gi [default: the recorded one, or the workload's]
+    #[arg(long = "request", value_name = "RESOURCE=QUANTITY", value_parser = request)]
+    requests: Vec<(String, f64)>,
+}
+
+/// How the installation's series differ from those of a complete kube-state-metrics and an unchanged cAdvisor.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct Installation {
+    /// Whether the owners of pods are not recorded, so that pods are found by their names.
+    pub(super) lacks_owners: bool,
+    /// The range of the CPU rate, if the samples lack cAdvisor's own timestamps.
+    pub(super) cpu_range: Option<SignedDuration>,
 }
 
 /// The selectors for a workload's replicas and, if available, its Ready replicas.
@@ -63,6 +89,7 @@ impl ReplicaQuery {
 pub(super) struct Queries<'a> {
     pub(super) autoscaler: &'a Autoscaler,
     pub(super) hints: &'a Hints,
+    pub(super) installation: Installation,
 }
 
 impl Hints {
@@ -76,6 +103,17 @@ impl Hints {
             );
         }
         Ok(())
+    }
+
+    /// Returns whether a flag is set that suits only one autoscaler.
+    pub(super) fn is_specific(&self) -> bool {
+        !self.queries.is_empty() || !self.requests.is_empty()
+    }
+
+    pub(super) fn request(&self, resource: &str) -> Option<f64> {
+        self.requests
+            .iter()
+            .find_map(|(name, amount)| (name == resource).then_some(*amount))
     }
 
     fn matchers(&self) -> impl Iterator<Item = String> {
@@ -116,17 +154,19 @@ impl Queries<'_> {
     pub(super) fn replica_counts(self, ours: &str) -> Vec<ReplicaQuery> {
         let Autoscaler { kind, name, spec, .. } = self.autoscaler;
         let target = &spec.scale_target_ref;
-        let query = |name, label: &str, value: &str, ready: Option<&str>| {
-            let of = |metric| self.selector(metric, &[equal(label, value)]);
+        let query = |name, label: &str, value: &str, ready: &[&str]| {
+            let of = |metric: &str| self.selector(metric, &[equal(label, value)]);
             ReplicaQuery {
                 name,
                 replicas: of(name),
-                ready: ready.map(of),
+                ready: ready
+                    .iter()
+                    .map(|name| of(name))
+                    .reduce(|all, next| format!("{all} or {next}")),
             }
         };
         let known = REPLICA_METRICS.into_iter().filter(|(kind, ..)| *kind == target.kind);
-        let of_target =
-            known.map(|(kind, name, ready)| query(name, &kind.to_ascii_lowercase(), &target.name, Some(ready)));
+        let of_target = known.map(|(kind, name, ready)| query(name, &kind.to_ascii_lowercase(), &target.name, ready));
         let hpa = match kind.as_str() {
             HPA => Some(name.clone()),
             SCALED_OBJECT => Some(format!("keda-hpa-{name}")),
@@ -137,25 +177,49 @@ impl Queries<'_> {
                 "kube_horizontalpodautoscaler_status_current_replicas",
                 "horizontalpodautoscaler",
                 &hpa,
-                None,
+                &[],
             )
         });
-        let of_ours = query(OPERATOR_METRIC, "name", ours, None);
+        let of_ours = query(OPERATOR_METRIC, "name", ours, &[]);
         of_target.chain(of_hpa).chain([of_ours]).collect()
     }
 
     /// Returns a query with one series for each pod that the target owned, directly or through a `ReplicaSet`.
     pub(super) fn pods(self) -> String {
+        self.pods_among(&|selector| selector)
+    }
+
+    /// Like [`Self::pods`], but `recent` can widen each selector to a range of time.
+    fn pods_among(self, recent: &dyn Fn(String) -> String) -> String {
         let target = &self.autoscaler.spec.scale_target_ref;
+        if self.installation.lacks_owners {
+            let named = [format!("pod=~{}", json!(pod_names(&target.kind, &target.name)))];
+            let [cpu, memory, phase] =
+                [CPU, MEMORY, "kube_pod_status_phase"].map(|name| recent(self.selector(name, &named)));
+            return format!("max by (namespace, pod) ({cpu} or {memory} or {phase})");
+        }
         let owner = [equal("owner_kind", &target.kind), equal("owner_name", &target.name)];
-        let own = self.pod_selector("kube_pod_owner", &owner);
-        let of_sets = self.pod_selector("kube_pod_owner", &[equal("owner_kind", "ReplicaSet")]);
-        let sets = self.selector("kube_replicaset_owner", &owner);
+        let own = recent(self.pod_selector("kube_pod_owner", &owner));
+        let of_sets = recent(self.pod_selector("kube_pod_owner", &[equal("owner_kind", "ReplicaSet")]));
+        let sets = recent(self.selector("kube_replicaset_owner", &owner));
         let sets = format!(r#"label_replace({sets}, "owner_name", "$1", "replicaset", "(.+)")"#);
         let ended = self.pod_selector("kube_pod_status_phase", &[r#"phase=~"Failed|Succeeded""#.to_owned()]);
         format!(
             "max by (namespace, pod) (({own} or ({of_sets} and on (owner_name) {sets})) unless on (pod) ({ended} == 1))"
         )
+    }
+
+    /// Returns a query that has a value if Prometheus has renamed the label `namespace` of kube-state-metrics.
+    pub(super) fn renamed_namespace(self) -> String {
+        format!(
+            "count(kube_pod_owner{{{}}})",
+            equal("exported_namespace", &self.autoscaler.namespace)
+        )
+    }
+
+    /// Returns the selector of the CPU counters of the target's pods, and of pods with similar names.
+    pub(super) fn cpu_counters(self) -> String {
+        self.pod_selector(CPU, &[containers(None)])
     }
 
     /// Returns a query that counts the scrape targets of Prometheus.
@@ -182,20 +246,19 @@ impl Queries<'_> {
         )
     }
 
-    /// Returns the name of cAdvisor's metric, and a query for the total usage of all pods. Like metrics-server, the
-    /// query computes CPU usage from the last two samples.
-    pub(super) fn usage(self, resource: &str, container: Option<&str>) -> Result<(&'static str, String)> {
-        ensure!(
-            ["cpu", "memory"].contains(&resource),
-            "only cpu and memory can be replayed, not {resource}"
-        );
+    /// Returns a query for the total usage of all pods. Like metrics-server, it computes CPU usage from the last two
+    /// samples, if they have cAdvisor's timestamps.
+    pub(super) fn usage(self, resource: &str, container: Option<&str>) -> Result<String> {
         let is_cpu = resource == "cpu";
-        let name = if is_cpu {
-            "container_cpu_usage_seconds_total"
-        } else {
-            "container_memory_working_set_bytes"
-        };
-        let series = self.pod_selector(name, &[containers(container)]);
+        let series = self.pod_selector(usage_metric(resource)?, &[containers(container)]);
+        if let Some(range) = self.installation.cpu_range.filter(|_| is_cpu).map(|it| it.as_secs()) {
+            // A rate counts a series only for the time that it existed. So include the pods that have ended in the
+            // range, and add up the series of a restarted container.
+            let pods = self.pods_among(&|selector| format!("last_over_time({selector}[{range}s])"));
+            return Ok(format!(
+                "sum(max by (pod, container, id) (rate({series}[{range}s])) and on (pod) {pods})"
+            ));
+        }
         // Use only each container's newest series, because the series of a crashed container overlaps with that of its
         // replacement for minutes.
         let newest = format!(
@@ -211,9 +274,8 @@ impl Queries<'_> {
         } else {
             (series, self.pods())
         };
-        Ok((
-            name,
-            format!("sum(max by (pod, container) ({used} and ({newest})) and on (pod) {pods})"),
+        Ok(format!(
+            "sum(max by (pod, container) ({used} and ({newest})) and on (pod) {pods})"
         ))
     }
 
@@ -250,6 +312,30 @@ impl Queries<'_> {
     }
 }
 
+/// Returns the name of cAdvisor's metric for a resource.
+pub(super) fn usage_metric(resource: &str) -> Result<&'static str> {
+    match resource {
+        "cpu" => Ok(CPU),
+        "memory" => Ok(MEMORY),
+        _ => bail!("only cpu and memory can be replayed, not {resource}"),
+    }
+}
+
+/// Returns a regular expression for the names that a workload's controller gives its pods.
+fn pod_names(kind: &str, name: &str) -> String {
+    let escaped = regex_lite::escape(name).replace(r"\-", "-");
+    match kind {
+        "StatefulSet" => format!("{escaped}-[0-9]+"),
+        // A generated name keeps 58 characters, and ends with five random ones.
+        _ if name.len() > LONGEST_WHOLE_NAME => {
+            let kept: String = format!("{name}-").chars().take(58).collect();
+            format!("{}({RANDOM}+-?)+", regex_lite::escape(&kept).replace(r"\-", "-"))
+        }
+        "ReplicaSet" | "ReplicationController" => format!("{escaped}-{RANDOM}{{5}}"),
+        _ => format!("{escaped}-{RANDOM}{{1,10}}-{RANDOM}{{5}}"),
+    }
+}
+
 fn equal(label: &str, value: &str) -> String {
     format!("{label}={}", json!(value))
 }
@@ -263,6 +349,19 @@ fn containers(only: Option<&str>) -> String {
 fn pair(text: &str) -> Result<(String, String)> {
     let (name, value) = text.split_once('=').context("expected NAME=VALUE")?;
     Ok((name.trim().to_owned(), value.trim().to_owned()))
+}
+
+fn request(text: &str) -> Result<(String, f64)> {
+    let (resource, amount) = pair(&text.replacen(':', "=", 1))?;
+    let (resource, amount) = (resource.to_ascii_lowercase(), amount.parse().map(Quantity::as_f64));
+    usage_metric(&resource)?;
+    Ok((
+        resource,
+        amount
+            .ok()
+            .filter(|amount| *amount > 0.0)
+            .context("expected a quantity above 0, such as cpu=500m")?,
+    ))
 }
 
 fn label(text: &str) -> Result<(String, String)> {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use anyhow::Result;
 use autoscaler_core::{FailureClass, Quantity};
 use autoscaler_promql::When;
-use autoscaler_promql::archive::{Archive, Matrix, Refusal};
+use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
 
 use jiff::SignedDuration;
 
@@ -86,6 +86,15 @@ impl<'a> Ranges<'a> {
     pub(super) async fn scrape_interval(&self, selector: &str, step: usize) -> SignedDuration {
         let found = scrape_interval(self.archive, selector, self.namespace, self.grid.time(step)).await;
         found.ok().flatten().unwrap_or_default()
+    }
+
+    /// Runs an instant query at a step. Returns no series if it fails.
+    pub(super) async fn at(&self, query: &str, step: usize) -> Vec<Points> {
+        let response = self
+            .archive
+            .ask(query, self.namespace, When::At(self.grid.time(step)))
+            .await;
+        response.map(|matrix| matrix.series).unwrap_or_default()
     }
 
     fn keep(&mut self, Matrix { series, warning }: Matrix, part: &Range<usize>, samples: &mut [Sample]) {

@@ -42,11 +42,9 @@ pub(super) struct Concluded<'a> {
 pub(super) fn conclusion(outcome: &Outcome) -> String {
     let trust = match &outcome.trust {
         Some(Trust { trusted: true, .. }) => "The replay matches the recorded replicas",
-        Some(Trust {
-            recorded_changes: 0,
-            deviation_percent: ..1.0,
-            ..
-        }) => "The recorded replicas never changed, so they cannot confirm the replay",
+        Some(trust) if trust.is_inconclusive() => {
+            "The recorded replicas never changed, so they cannot confirm the replay"
+        }
         Some(Trust { trusted: false, .. }) => {
             "The replay does not match the recorded replicas, so treat it with caution"
         }

@@ -8,12 +8,20 @@ use jiff::SignedDuration;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::choose::{Choice, choose};
+use super::choose::{Choice, Workloads, only};
 use super::grid::Grid;
 use super::outcome::Outcome;
 use super::timeline::{Load, Loads, Record, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
 use super::{page, summary, terminal};
 use crate::manifest::Manifest;
+use crate::selection::Filter;
+use crate::setting::Setting;
+
+pub(super) fn choose(manifests: &[Manifest], name: Option<&str>, settings: &[Setting]) -> anyhow::Result<Choice> {
+    let names = name.iter().map(|name| name.parse().unwrap()).collect();
+    let selected = Filter { names, labels: None }.autoscalers(manifests)?;
+    Workloads::new(manifests).choose(only(&selected).unwrap(), settings)
+}
 
 pub(super) fn manifest(kind: &str, name: &str, more: &Value) -> Manifest {
     let metric = json!({"name": "load", "prometheus": {"query": "sum(load)"}, "target": {"averageValue": 10}});
@@ -290,7 +298,7 @@ fn replay_compares_a_dry_run_autoscaler_with_the_active_hpa() {
         names(Some("new"))
             .unwrap_err()
             .to_string()
-            .ends_with("hpa/old, mas/web")
+            .ends_with("mas/web, hpa/old")
     );
     let mistyped = choose(&all, None, &["minReplica=2".parse().unwrap()]).unwrap_err();
     assert!(format!("{mistyped:#}").contains("field minReplica"));

@@ -39,6 +39,11 @@ pub(super) struct Trust {
 }
 
 impl Trust {
+    /// Returns whether the recorded replicas equal the replay only because neither ever changed.
+    pub(super) fn is_inconclusive(&self) -> bool {
+        self.recorded_changes == 0 && self.deviation_percent < 1.0
+    }
+
     /// Compares a replay with the recorded replicas. Returns `None` if none are recorded in the scored period.
     pub(super) fn new(replayed: &[Option<ReplicaCount>], timeline: &Timeline, interval: Seconds) -> Option<Self> {
         let (record, grid) = (timeline.record.as_ref()?, timeline.grid);

@@ -11,7 +11,6 @@ mod namespace;
 mod owner;
 mod removable;
 mod requests;
-mod selector;
 mod watch;
 
 use std::collections::HashMap;
@@ -20,6 +19,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
+use autoscaler_api::selector::{self, SelectorError};
 use autoscaler_core::Replicas;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
@@ -30,7 +30,6 @@ use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::removable::{DELETION_COST, OwnedPod};
 pub(crate) use self::requests::Container;
-use self::selector::SelectorError;
 use super::scale_target::Shape;
 use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::{ApiGuard, CallError, truncated};

@@ -29,6 +29,12 @@ const COUNTER_PRESERVING: [&str; 16] = [
 
 /// Returns the name of the counter, if the expression returns a raw counter.
 pub(super) fn counter(expression: &Expr) -> Option<&str> {
+    raw_metric(expression, |name| ENDINGS.iter().any(|ending| name.ends_with(ending)))
+}
+
+/// Returns the name of a metric for which `is_counter` holds, if the expression would increase along with it.
+pub(super) fn raw_metric(expression: &Expr, is_counter: fn(&str) -> bool) -> Option<&str> {
+    let counter = |inner| raw_metric(inner, is_counter);
     match expression {
         Expr::Aggregate(AggregateExpr { op, expr, .. }) => counter(expr).filter(|_| preserves_counter(&op.to_string())),
         Expr::Unary(UnaryExpr { expr }) | Expr::Paren(ParenExpr { expr }) => counter(expr),
@@ -47,10 +53,7 @@ pub(super) fn counter(expression: &Expr) -> Option<&str> {
             let mut arguments = args.args.iter().filter(|_| preserves_counter(func.name));
             arguments.find_map(|argument| counter(argument))
         }
-        Expr::VectorSelector(VectorSelector { name, .. }) => {
-            let name = name.as_deref()?;
-            ENDINGS.iter().any(|ending| name.ends_with(ending)).then_some(name)
-        }
+        Expr::VectorSelector(VectorSelector { name, .. }) => name.as_deref().filter(|name| is_counter(name)),
         Expr::MatrixSelector(_)
         | Expr::Subquery(_)
         | Expr::NumberLiteral(_)

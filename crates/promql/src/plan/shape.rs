@@ -39,7 +39,7 @@ pub(super) fn has_inverse(expression: &Expr) -> bool {
     })
 }
 
-fn any_part(expression: &Expr, is_sought: impl Fn(&Expr) -> bool) -> bool {
+pub(super) fn any_part(expression: &Expr, is_sought: impl Fn(&Expr) -> bool) -> bool {
     let mut is_found = false;
     visit(&mut expression.clone(), |part| is_found = is_found || is_sought(part));
     is_found

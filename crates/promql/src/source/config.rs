@@ -1,6 +1,7 @@
 //! Validates and normalizes the configuration of a source.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -34,6 +35,7 @@ pub(super) struct Settings {
     pub(super) max_answer_bytes: usize,
     pub(super) connect_timeout: Duration,
     pub(super) query_timeout: Duration,
+    pub(super) uses_proxy_variables: bool,
 }
 
 impl fmt::Debug for Settings {
@@ -59,6 +61,7 @@ impl Settings {
             max_answer_bytes,
             connect_timeout,
             query_timeout,
+            uses_proxy_variables,
         } = config;
         if let Some((name, _)) = headers
             .iter()
@@ -67,8 +70,10 @@ impl Settings {
         {
             return Err(SourceError::Placeholder { name: name.clone() });
         }
+        let url = base_url(&url)?;
         Ok(Self {
-            url: base_url(&url)?,
+            uses_proxy_variables: uses_proxy_variables && !is_loopback(&url),
+            url,
             has_tenants: headers
                 .iter()
                 .chain(&query_parameters)
@@ -179,6 +184,11 @@ fn base_url(text: &str) -> Result<Url, SourceError> {
         .find_map(|ending| path.strip_suffix(ending));
     url.set_path(prefix.unwrap_or(&path));
     Ok(url)
+}
+
+fn is_loopback(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 /// Returns whether a URL parameter comes from a web UI (`g0.expr`) or an example request, and can be dropped.

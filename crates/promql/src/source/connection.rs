@@ -130,11 +130,13 @@ fn client_with_cas(
     let mut client = reqwest::Client::builder()
         .http1_only()
         .redirect(redirect::Policy::none())
-        .no_proxy()
         .connect_timeout(settings.connect_timeout)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .pool_max_idle_per_host(settings.max_concurrent)
         .tcp_keepalive(KEEP_ALIVE);
+    if !settings.uses_proxy_variables {
+        client = client.no_proxy();
+    }
     if let Some(ca_certificates) = ca_certificates {
         client = client.tls_certs_only(ca_certificates);
     }

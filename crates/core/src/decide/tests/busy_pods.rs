@@ -2,14 +2,14 @@
 
 use super::fixtures::*;
 use super::planned::{failed, once, scheduled};
-use crate::removal::{Activity, Candidate, RemovalInput, RemovalOrder};
+use crate::removal::{Activity, Candidate, RemovalInput, RemovalOrder, Stage};
 use crate::*;
 
 /// Adds pods of which the first `busy` are busy. The wait began at second `since`, and lasts for ten minutes.
 fn with_pods(order: RemovalOrder, (busy, all): (u32, u32), since: i64, details: Details) -> Details {
     let pod = |index: u32| Candidate {
         name: format!("worker-{index}"),
-        activity: Activity::new(Some(Quantity::from_units((index < busy).into())), Default::default()),
+        activity: Activity::new(Some(Quantity::from_units((index < busy).into())), Stage::default()),
         index,
         ..Candidate::default()
     };

@@ -5,8 +5,8 @@ use jiff::SignedDuration;
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use super::choose;
 use super::{Case, PEAK, manifest};
-use crate::replay::choose::choose;
 use crate::replay::score::Score;
 use crate::replay::suggest::is_worth_suggesting;
 use crate::replay::timeline::{Sample, Sharing};

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::api_server::scripted::ScriptedServer;
-use crate::workload::pods::selector::parse;
+use autoscaler_api::selector::parse;
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
 

@@ -1,13 +1,15 @@
-//! Parses the label selector of a scale subresource. The grammar is that of `labels.Parse`
+//! Parses the label selector of a scale subresource or of `kubectl mas -l`. The grammar is that of `labels.Parse`
 //! (`k8s.io/apimachinery/pkg/labels/selector.go`), without `<` and `>`, which workload selectors cannot use.
 
 use kube::core::{Expression, Selector};
 
-use crate::api_server::guard::truncated;
+/// The number of characters of an invalid selector that an error quotes.
+const MAX_QUOTED_CHARS: usize = 256;
 
 /// A syntax error in a label selector.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum SelectorError {
+#[non_exhaustive]
+pub enum SelectorError {
     /// The parentheses are unbalanced or nested.
     #[error("the parentheses do not match")]
     Parentheses,
@@ -23,7 +25,7 @@ pub(crate) enum SelectorError {
 }
 
 /// Parses a selector in its string form, such as `app=web,tier in (a,b)`.
-pub(super) fn parse(text: &str) -> Result<Selector, SelectorError> {
+pub fn parse(text: &str) -> Result<Selector, SelectorError> {
     let requirements = requirements(text)?;
     requirements.into_iter().map(requirement).collect()
 }
@@ -89,6 +91,10 @@ fn value(text: &str) -> Result<String, SelectorError> {
         return Err(SelectorError::Value(truncated(text)));
     }
     Ok(text.to_owned())
+}
+
+fn truncated(text: &str) -> String {
+    text.chars().take(MAX_QUOTED_CHARS).collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,41 @@
+//! Reads the fields of a `ScaledObject` as KEDA does: quoted or not, and with an empty text as no value.
+
+use anyhow::{Context, Result, ensure};
+use autoscaler_core::Quantity;
+use serde_json::Value;
+
+pub(super) fn optional(of: &Value, field: &str) -> Option<String> {
+    match &of[field] {
+        Value::Null => None,
+        Value::String(text) => Some(text.trim().to_owned()).filter(|text| !text.is_empty()),
+        other => Some(other.to_string()),
+    }
+}
+
+pub(super) fn text(of: &Value, field: &str) -> Result<String> {
+    optional(of, field).with_context(|| format!("it has no {field}"))
+}
+
+pub(super) fn flag(of: &Value, field: &str) -> Option<bool> {
+    optional(of, field).map(|text| !["false", "f", "0"].contains(&text.to_ascii_lowercase().as_str()))
+}
+
+pub(super) fn amount(of: &Value, field: &str) -> Result<Option<String>> {
+    let Some(text) = optional(of, field) else {
+        return Ok(None);
+    };
+    ensure!(
+        text.parse::<Quantity>().is_ok(),
+        "{field} is {text:?}, which is not a number"
+    );
+    Ok(Some(text))
+}
+
+pub(super) fn count(of: &Value, field: &str) -> Result<Option<u32>> {
+    let parse = |text: String| {
+        text.parse()
+            .ok()
+            .with_context(|| format!("{field} is {text:?}, which is not a whole number"))
+    };
+    optional(of, field).map(parse).transpose()
+}

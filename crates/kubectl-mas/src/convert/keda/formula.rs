@@ -1,0 +1,68 @@
+//! Combines the Prometheus triggers of a `ScaledObject` into one, by the formula in `advanced.scalingModifiers`.
+
+use anyhow::{Context, Result, bail, ensure};
+use autoscaler_promql::{PlanError, PlannedQuery};
+use regex_lite::Regex;
+use serde_json::{Value, json};
+
+use super::fields::{flag, optional, text};
+use crate::convert::TENANT_FIELDS;
+use crate::prometheus::bracketed;
+
+/// Returns a Prometheus trigger that equals the formula.
+pub(super) fn trigger(modifiers: &Value, triggers: &[&Value]) -> Result<Value> {
+    let source = |trigger: &Value| {
+        let fields = TENANT_FIELDS.into_iter().chain(["serverAddress"]);
+        fields
+            .map(|field| optional(&trigger["metadata"], field))
+            .collect::<Vec<_>>()
+    };
+    ensure!(
+        triggers.iter().all(|it| it["type"] == "prometheus"),
+        "not all triggers are Prometheus queries"
+    );
+    ensure!(
+        triggers.iter().all(|it| source(it) == source(triggers[0])),
+        "the triggers ask different servers"
+    );
+    let is_zero_if_empty = |trigger: &&Value| flag(&trigger["metadata"], "ignoreNullValues") != Some(false);
+    let (formula, mut query) = (text(modifiers, "formula")?, Vec::new());
+    for token in Regex::new(r"[0-9]+(\.[0-9]+)?|\w+|\*\*|\S")?.find_iter(&formula) {
+        let token = token.as_str();
+        query.push(match triggers.iter().find(|trigger| trigger["name"] == token) {
+            // `sum` removes the labels, which would keep the operands from matching. Like KEDA, count an operand as 0 if
+            // it is empty, NaN or infinite.
+            Some(trigger) => {
+                let sum = format!("sum{}", bracketed(&text(&trigger["metadata"], "query")?));
+                if is_zero_if_empty(trigger) {
+                    format!("({sum} > -Inf < +Inf or vector(0))")
+                } else {
+                    sum
+                }
+            }
+            // PromQL has only floats, so it needs no conversion.
+            None if token == "float" => continue,
+            None if ["(", ")"].contains(&token) || token.starts_with(|first: char| first.is_ascii_digit()) => {
+                token.to_owned()
+            }
+            None if ["+", "-", "*", "/"].contains(&token) => format!(" {token} "),
+            None => bail!("{token} is neither the name of a trigger, nor a number, nor one of + - * / ( )"),
+        });
+    }
+    let query = query.concat().trim().to_owned();
+    match PlannedQuery::new(&query, None).plan() {
+        Err(PlanError::NotParsed { why }) => bail!("the combined query is not valid PromQL: {why}"),
+        Err(error) if error.prevents_sending() => bail!("{error}"),
+        _ => {}
+    }
+    let mut trigger = triggers[0].clone();
+    (trigger["name"], trigger["metricType"]) = (Value::Null, modifiers["metricType"].clone());
+    let metadata = json!({
+        "query": query,
+        "threshold": optional(modifiers, "target").context("it has no target")?,
+        "activationThreshold": modifiers["activationTarget"],
+        "ignoreNullValues": triggers.iter().all(is_zero_if_empty),
+    });
+    json_patch::merge(&mut trigger["metadata"], &metadata);
+    Ok(trigger)
+}

@@ -1,0 +1,104 @@
+//! Tests that a converted `ScaledObject` keeps its meaning. `tests/apiserver/plugin/convert.rs` runs the queries.
+
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::{QUEUE, file, scaled_object, spec_of};
+
+#[rstest]
+#[case::kafka(
+    "kafka",
+    "consumerGroup: g, allowIdleConsumers: 'true'",
+    r#"sum(abs(max by (topic, partition) (kafka_consumergroup_lag{consumergroup="g"})))"#,
+    "10"
+)]
+#[case::amqp(
+    "rabbitmq",
+    "queueName: q, host: 'amqp://me:secret@mq:5672/my%20shop?heartbeat=30', mode: QueueLength, value: '7'",
+    r#"sum(max by (vhost, queue) (rabbitmq_queue_messages_ready{vhost="my shop", queue="q"}))"#,
+    "7"
+)]
+#[case::http(
+    "rabbitmq",
+    "queueName: ^q, protocol: http, useRegex: 'true', operation: max",
+    r#"max(max by (vhost, queue) (rabbitmq_queue_messages{queue=~".*(^q).*"}))"#,
+    "20"
+)]
+#[case::redis(
+    "redis",
+    r#"listName: 'a"b', databaseIndex: '2', password: secret, listLength: ''"#,
+    r#"max(redis_key_size{db="db2", key="a\"b"})"#,
+    "5"
+)]
+fn queue_trigger_becomes_a_query_of_its_exporter_that_holds_without_data(
+    #[case] kind: &str,
+    #[case] metadata: &str,
+    #[case] query: &str,
+    #[case] threshold: &str,
+) {
+    let text = scaled_object("", &[&format!("{{type: {kind}, metadata: {{{metadata}}}}}")]);
+    let expected =
+        json!([{"prometheus": {"query": query}, "target": {"averageValue": threshold}, "whenMissing": "Hold"}]);
+    assert_eq!(spec_of(&text)["metrics"], expected);
+    let out = file(&text);
+    assert!(
+        out.warnings[0].contains(&format!("{kind}_")) && !out.output.contains("secret"),
+        "{out:?}"
+    );
+}
+
+#[rstest]
+#[case("{type: kafka, metadata: {consumerGroup: g, excludePersistentLag: 'true'}}")]
+#[case("{type: rabbitmq, metadata: {queueName: q, mode: MessageRate}}")]
+#[case("{type: aws-sqs-queue, metadata: {}}")]
+fn trigger_that_no_query_equals_is_dropped_with_an_error(#[case] trigger: &str) {
+    let out = file(&scaled_object("", &[QUEUE, trigger]));
+    assert!(
+        out.errors.len() == 1 && out.output.contains("kind: MetricAutoscaler"),
+        "{out:?}"
+    );
+}
+
+#[rstest]
+#[case("static", json!({"minReplicas": 20, "afterSeconds": 60}))]
+#[case("currentReplicasIfHigher", json!({"minReplicas": 20, "afterSeconds": 60}))]
+#[case("currentReplicas", Value::Null)]
+#[case("currentReplicasIfLower", Value::Null)]
+fn fallback_is_kept_only_if_keda_would_scale_up(#[case] behavior: &str, #[case] expected: Value) {
+    let fields = format!("pollingInterval: 300, fallback: {{failureThreshold: 3, replicas: 20, behavior: {behavior}}}");
+    let spec = spec_of(&scaled_object(&fields, &[QUEUE]));
+    assert_eq!([&spec["fallback"], &spec["intervalSeconds"]], [&expected, &Value::Null]);
+}
+
+#[test]
+fn each_setting_that_is_not_carried_over_has_a_note() {
+    let trigger = "{type: prometheus, authenticationRef: {name: a}, metadata: {query: sum(a), threshold: '1', type: Value, \
+        activationThreshold: '', serverAddress: 'https://me:secret@mimir:8080/prometheus', customHeaders: X-Key=secret}}";
+    let text = scaled_object("minReplicaCount: 1, advanced: {behavior: {}}", &[trigger]);
+    let paused = "{name: web, annotations: {autoscaling.keda.sh/paused-scale-in: 'true'}}";
+    insta::assert_snapshot!(file(&text.replacen("{name: web}", paused, 1)).output);
+}
+
+#[rstest]
+#[case("float(a + b)/2", Ok("((sum(x) > -Inf < +Inf or vector(0)) + sum(y)) / 2"))]
+#[case("a > b ? a : b", Err("> is neither"))]
+#[case("a ** 2", Err("** is neither"))]
+#[case("a + c", Err("c is neither"))]
+#[case("(a + b", Err("not valid PromQL"))]
+fn only_an_arithmetic_formula_becomes_one_query(#[case] formula: &str, #[case] expected: Result<&str, &str>) {
+    let triggers = [
+        "{type: prometheus, name: a, metadata: {query: x, threshold: '1'}}",
+        "{type: prometheus, name: b, metadata: {query: 'y', threshold: '1', ignoreNullValues: 'false'}}",
+    ];
+    let modifiers = format!(
+        "advanced: {{scalingModifiers: {{formula: '{formula}', target: '7', activationTarget: '2', metricType: Value}}}}"
+    );
+    let text = scaled_object(&modifiers, &triggers);
+    match expected {
+        Ok(query) => {
+            let metric = json!({"prometheus": {"query": query}, "target": {"value": "7"}, "activationValue": "2"});
+            assert_eq!(spec_of(&text)["metrics"], json!([metric]));
+        }
+        Err(why) => assert!(file(&text).errors[0].contains(why), "{:?}", file(&text).errors),
+    }
+}

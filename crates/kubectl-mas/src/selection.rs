@@ -1,0 +1,218 @@
+//! The arguments that select autoscalers, as in kubectl: names, files, directories, namespaces and labels.
+
+use std::fmt;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use anyhow::{Context, Error, Result, bail};
+use autoscaler_api::{KIND, selector};
+use kube::core::{Selector, SelectorExt};
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::convert::{HPA, SCALED_OBJECT};
+use crate::documents;
+use crate::manifest::{self, AUTOSCALERS, Manifest};
+
+/// The short name of each kind of autoscaler.
+const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJECT)];
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct Selection {
+    /// Autoscalers, such as web, mas/web, hpa/web or so/web. After -f, also further files [default: all autoscalers]
+    #[arg(value_name = "NAME")]
+    words: Vec<String>,
+    /// A file or directory of manifests, or - for standard input. Without this flag, reads from the cluster
+    #[arg(short, long)]
+    filename: Vec<PathBuf>,
+    /// Also read the subdirectories
+    #[arg(short = 'R', long, requires = "filename")]
+    recursive: bool,
+    /// Read the autoscalers in all namespaces
+    #[arg(short = 'A', long, conflicts_with = "filename")]
+    pub(crate) all_namespaces: bool,
+    /// A label selector for the autoscalers, such as team=payments
+    #[arg(short = 'l', long, value_parser = selector::parse)]
+    selector: Option<Selector>,
+}
+
+/// The name of an autoscaler, and its kind if the user gave one.
+#[derive(Debug, Clone)]
+pub(crate) struct Name {
+    pub(crate) kind: Option<&'static str>,
+    pub(crate) name: String,
+}
+
+/// The conditions that a selected autoscaler meets.
+#[derive(Debug, Default)]
+pub(crate) struct Filter {
+    pub(crate) names: Vec<Name>,
+    pub(crate) labels: Option<Selector>,
+}
+
+impl Selection {
+    pub(crate) fn has_files(&self) -> bool {
+        !self.filename.is_empty()
+    }
+
+    pub(crate) fn filter(&self) -> Result<Filter> {
+        let names = self.words.iter().filter(|word| !self.is_path(word));
+        Ok(Filter {
+            names: names.map(|word| word.parse()).collect::<Result<_>>()?,
+            labels: self.selector.clone(),
+        })
+    }
+
+    /// Returns the files to read, in order. Warns about subdirectories that are left out.
+    pub(crate) fn files(&self, warnings: &mut Vec<String>) -> Result<Vec<PathBuf>> {
+        let further = self.words.iter().filter(|word| self.is_path(word)).map(Path::new);
+        let mut files = Vec::new();
+        for path in self.filename.iter().map(PathBuf::as_path).chain(further) {
+            self.add_files(path, &mut files, warnings)?;
+        }
+        Ok(files)
+    }
+
+    /// Reads all objects in the files, or else the autoscalers and workloads in the cluster. Objects that the filter
+    /// does not select are included, because they may conflict with a selected one. Adds a message to `broken` for each
+    /// document that mentions an autoscaler and cannot be parsed.
+    pub(crate) async fn manifests(
+        &self,
+        cluster: &Cluster,
+        warnings: &mut Vec<String>,
+        broken: &mut Vec<String>,
+    ) -> Result<Vec<Manifest>> {
+        if !self.has_files() {
+            let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
+            return cluster.manifests(self.all_namespaces, &kinds, warnings).await;
+        }
+        let (namespace, mut manifests) = (cluster.namespace().await?, Vec::new());
+        for file in self.files(warnings)? {
+            let text = documents::read(&file)?;
+            manifests.extend(manifest::parse(&file.display().to_string(), &text, &namespace, broken));
+        }
+        Ok(manifests)
+    }
+
+    /// Returns whether an argument after `-f` is a further file, as from `-f *.yaml`, and not a name.
+    fn is_path(&self, word: &str) -> bool {
+        let path = Path::new(word);
+        self.has_files() && (has_manifest_extension(path) || word.contains('/') && path.exists())
+    }
+
+    fn add_files(&self, path: &Path, files: &mut Vec<PathBuf>, warnings: &mut Vec<String>) -> Result<()> {
+        if !path.is_dir() {
+            files.push(path.to_owned());
+            return Ok(());
+        }
+        let entries = fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let mut entries: Vec<PathBuf> = entries.with_context(|| format!("failed to read {}", path.display()))?;
+        entries.sort();
+        // Do not follow links to directories, which can form a cycle.
+        let is_directory = |entry: &PathBuf| entry.is_dir() && !entry.is_symlink();
+        let (directories, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(is_directory);
+        files.extend(
+            others
+                .into_iter()
+                .filter(|file| file.is_file() && has_manifest_extension(file)),
+        );
+        if self.recursive {
+            return directories
+                .iter()
+                .try_for_each(|directory| self.add_files(directory, files, warnings));
+        }
+        if !directories.is_empty() {
+            warnings.push(format!(
+                "the subdirectories of {} are not read without -R",
+                path.display()
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn has_manifest_extension(file: &Path) -> bool {
+    let extension = file.extension().unwrap_or_default();
+    ["yaml", "yml", "json"]
+        .iter()
+        .any(|known| extension.eq_ignore_ascii_case(known))
+}
+
+impl Filter {
+    pub(crate) fn selects(&self, object: &Value) -> bool {
+        let has_labels = |selector: &Selector| {
+            selector.matches(&serde_json::from_value(object["metadata"]["labels"].clone()).unwrap_or_default())
+        };
+        (self.names.is_empty() || self.names.iter().any(|name| name.fits(object)))
+            && self.labels.as_ref().is_none_or(has_labels)
+    }
+
+    /// Returns the selected autoscalers. Fails if a name matches none.
+    pub(crate) fn autoscalers<'a>(&self, manifests: &'a [Manifest]) -> Result<Vec<&'a Manifest>> {
+        let mut all: Vec<_> = manifests.iter().filter(|it| it.is_autoscaler()).collect();
+        if let Some(name) = self
+            .names
+            .iter()
+            .find(|name| !all.iter().any(|it| name.fits(&it.object)))
+        {
+            bail!("there is no autoscaler {name}; there are: {}", listed(&all));
+        }
+        all.retain(|manifest| self.selects(&manifest.object));
+        Ok(all)
+    }
+}
+
+impl Name {
+    /// Returns the name of an autoscaler, with its kind.
+    pub(crate) fn of(manifest: &Manifest) -> Self {
+        Self {
+            kind: AUTOSCALERS.into_iter().find(|kind| *kind == manifest.kind()),
+            name: manifest.name().to_owned(),
+        }
+    }
+
+    pub(crate) fn fits(&self, object: &Value) -> bool {
+        object["metadata"]["name"] == *self.name && self.kind.is_none_or(|kind| object["kind"] == kind)
+    }
+}
+
+/// Accepts a kind in any form that kubectl accepts or that `-o name` prints.
+impl FromStr for Name {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        let (word, name) = text.trim().split_once('/').unzip();
+        let kind = |word: &str| {
+            let plain = word.split('.').next().unwrap_or(word).to_ascii_lowercase();
+            let fits = |(short, kind): &(&str, &str)| {
+                plain == *short || plain.trim_end_matches('s').eq_ignore_ascii_case(kind)
+            };
+            let found = SHORT.into_iter().find(fits).map(|(_, kind)| kind);
+            found.with_context(|| format!("{word} is not an autoscaler kind: use mas, hpa or so"))
+        };
+        Ok(Self {
+            kind: word.map(kind).transpose()?,
+            name: name.unwrap_or(text.trim()).to_owned(),
+        })
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match SHORT.iter().find(|(_, kind)| Some(*kind) == self.kind) {
+            Some((short, _)) => write!(formatter, "{short}/{}", self.name),
+            None => formatter.write_str(&self.name),
+        }
+    }
+}
+
+/// Lists the names of the first autoscalers for a message.
+pub(crate) fn listed(autoscalers: &[&Manifest]) -> String {
+    let names: Vec<String> = autoscalers.iter().take(20).map(|it| Name::of(it).to_string()).collect();
+    match names.len() {
+        0 => "none".to_owned(),
+        count if count < autoscalers.len() => names.join(", ") + " and more",
+        _ => names.join(", "),
+    }
+}

@@ -1,0 +1,55 @@
+//! Runs the plugin on the inputs in `../shared/cases/plugin`.
+
+use serde_json::Value;
+
+use super::mas;
+use crate::shared::repository;
+
+fn path(name: &str) -> String {
+    repository()
+        .join(format!("../shared/cases/plugin/{name}.yaml"))
+        .display()
+        .to_string()
+}
+
+#[tokio::test]
+#[ignore = "needs ../shared"]
+async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_only_if_it_is_sure() {
+    for (name, expected_code, objects, rule) in [
+        ("invalid-autoscalers", 1, 11, "Invalid"),
+        ("invalid-hpas", 1, 4, "Invalid"),
+        ("memory-in-millibytes", 1, 1, "MemoryUnit"),
+        ("queries-missed", 1, 5, ""),
+        ("queries-false-alarms", 0, 3, ""),
+        ("replicas-in-manifest", 1, 1, "TwoWriters"),
+    ] {
+        let (code, output, errors) = mas(&["lint", "-o", "json", "-f", &path(name)], &[]).await;
+        let mut findings: Vec<Value> = serde_json::from_str(&output).unwrap_or_else(|_| panic!("{errors}"));
+        let severity = if expected_code == 0 { "warning" } else { "error" };
+        findings.retain(|it| it["severity"] == severity && (rule.is_empty() || it["rule"] == rule));
+        findings.dedup_by_key(|it| it["name"].clone());
+        assert_eq!((code, findings.len()), (expected_code, objects), "{name}: {output}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs ../shared"]
+async fn shared_inputs_convert_keeps_the_meaning_or_says_what_changed() {
+    for (name, has, lacks) in [
+        (
+            "another-prometheus",
+            "mimir.example, and without customHeaders",
+            "billing",
+        ),
+        ("gitops-owned", "deployment tool", ": Helm"),
+        ("kafka-and-memory", "kafka_consumergroup_lag", "cannot be converted"),
+        ("keda-fallback-and-pause", "selectPolicy: Disabled\n", "fallback"),
+        ("keda-type-in-metadata", "averageValue", "intervalSeconds"),
+    ] {
+        let (code, output, errors) = mas(&["convert", "-f", &path(name)], &[]).await;
+        assert!(
+            code == 0 && output.contains(has) && !output.contains(lacks),
+            "{name}: {output}{errors}"
+        );
+    }
+}

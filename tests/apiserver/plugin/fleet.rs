@@ -1,0 +1,170 @@
+//! Tests the replay of many autoscalers. `tests/cluster/replay.rs` covers the service proxy, which needs real pods.
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+use autoscaler_testkit::http::pooled_client;
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use serde_json::{Value, json};
+
+use super::{autoscaler, hpa, mas, patched};
+use crate::test_env::assert_contains;
+
+fn named(name: &str, query: &str, spec: &Value) -> Value {
+    let object = autoscaler(&json!([{"prometheus": {"query": query}, "target": {"averageValue": 10}}]));
+    let object = patched(
+        object,
+        &json!({"metadata": {"name": name}, "spec": {"scaleTargetRef": {"name": name}}}),
+    );
+    patched(object, &json!({"spec": spec}))
+}
+
+#[tokio::test]
+async fn each_autoscaler_gets_a_row_sorted_by_saving_and_a_failure_stops_no_other() {
+    let options =
+        PrometheusOptions::default().with_history("load", Duration::from_hours(4), Duration::from_secs(15), |_| 25.0);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let keda = |name: &str, address: &str| {
+        let trigger =
+            json!({"type": "prometheus", "metadata": {"serverAddress": address, "query": "load", "threshold": "10"}});
+        json!({"kind": "ScaledObject", "metadata": {"name": name}, "spec": {"scaleTargetRef": {"name": name}, "triggers": [trigger]}})
+    };
+    let other = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let tenant = json!([{"prometheus": {"query": "load", "source": "team-a"}, "target": {"averageValue": 1}}]);
+    let items = [
+        hpa("no-data"),
+        named("wasteful", "load", &json!({"minReplicas": 6})),
+        named("very-wasteful", "load", &json!({"minReplicas": 12})),
+        named(
+            "dry",
+            "load",
+            &json!({"mode": "DryRun", "scaleTargetRef": {"name": "same-server"}}),
+        ),
+        named("tenant", "load", &json!({"metrics": tenant})),
+        named("<script>", "load{a='<img>'", &json!({})),
+        keda("other-path", &format!("{}/select/42", prometheus.url())),
+        keda("same-server", &prometheus.url()),
+        keda("other-server", &format!("http://{}", other.local_addr().unwrap())),
+    ];
+    let directory = tempfile::tempdir().unwrap();
+    let page = directory.path().join("report.html");
+    let command = format!(
+        "replay -f - --since=3h --suggest -o json --html={} --prometheus={}",
+        page.display(),
+        prometheus.url()
+    );
+    let input = json!({"kind": "List", "items": items}).to_string();
+    let (code, output, errors) = mas(&command.split(' ').collect::<Vec<_>>(), input.as_bytes()).await;
+    assert_eq!(code, 0, "{errors}");
+    assert_contains(&errors, "[9/9]");
+    let fleet: Value = serde_json::from_str(&output).unwrap();
+    let rows = fleet["autoscalers"].as_array().unwrap();
+    assert_eq!(
+        [&rows[0]["name"], &rows[1]["name"]],
+        ["very-wasteful", "wasteful"],
+        "{fleet}"
+    );
+    let reason = |name: &str| rows.iter().find(|row| row["name"] == name).unwrap()["reason"].to_string();
+    for (name, expected) in [
+        ("no-data", "no pod"),
+        ("tenant", "team-a"),
+        ("other-server", "serverAddress"),
+        ("other-path", "select/42"),
+        ("same-server", "null"),
+        ("dry", "null"),
+    ] {
+        assert_contains(&reason(name), expected);
+    }
+    // 12, 6 and 3 replicas for three hours. The dry run shares its workload with a ScaledObject.
+    assert!(
+        (fleet["totals"]["podHours"].as_f64().unwrap() - 63.0).abs() < 0.5,
+        "{}",
+        fleet["totals"]
+    );
+    other.set_nonblocking(true).unwrap();
+    assert!(other.accept().is_err(), "the plugin contacted a serverAddress");
+    let page = fs::read_to_string(page).unwrap();
+    assert!(page.contains("&lt;script&gt;") && !page.contains("<script") && !page.contains("<img"));
+    assert_eq!(page.matches("<figure>").count(), 4);
+    assert_contains(&page, "kubectl patch mas very-wasteful");
+}
+
+/// Measures a replay of 100 HPAs over seven days, each with four pods that follow a daily load, scraped every minute.
+#[tokio::test]
+#[ignore = "a measurement: make replay-time"]
+async fn time_of_a_fleet_replay() {
+    let (length, scrape) = (Duration::from_hours(7 * 24), Duration::from_mins(1));
+    let (mut options, mut items) = (PrometheusOptions::default(), Vec::new());
+    for number in 0..100 {
+        let name = format!("app{number}");
+        let mut constants = vec![
+            (format!("kube_deployment_spec_replicas{{deployment='{name}'}}"), 4.0),
+            (
+                format!("kube_deployment_status_replicas_ready{{deployment='{name}'}}"),
+                4.0,
+            ),
+            (
+                format!("kube_replicaset_owner{{replicaset='{name}-r',owner_kind='Deployment',owner_name='{name}'}}"),
+                1.0,
+            ),
+        ];
+        for pod in (0..4).map(|pod| format!("{name}-r-{pod}")) {
+            constants.push((
+                format!("kube_pod_owner{{pod='{pod}',owner_kind='ReplicaSet',owner_name='{name}-r'}}"),
+                1.0,
+            ));
+            constants.push((
+                format!("kube_pod_container_resource_requests{{pod='{pod}',container='app',resource='cpu'}}"),
+                0.5,
+            ));
+            let series =
+                format!(r#"container_cpu_usage_seconds_total{{namespace="shop",pod="{pod}",container="app"}}"#);
+            let (day, phase) = (86_400.0 / std::f64::consts::TAU, f64::from(number));
+            let used =
+                |age: Duration| 0.45 * age.as_secs_f64() + 0.3 * day * (1.0 + (age.as_secs_f64() / day + phase).sin());
+            options = options.with_history(series, length, scrape, used);
+        }
+        for (series, value) in constants {
+            let series = series.replace('{', "{namespace='shop',").replace('\'', "\"");
+            options = options.with_history(series, length, scrape, |_| value);
+        }
+        items.push(patched(hpa(&name), &json!({"spec": {"minReplicas": 1 + number % 6}})));
+    }
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let cpu = async || {
+        let metrics = pooled_client()
+            .get(format!("{}/metrics", prometheus.url()))
+            .send()
+            .await
+            .unwrap()
+            .text()
+            .await
+            .unwrap();
+        let seconds = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix("process_cpu_seconds_total "));
+        seconds.unwrap().parse::<f64>().unwrap()
+    };
+    let page = format!("--html={}/fleet.html", env!("CARGO_TARGET_TMPDIR"));
+    let input = json!({"kind": "List", "items": items}).to_string();
+    for flags in [&[][..], &["--suggest", &page]] {
+        let command = [
+            "replay",
+            "-f",
+            "-",
+            "-n",
+            "shop",
+            "--since=7d",
+            "--prometheus",
+            &prometheus.url(),
+        ];
+        let (before, start) = (cpu().await, Instant::now());
+        let (_, output, errors) = mas(&[&command, flags].concat(), input.as_bytes()).await;
+        assert!(output.contains("Replayed 100 of 100"), "{output}{errors}");
+        println!(
+            "{flags:?}: {:.0?}, with {:.0} s of Prometheus' CPU",
+            start.elapsed(),
+            cpu().await - before
+        );
+    }
+}
