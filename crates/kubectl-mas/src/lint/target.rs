@@ -60,10 +60,7 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
                 && target.amount().as_f64() < LEAST_MEMORY =>
         {
             let written = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
-            let message = format!(
-                "a memory target value of {written} is {} bytes, which every pod exceeds",
-                target.amount()
-            );
+            let message = format!("a memory target value of {written} is less than 1Mi, so every pod exceeds it");
             let better = written
                 .trim_end_matches('m')
                 .parse::<u32>()
