@@ -62,8 +62,10 @@ fn totals(fleet: &Fleet) -> String {
         flaps,
         saved_pod_hours,
     } = fleet.totals;
+    let mut replays = fleet.autoscalers.iter().filter_map(|row| row.replay.as_ref());
     let saving = match (fleet.suggests, saved_pod_hours > 0.0) {
         (false, _) => String::new(),
+        _ if !replays.any(|it| it.searched) => " There is too little data to search for cheaper settings.".to_owned(),
         (true, false) => " No cheaper settings were found.".to_owned(),
         (true, true) => format!(
             " The suggestions would save about {} pod-hours ({}%).",
