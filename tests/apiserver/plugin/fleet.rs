@@ -145,9 +145,9 @@ async fn time_of_a_fleet_replay() {
             .find_map(|line| line.strip_prefix("process_cpu_seconds_total "));
         seconds.unwrap().parse::<f64>().unwrap()
     };
-    let page = format!("--html={}/fleet.html", env!("CARGO_TARGET_TMPDIR"));
     let input = json!({"kind": "List", "items": items}).to_string();
-    for flags in [&[][..], &["--suggest", &page]] {
+    // The search takes the same time for each autoscaler, so it runs for only two.
+    for (flags, count) in [(&[][..], 100), (&["--suggest", "app0", "app5"], 2)] {
         let command = [
             "replay",
             "-f",
@@ -160,7 +160,10 @@ async fn time_of_a_fleet_replay() {
         ];
         let (before, start) = (cpu().await, Instant::now());
         let (_, output, errors) = mas(&[&command, flags].concat(), input.as_bytes()).await;
-        assert!(output.contains("Replayed 100 of 100"), "{output}{errors}");
+        assert!(
+            output.contains(&format!("Replayed {count} of {count}")),
+            "{output}{errors}"
+        );
         println!(
             "{flags:?}: {:.0?}, with {:.0} s of Prometheus' CPU",
             start.elapsed(),
