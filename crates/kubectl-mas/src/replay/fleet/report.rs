@@ -45,12 +45,9 @@ fn share(minutes: f64, replay: &Replay) -> String {
 }
 
 fn shown(fleet: &Fleet, is_wide: bool) -> Vec<Column> {
-    let wide = WIDE.into_iter().filter(|_| is_wide);
-    COLUMNS
-        .into_iter()
-        .chain(wide)
-        .chain(fleet.suggests.then_some(SAVING))
-        .collect()
+    // The saving comes first, so that a phone shows it without scrolling.
+    let (saving, wide) = (fleet.suggests.then_some(SAVING), WIDE.into_iter().filter(|_| is_wide));
+    saving.into_iter().chain(COLUMNS).chain(wide).collect()
 }
 
 fn totals(fleet: &Fleet) -> String {
@@ -147,7 +144,7 @@ pub(super) fn html(fleet: &Fleet) -> String {
         };
         let cells: String = shown.iter().map(|(_, cell)| element("td", &cell(replay))).collect();
         rows.push(format!(
-            "<tr><th><a href=#a{number}>{label}</a><br><small>{note}</small></th>{cells}</tr>\n"
+            "<tr><th><a href=#a{number}>{label}</a><small>{note}</small></th>{cells}</tr>\n"
         ));
         sections.push(format!(
             "<section id=a{number}>{}{}</section>\n",
