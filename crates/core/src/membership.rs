@@ -234,7 +234,7 @@ fn on_check(check: Check<'_, ()>) -> Step {
         // A new leader first records its term in the operation, and checks again before it acts (M15).
         let stamped = Operation {
             epoch: world.epoch,
-            ..operation.clone()
+            ..join::with_sighting(operation, world)
         };
         return check_again(stamped);
     }

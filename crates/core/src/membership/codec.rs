@@ -11,7 +11,7 @@
 //! floor=2                    minReplicas at the start
 //! member=4/<uid>/<name>      ordinal, pod UID (empty if the pod does not exist yet), member name
 //! with=<uid>                 another pod of the cluster, one word for each
-//! reached=1                  number of drain steps that may have been sent
+//! reached=1                  number of drain steps that may have been sent; in a join, 1 if the member had joined
 //! digest=<digest>            digest of the profile
 //! step=hard/cr               a drain step: commits (c), repeatable (r), has an undo (u), ends with the pod (p)
 //! began=1795348773500        start of the operation

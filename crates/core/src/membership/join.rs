@@ -50,6 +50,25 @@ fn updated(operation: &Operation, world: &World, profile: &Profile) -> Operation
             turned: operation.looks.count_reversals(&world.wish, is_reversed),
             ..operation.looks
         },
+        ..with_sighting(operation, world)
+    }
+}
+
+/// Returns the operation, with `reached` set to 1 if it is a join and this check finds its member in the cluster. The
+/// member may hold data from then on, even if its pod stops and the others no longer list it (M8).
+pub(super) fn with_sighting(operation: &Operation, world: &World) -> Operation {
+    let Member { ordinal, name, .. } = &operation.member;
+    let shows_member = |view: &View| {
+        let mut listed = view.lists.iter().flatten();
+        if view.ordinal == *ordinal {
+            listed.any(|other| other != name)
+        } else {
+            listed.any(|other| other == name)
+        }
+    };
+    let is_seen = matches!(operation.work, Work::Join(_)) && world.views.iter().any(shows_member);
+    Operation {
+        reached: operation.reached.max(is_seen.into()),
         ..operation.clone()
     }
 }
@@ -239,9 +258,9 @@ impl Joining<'_> {
     }
 
     fn never_joined(self) -> Fact {
-        // A pod has no data if the operator added it and it never ran. Only a member from before the join can confirm
+        // A pod has no data if the operator added it and it never joined. Only a member from before the join can confirm
         // that the pod is new.
-        let is_new = knows(self.operation, self.world);
+        let is_new = self.operation.reached == 0 && knows(self.operation, self.world);
         never_joined(self.world, self.profile, &self.operation.member, is_new)
     }
 }

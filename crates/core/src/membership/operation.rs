@@ -31,7 +31,8 @@ pub struct Operation {
     /// The UIDs of the other pods that are known to belong to the member's cluster.
     pub survivors: Vec<String>,
     /// The number of drain steps that may have been sent, and so may need an undo. In a forget operation, 1 means that
-    /// an earlier operation already sent the forget request.
+    /// an earlier operation already sent the forget request. In a join, 1 means that a check has found the member in
+    /// the cluster.
     pub reached: usize,
     /// A copy of the needed parts of the profile, taken at the start (M9).
     pub plan: Plan,
@@ -372,6 +373,12 @@ impl Operation {
         Self {
             epoch: later.epoch,
             survivors: later.survivors.clone(),
+            // Only in a join is this an observation. In other operations it counts the pending action.
+            reached: if matches!(self.work, Work::Join(_)) {
+                later.reached
+            } else {
+                self.reached
+            },
             progress: later.progress.or(self.progress),
             looks,
             ..self.clone()

@@ -111,6 +111,31 @@ fn m8_join_is_withdrawn_only_if_the_pod_is_idle_and_unlisted() {
     );
 }
 
+/// Elasticsearch stops listing a member whose process has stopped, although its volume still holds shards.
+#[rstest]
+#[case::never_joined(false, 1, Work::Join(Join::Withdrawing))]
+#[case::joined(true, 1, Work::Join(Join::Patched))]
+#[case::joined_as_the_leader_changed(true, 2, Work::Join(Join::Patched))]
+fn m8_stopped_pod_is_removed_only_if_its_member_never_joined(
+    #[case] has_joined: bool,
+    #[case] epoch: u64,
+    #[case] expected: Work,
+) {
+    let earlier = if has_joined { world(4, 4) } else { with_a_newcomer(4) };
+    let operation = joining(&world(3, 4), Join::Patched);
+    let mut operation = run_check(&operation, &World { epoch, ..earlier }, 1).operation;
+    let mut stopped = World {
+        epoch,
+        ..with_a_newcomer(3)
+    };
+    stopped.views[3].lists = None;
+    (stopped.subject.is_stopped, stopped.subject.is_idle) = (Fact::Yes, Fact::Unknown);
+    for seconds in 2..6 {
+        operation = run_check(&operation, &stopped, seconds).operation;
+    }
+    assert_eq!(operation.work, expected);
+}
+
 #[test]
 fn m10_scale_up_first_restores_a_member_removed_without_a_drain() {
     // The user scaled from five to two, and four replicas are desired.
