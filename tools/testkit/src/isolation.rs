@@ -29,7 +29,8 @@ const ROOT: &str = "/sys/fs/cgroup";
 /// - `/run` is private, and writes to `/var/lib`, `/var/log` and `/opt` go to an overlay, so that daemons with fixed
 ///   paths leave nothing there.
 /// - Mount propagation is shared inside the namespace, as a kubelet requires.
-/// - The command runs in the background, because a shell in `wait` handles signals and reaps orphans.
+/// - The command runs in the background, because a shell in `wait` handles signals and reaps orphans. A background
+///   command would lose its standard input and ignore Ctrl-C, so the script restores both.
 const INIT_SCRIPT: &str = r#"
 set -e
 scratch=$1; shift
@@ -42,7 +43,8 @@ for directory in /var/lib /var/log /opt; do
 done
 ip link set lo up
 trap 'exit 130' INT TERM HUP
-"$@" <&0 &
+exec 3<&0
+env --default-signal=INT,QUIT "$@" <&3 3<&- &
 wait $!
 "#;
 

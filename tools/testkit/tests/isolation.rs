@@ -2,7 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{self, Child, Command, ExitStatus, Stdio};
@@ -148,4 +148,17 @@ async fn isolated_command_leaves_no_processes_after_an_interrupt() {
     kill_process_group(Pid::from_child(&child), Signal::INT).unwrap();
     ended(&mut child).await;
     nothing_is_left(&cgroup, orphan).await;
+}
+
+/// The shell of `make cluster` exits at once without its standard input.
+#[test]
+fn isolated_command_reads_the_standard_input() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_testkit"));
+    command.args(["isolated", "sh"]).stderr(Stdio::piped());
+    let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
+    if !lacks_root(&mut child) {
+        child.stdin.take().unwrap().write_all(b"exit 7\n").unwrap();
+    }
+    let code = child.wait().unwrap().code();
+    assert_eq!(code == Some(7), geteuid().is_root(), "{code:?}");
 }
