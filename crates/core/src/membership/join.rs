@@ -258,9 +258,14 @@ impl Joining<'_> {
     }
 
     fn never_joined(self) -> Fact {
+        let was_seen = self.operation.reached > 0;
+        if was_seen && self.world.subject.uid.is_none() {
+            // The member's volume may hold data, although its pod is missing.
+            return Fact::No;
+        }
         // A pod has no data if the operator added it and it never joined. Only a member from before the join can confirm
         // that the pod is new.
-        let is_new = self.operation.reached == 0 && knows(self.operation, self.world);
+        let is_new = !was_seen && knows(self.operation, self.world);
         never_joined(self.world, self.profile, &self.operation.member, is_new)
     }
 }

@@ -116,10 +116,11 @@ fn m8_join_is_withdrawn_only_if_the_pod_is_idle_and_unlisted() {
 #[case::never_joined(false, 1, Work::Join(Join::Withdrawing))]
 #[case::joined(true, 1, Work::Join(Join::Patched))]
 #[case::joined_as_the_leader_changed(true, 2, Work::Join(Join::Patched))]
-fn m8_stopped_pod_is_removed_only_if_its_member_never_joined(
+fn m8_stopped_or_missing_pod_is_removed_only_if_its_member_never_joined(
     #[case] has_joined: bool,
     #[case] epoch: u64,
     #[case] expected: Work,
+    #[values(true, false)] has_pod: bool,
 ) {
     let earlier = if has_joined { world(4, 4) } else { with_a_newcomer(4) };
     let operation = joining(&world(3, 4), Join::Patched);
@@ -130,6 +131,11 @@ fn m8_stopped_pod_is_removed_only_if_its_member_never_joined(
     };
     stopped.views[3].lists = None;
     (stopped.subject.is_stopped, stopped.subject.is_idle) = (Fact::Yes, Fact::Unknown);
+    if !has_pod {
+        (stopped.subject.uid, stopped.subject.is_stopped) = (None, Fact::No);
+        stopped.pods.pop();
+        stopped.views.pop();
+    }
     for seconds in 2..6 {
         operation = run_check(&operation, &stopped, seconds).operation;
     }
