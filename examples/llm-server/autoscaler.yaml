@@ -24,7 +24,7 @@ spec:
     maxWaitSeconds: 0
   behavior:
     scaleUp:
-      # Requests pile up while pods start. Without a limit, that backlog would start pods that nobody needs afterwards.
+      # Requests pile up while pods start. Without a limit, that backlog would start pods that are idle afterwards.
       policies:
       - {type: Pods, value: 2, periodSeconds: 120}
     scaleDown:

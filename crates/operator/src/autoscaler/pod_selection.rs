@@ -21,7 +21,7 @@ const PERMISSION_CHECK_INTERVAL: SignedDuration = SignedDuration::from_mins(5);
 /// The time in which any controller has removed the pods of a step.
 const LONGEST_STEP: SignedDuration = SignedDuration::from_mins(5);
 /// The time for which another limit may hold a scale-down without resetting the wait, in addition to one stabilization
-/// window. The window is added because a restart of the operator begins it anew.
+/// window. The window is added because it starts again when the operator restarts.
 const LONGEST_INTERRUPTION: SignedDuration = SignedDuration::from_mins(2);
 
 /// The state of an autoscaler with `spec.busyPods`. Only `waiting_since` is stored, because the pods carry the marks.
