@@ -223,7 +223,7 @@ node-packages: ## Install the Debian or Ubuntu packages that real nodes need (co
 
 ##@ Benchmarks, model checking and fuzzing
 
-# Selects runs, such as `series:10000 hpa:200`; no page is written then. The other names are plain, hpa-raised and keda.
+# Selects runs, such as `series:10000 hpa:200 plain:5000:unready` (tools/bench/src/run.rs); no page is written then.
 RUNS ?=
 RESULTS := $(BUILT)/bench
 

@@ -1,5 +1,6 @@
-//! The environment for every contender: a control plane without controllers, Deployments without pods, and their load.
+//! The environment for every contender: a control plane, Deployments, and their load.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,12 +17,16 @@ use http::Method;
 use serde_json::{Value, json};
 
 use crate::contender::Contender;
+use crate::pods::{self, PodNames};
+use crate::run::{Run, Workload};
 
 /// The target load per replica.
 pub(crate) const PER_REPLICA: u32 = 100;
 
 const PER_NAMESPACE: u32 = 100;
-const SCRAPE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The scrape interval, and the evaluation interval of all contenders.
+pub(crate) const INTERVAL: Duration = Duration::from_secs(15);
 
 /// The name of the operator's namespace and service account. The other contenders use them too.
 pub(crate) const OPERATOR: &str = "metric-autoscaler";
@@ -36,6 +41,10 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn series(namespace: &str, name: &str) -> String {
         format!(r#"load{{namespace="{namespace}",service="{name}"}}"#)
+    }
+
+    pub(crate) fn query(&self) -> String {
+        format!("sum({})", Self::series(&self.namespace, &self.name))
     }
 
     fn deployments(&self) -> String {
@@ -55,39 +64,57 @@ pub(crate) struct Cluster {
     pub(crate) services: Vec<Service>,
     /// The contender's service account token.
     pub(crate) token: String,
-    pub(crate) contender: Contender,
+    pub(crate) run: Run,
+    pub(crate) pod_names: Arc<PodNames>,
 }
 
 impl Cluster {
-    /// Starts a cluster with `size` services, each with one replica and the load for one replica.
-    pub(crate) async fn start(contender: Contender, size: u32) -> Result<Self> {
+    /// Starts a cluster whose services have one replica and its load, or none of either if they are asleep.
+    pub(crate) async fn start(run: Run) -> Result<Self> {
         let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("audit-policy.yaml");
         let options = PlaneOptions::default()
             .with_api_server_arg(format!("--audit-policy-file={}", policy.display()))
             // The API server requires an advertise address although it publishes none, and cannot detect one on a
             // loopback-only network.
-            .with_api_server_arg("--advertise-address=192.0.2.1")
-            .with_controller_manager_arg("--controllers=clusterrole-aggregation");
+            .with_api_server_arg("--advertise-address=192.0.2.1");
+        let has_pods = run.workload == Workload::Cpu;
+        let options = if has_pods {
+            let controllers = "--controllers=clusterrole-aggregation,deployment,replicaset";
+            options.with_ready_pods().with_controller_manager_arg(controllers)
+        } else {
+            options.with_controller_manager_arg("--controllers=clusterrole-aggregation")
+        };
         let plane = Box::pin(ControlPlane::start(options)).await?;
-        let token = install(&plane, contender).await?;
-        plane.controller_manager.kill();
+        let token = install(&plane, run.contender).await?;
+        if !has_pods {
+            plane.controller_manager.kill();
+        }
+        let per_namespace = if run.workload == Workload::Unready {
+            run.size
+        } else {
+            PER_NAMESPACE
+        };
         let service = |number| Service {
-            namespace: format!("team-{}", number / PER_NAMESPACE),
+            namespace: format!("team-{}", number / per_namespace),
             name: format!("service-{number}"),
         };
+        let services: Vec<Service> = (0..run.size).map(service).collect();
         let cluster = Self {
-            prometheus: Prometheus::start(PrometheusOptions::default().with_scrape_interval(SCRAPE_INTERVAL)).await?,
+            prometheus: Prometheus::start(prometheus_options(run, &services)).await?,
             exporter: Arc::default(),
-            services: (0..size).map(service).collect(),
+            pod_names: Arc::default(),
+            services,
             plane,
             token,
-            contender,
+            run,
         };
-        cluster.create_deployments().await?;
-        if contender.queries_prometheus() {
+        let replicas = u32::from(run.workload != Workload::Asleep);
+        cluster.set_load(&cluster.services, &Shape::Constant((replicas * PER_REPLICA).into()));
+        if run.queries_prometheus() {
             cluster.prometheus.add_target("load", cluster.exporter.address(), &[])?;
         }
-        cluster.step_to(1).await;
+        cluster.create_deployments(replicas).await?;
+        cluster.step_to(&cluster.services, replicas).await;
         fs::create_dir_all(cluster.file(""))?;
         cluster.plane.write_kubeconfig(&cluster.kubeconfig(), &cluster.token)?;
         Ok(cluster)
@@ -101,23 +128,39 @@ impl Cluster {
         self.file("kubeconfig")
     }
 
-    async fn create_deployments(&self) -> Result<()> {
-        let first_of_each = self.services.iter().step_by(PER_NAMESPACE as usize);
-        let namespace = |service: &Service| json!({"metadata": {"name": service.namespace}});
-        let namespaces = first_of_each.map(|service| ("/api/v1/namespaces".to_owned(), namespace(service)));
-        self.send(Method::POST, namespaces).await?;
+    async fn create_deployments(&self, replicas: u32) -> Result<()> {
+        let namespaces: BTreeSet<&str> = self.services.iter().map(|service| &*service.namespace).collect();
+        let named = |path: String, name: &str| (path, json!({"metadata": {"name": name}}));
+        self.send(
+            Method::POST,
+            namespaces
+                .iter()
+                .map(|name| named("/api/v1/namespaces".to_owned(), name)),
+        )
+        .await?;
+        let account = |namespace| named(format!("/api/v1/namespaces/{namespace}/serviceaccounts"), "default");
+        self.send(Method::POST, namespaces.iter().map(account)).await?;
         let deployment = |service: &Service| {
-            let (labels, containers) = (json!({"app": service.name}), json!([{"name": "main", "image": "none"}]));
+            let (labels, containers) = (json!({"app": service.name}), pods::containers());
             let template = json!({"metadata": {"labels": labels}, "spec": {"containers": containers}});
-            let spec = json!({"replicas": 1, "selector": {"matchLabels": labels}, "template": template});
+            let spec = json!({"replicas": replicas, "selector": {"matchLabels": labels}, "template": template});
             (
                 service.deployments(),
                 json!({"metadata": {"name": service.name}, "spec": spec}),
             )
         };
         self.send(Method::POST, self.services.iter().map(deployment)).await?;
-        // No Deployment controller runs, so write a status that shows all replicas as Ready at any replica count.
-        let status = json!({"status": {"observedGeneration": 1_000, "replicas": 10, "readyReplicas": 10, "updatedReplicas": 10}});
+        let (pods, ready) = match self.run.workload {
+            Workload::Cpu => return pods::wait_until_ready(self, 1).await,
+            Workload::Ready | Workload::Forecast => (10, 10),
+            Workload::Asleep => (0, 0),
+            Workload::Unready => {
+                pods::create_unschedulable(self).await?;
+                (10, 0)
+            }
+        };
+        // No Deployment controller runs, so write a status that is valid at any replica count.
+        let status = json!({"status": {"observedGeneration": 1_000, "replicas": pods, "readyReplicas": ready, "updatedReplicas": pods}});
         let statuses = self
             .services
             .iter()
@@ -127,14 +170,11 @@ impl Cluster {
 
     pub(crate) async fn create_autoscalers(&self) -> Result<()> {
         let url = self.prometheus.url();
-        let autoscalers = self
-            .services
-            .iter()
-            .map(|service| self.contender.autoscaler(service, &url));
+        let autoscalers = self.services.iter().map(|service| self.run.autoscaler(service, &url));
         self.send(Method::POST, autoscalers).await
     }
 
-    async fn send(&self, method: Method, objects: impl Iterator<Item = (String, Value)>) -> Result<()> {
+    pub(crate) async fn send(&self, method: Method, objects: impl Iterator<Item = (String, Value)>) -> Result<()> {
         let client = self.plane.client_as_admin();
         let kind = if method == Method::PATCH {
             "application/merge-patch+json"
@@ -154,21 +194,27 @@ impl Cluster {
         stream::iter(objects).map(send).buffer_unordered(16).try_collect().await
     }
 
-    pub(crate) fn set_load(&self, shape: &Shape) {
-        for Service { namespace, name } in &self.services {
+    pub(crate) fn set_load(&self, services: &[Service], shape: &Shape) {
+        for Service { namespace, name } in services {
             self.exporter
                 .set_shape(&Service::series(namespace, name), shape.clone());
         }
     }
 
-    /// Sets each service's load to what `replicas` replicas carry. Returns once the contender can read the new load.
-    pub(crate) async fn step_to(&self, replicas: u32) {
+    /// Sets the services' load to what `replicas` replicas carry. Returns once the contender can read the new load.
+    pub(crate) async fn step_to(&self, services: &[Service], replicas: u32) {
         let load = f64::from(replicas * PER_REPLICA);
-        self.set_load(&Shape::Constant(load));
-        if let Some(Service { namespace, name }) = self.services.first().filter(|_| self.contender.queries_prometheus())
-        {
-            let query = format!("{} == {load}", Service::series(namespace, name));
-            self.prometheus.wait_for(&query, |_| true).await;
+        self.set_load(services, &Shape::Constant(load));
+        if let Some(last) = services.last().filter(|_| self.run.queries_prometheus()) {
+            // Poll at a fixed, short period, because all times of a step count from this moment.
+            let query = last.query();
+            for _ in 0..6_000 {
+                if self.prometheus.value(&query).await == Some(load) {
+                    return;
+                }
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            panic!("Prometheus did not scrape the new load");
         }
     }
 
@@ -182,6 +228,21 @@ impl Cluster {
             .context("Prometheus exposes no counter of its queries")?;
         Ok(rest.lines().next().unwrap_or_default().parse()?)
     }
+}
+
+/// Returns the options of Prometheus. For forecasts, each service gets an hour of history around this time on three
+/// earlier days. A forecast keeps the same amount of data, however dense the history is.
+fn prometheus_options(run: Run, services: &[Service]) -> PrometheusOptions {
+    let mut options = PrometheusOptions::default().with_scrape_interval(INTERVAL);
+    for Service { namespace, name } in services.iter().filter(|_| run.workload == Workload::Forecast) {
+        for day in 1..=3 {
+            let series = format!(r#"load{{namespace="{namespace}",service="{name}",day="{day}"}}"#);
+            let (ago, minutes) = (Duration::from_hours(24 * day), Duration::from_mins);
+            let period = (ago + minutes(20), ago.saturating_sub(minutes(40)));
+            options = options.with_history_until(series, period, minutes(4), |_| PER_REPLICA.into());
+        }
+    }
+    options
 }
 
 /// Installs the CRD and RBAC from `config/`, plus cluster-admin for the HPA and KEDA. Returns the contender's token.

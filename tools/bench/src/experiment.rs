@@ -1,4 +1,4 @@
-//! One benchmark run: a cold start, the steady state, a load step on all services, and a fluctuating load. For this
+//! One benchmark run: a cold start, the steady state, load steps on all services, and a fluctuating load. For this
 //! operator it also measures a leader change and a relist.
 
 use std::path::Path;
@@ -12,19 +12,14 @@ use autoscaler_testkit::wait::eventually;
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::bare_client;
-use crate::cluster::{Cluster, OPERATOR, PER_REPLICA};
+use crate::cluster::{Cluster, INTERVAL, OPERATOR, PER_REPLICA};
 use crate::contender::Contender;
-use crate::figures::{CpuSeconds, Figures, SteadyState, Step, Time};
+use crate::figures::{Figures, SteadyState, Time};
 use crate::requests::Requests;
+use crate::run::{Run, Workload};
 use crate::running::{self, Adapter};
 use crate::usage::Usage;
-
-/// The evaluation interval of all contenders.
-const INTERVAL: Duration = Duration::from_secs(15);
-
-/// The replica count that the load step calls for. Services start with one replica.
-const STEP_TO: u32 = 3;
+use crate::{bare_client, step};
 
 /// The timeout for each phase of this operator and of KEDA.
 const DEADLINE: Duration = Duration::from_mins(6);
@@ -40,19 +35,18 @@ const LARGEST: u32 = 10_000;
 /// The page size of the operator's list requests.
 const PAGE: u32 = 100;
 
-pub(crate) async fn run(contender: Contender, size: u32, operator: &Path) -> Result<Figures> {
-    let cluster = Box::pin(Cluster::start(contender, size)).await?;
-    let experiment = Experiment { cluster, size };
-    let figures = if contender.is_this_operator() {
+pub(crate) async fn run(run: Run, operator: &Path) -> Result<Figures> {
+    let cluster = Box::pin(Cluster::start(run)).await?;
+    let experiment = Experiment {
+        cluster,
+        size: run.size,
+    };
+    let figures = if run.contender.is_this_operator() {
         Box::pin(experiment.measure_operator(operator)).await?
     } else {
         Box::pin(experiment.measure_hpa()).await?
     };
-    Ok(Figures {
-        contender,
-        size,
-        ..figures
-    })
+    Ok(Figures { run, ..figures })
 }
 
 struct Experiment {
@@ -62,64 +56,89 @@ struct Experiment {
 
 impl Experiment {
     async fn measure_operator(&self, program: &Path) -> Result<Figures> {
+        let (cluster, run) = (&self.cluster, self.cluster.run);
+        let adapter = match run.workload {
+            Workload::Cpu => Some(Box::pin(Adapter::start(cluster)).await?),
+            _ => None,
+        };
+        let (leader, mut figures) = self.start_and_replace_leader(program).await?;
+        let pids = [leader.process.pid()];
+        self.settle(&leader).await?;
+        figures.rest = if run == Run::ready(Contender::Plain, self.size) {
+            self.steady_state_with_failed_scrapes(&leader).await?
+        } else {
+            self.rest(&pids, adapter.as_ref(), 2 * INTERVAL).await?
+        };
+
+        let lease_transitions = self.lease_transitions().await?;
+        let (step, replicas) = step::measure(cluster, &pids, DEADLINE).await?;
+        ensure!(!step.last.is_extrapolated, "the load step did not finish in time");
+        figures.step = step;
+        figures.step.given_up = Some(
+            leader
+                .metric("metric_autoscaler_api_requests_total", r#"code="none""#)
+                .await,
+        );
+        figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
+        if run.contender == Contender::Plain && matches!(run.workload, Workload::Ready | Workload::Forecast) {
+            // A metric value is written at most once a minute (R24).
+            figures.moving_requests = Some(self.moving(replicas, INTERVAL, Duration::from_mins(1)).await?);
+        }
+        if self.size >= LARGEST {
+            self.force_relist().await?;
+        }
+        figures.peak_mebibytes = figures.peak_mebibytes.max(Usage::read(&pids)?.peak_mebibytes);
+        if run.contender == Contender::Series {
+            drop(leader);
+            figures.bare_client = Some(bare_client::fastest(cluster, replicas).await?);
+        } else if run == Run::ready(Contender::Plain, 200) {
+            // Failover after a crash takes the lease duration at any fleet size, so only one run measures it.
+            let third = running::operator(cluster, program, "third")?;
+            figures.crash = Some(replace(&leader, Signal::KILL, &third).await?.elapsed().as_secs_f64());
+        }
+        Ok(figures)
+    }
+
+    /// Measures a cold start and a leader change. Returns the second leader, which starts from stored statuses.
+    async fn start_and_replace_leader(&self, program: &Path) -> Result<(Operator, Figures)> {
         let (cluster, mut figures) = (&self.cluster, Figures::default());
         cluster.create_autoscalers().await?;
         let (started, mut requests) = (Timestamp::now(), self.requests()?);
         let (began, first) = (Instant::now(), running::operator(cluster, program, "first")?);
-        self.all_decided(&first).await;
+        self.count_reaches_size(&first, "metric_autoscaler_autoscalers", "")
+            .await;
         figures.first_decisions = Some(began.elapsed().as_secs_f64());
         let statuses = requests
             .writes(["metricautoscalers", "status"], self.size, DEADLINE)
             .await?;
         figures.cold_start = Time::at_rank(self.size, started, &statuses)?;
-        timeout(DEADLINE, requests.wait_until_quiet(|_| true)).await??;
+        requests.wait_until_written().await?;
 
-        // The second leader starts from autoscalers that already have a status. All later figures are measured on it.
         let second = running::operator(cluster, program, "second")?;
-        let peak = Usage::read(&[first.process.pid()])?.peak_mebibytes;
+        figures.peak_mebibytes = Usage::read(&[first.process.pid()])?.peak_mebibytes;
         let began = replace(&first, Signal::TERM, &second).await?;
         figures.handover = Some(began.elapsed().as_secs_f64());
-        self.all_decided(&second).await;
+        self.count_reaches_size(&second, "metric_autoscaler_autoscalers", "")
+            .await;
         figures.handover_to_decisions = Some(began.elapsed().as_secs_f64());
-        timeout(DEADLINE, self.requests()?.wait_until_quiet(|_| true)).await??;
-        // Wait for the second evaluation after the start, which comes no earlier than this.
-        sleep(INTERVAL / 3).await;
-        figures.rest = match cluster.contender {
-            Contender::Plain => self.steady_state_with_failed_scrapes(&second).await?,
-            _ => self.rest(&[second.process.pid()], None, INTERVAL).await?,
-        };
+        Ok((second, figures))
+    }
 
-        let lease_transitions = self.lease_transitions().await?;
-        figures.step = self.step(&[second.process.pid()], DEADLINE).await?;
-        ensure!(
-            !figures.step.last.is_extrapolated,
-            "the load step did not finish in time"
-        );
-        figures.step.given_up = Some(
-            second
-                .metric("metric_autoscaler_api_requests_total", r#"code="none""#)
-                .await,
-        );
-        figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
-        if cluster.contender == Contender::Plain {
-            // A metric value is written at most once a minute (R24). The lead time lets the step's status writes
-            // finish.
-            figures.moving_requests = Some(self.moving(STEP_TO, 2 * INTERVAL, Duration::from_mins(1)).await?);
-            if self.size >= LARGEST {
-                self.force_relist().await?;
+    /// Waits until a new leader has reached its steady state.
+    async fn settle(&self, leader: &Operator) -> Result<()> {
+        match self.cluster.run.workload {
+            Workload::Forecast => {
+                let has_forecast = r#"type="ForecastAvailable",status="True""#;
+                self.count_reaches_size(leader, "metric_autoscaler_condition", has_forecast)
+                    .await;
             }
+            // Replicas that are not Ready are reported after two minutes.
+            Workload::Unready => sleep(Duration::from_mins(2) + INTERVAL).await,
+            // The second evaluation looks up the time of the scrapes, and the next scrape confirms it (R37).
+            Workload::Ready | Workload::Asleep => sleep(3 * INTERVAL).await,
+            Workload::Cpu => sleep(INTERVAL).await,
         }
-        figures.peak_mebibytes = peak.max(Usage::read(&[second.process.pid()])?.peak_mebibytes);
-        if cluster.contender == Contender::Series {
-            drop(second);
-            figures.bare_client = Some(bare_client::fastest(cluster, STEP_TO).await?);
-        } else if self.size <= 200 {
-            // Failover after a crash takes the lease duration at any fleet size, so only the smallest fleet measures
-            // it.
-            let third = running::operator(cluster, program, "third")?;
-            figures.crash = Some(replace(&second, Signal::KILL, &third).await?.elapsed().as_secs_f64());
-        }
-        Ok(figures)
+        self.requests()?.wait_until_written().await
     }
 
     async fn measure_hpa(&self) -> Result<Figures> {
@@ -127,7 +146,7 @@ impl Experiment {
         let mut requests = self.requests()?;
         let created = Timestamp::now();
         self.cluster.create_autoscalers().await?;
-        let (began, first_pass, step_timeout, period) = match self.cluster.contender {
+        let (began, first_pass, step_timeout, period) = match self.cluster.run.contender {
             // KEDA starts with the first `ScaledObject`, works at an uneven pace, and polls every 30 s.
             Contender::Keda => (created, DEADLINE, DEADLINE, 2 * INTERVAL),
             // Its first pass takes too long to wait for, so extrapolate early.
@@ -136,19 +155,24 @@ impl Experiment {
         };
         let controller = running::hpa_controller(&self.cluster)?;
         let pids = [adapter.pids(), vec![controller.pid()]].concat();
-        let decided = requests
-            .writes(["horizontalpodautoscalers", "status"], self.size, first_pass)
-            .await?;
+        // The HPAs of sleeping targets do nothing.
+        let resource = match self.cluster.run.workload {
+            Workload::Asleep => "scaledobjects",
+            _ => "horizontalpodautoscalers",
+        };
+        let decided = requests.writes([resource, "status"], self.size, first_pass).await?;
         // KEDA is still setting up as long as it creates events.
-        if self.cluster.contender == Contender::Keda {
-            timeout(DEADLINE, requests.wait_until_quiet(|line| line.contains("/events"))).await??;
-        }
+        requests.wait_until_written().await?;
+        let rest = self.rest(&pids, Some(&adapter), period).await?;
+        let moving_requests = match self.cluster.run.workload {
+            Workload::Ready => Some(self.moving(1, INTERVAL, period).await?),
+            _ => None,
+        };
         Ok(Figures {
             cold_start: Time::at_rank(self.size, began, &decided)?,
-            rest: self.rest(&pids, Some(&adapter), period).await?,
-            // The HPA evaluates all autoscalers in one burst. This lead time puts the step halfway between two bursts.
-            moving_requests: Some(self.moving(1, INTERVAL / 2, period).await?),
-            step: self.step(&pids, step_timeout).await?,
+            rest,
+            moving_requests,
+            step: step::measure(&self.cluster, &pids, step_timeout).await?.0,
             peak_mebibytes: Usage::read(&pids)?.peak_mebibytes,
             ..Figures::default()
         })
@@ -158,13 +182,13 @@ impl Experiment {
         Requests::from_now(&self.cluster.plane.audit_log_path())
     }
 
-    /// Waits until the operator has made a decision for every autoscaler, which is when its metrics count it. Polls
-    /// slowly, because rendering the metrics of thousands of autoscalers is expensive.
-    async fn all_decided(&self, operator: &Operator) {
+    /// Waits until one of the operator's metrics counts every autoscaler. Polls slowly, because rendering the metrics
+    /// of thousands of autoscalers is expensive.
+    async fn count_reaches_size(&self, operator: &Operator, metric: &str, labels: &str) {
         let pause = Duration::from_micros(200) * self.size;
-        eventually("a decision for each", DEADLINE, || async {
+        eventually(&format!("{metric} counts all"), DEADLINE, || async {
             sleep(pause).await;
-            operator.metric("metric_autoscaler_autoscalers", "").await >= f64::from(self.size)
+            operator.metric(metric, labels).await >= f64::from(self.size)
         })
         .await;
     }
@@ -200,63 +224,19 @@ impl Experiment {
         })
     }
 
-    async fn step(&self, pids: &[u32], limit: Duration) -> Result<Step> {
-        let mut requests = self.requests()?;
-        self.cluster.step_to(STEP_TO).await;
-        let (began, used) = (Timestamp::now(), self.cpu_seconds(pids)?);
-        let asked = match self.cluster.contender {
-            Contender::Series => Some(
-                timeout(limit, self.next_query())
-                    .await??
-                    .duration_since(began)
-                    .as_secs_f64(),
-            ),
-            _ => None,
-        };
-        let changes = requests.writes(["deployments", "scale"], self.size, limit).await?;
-        let percentile = |percent: u32| Time::at_rank((self.size * percent).div_ceil(100), began, &changes);
-        Ok(Step {
-            asked,
-            median: percentile(50)?,
-            p99: percentile(99)?,
-            last: percentile(100)?,
-            cpu_seconds: self.cpu_seconds(pids)?.since(&used),
-            ..Step::default()
-        })
-    }
-
-    fn cpu_seconds(&self, contender: &[u32]) -> Result<CpuSeconds> {
-        let Cluster { plane, prometheus, .. } = &self.cluster;
-        Ok(CpuSeconds {
-            control_plane: Usage::read(&[plane.api_server.pid(), plane.etcd.pid()])?.cpu_seconds,
-            prometheus: Usage::read(&[prometheus.server.pid()])?.cpu_seconds,
-            contender: Usage::read(contender)?.cpu_seconds,
-        })
-    }
-
-    /// Waits for the next query, and returns the last time at which Prometheus had not served it yet.
-    async fn next_query(&self) -> Result<Timestamp> {
-        let (mut last, before) = (Timestamp::now(), self.cluster.queries().await?);
-        loop {
-            sleep(Duration::from_millis(100)).await;
-            let now = Timestamp::now();
-            if self.cluster.queries().await? > before {
-                return Ok(last);
-            }
-            last = now;
-        }
-    }
-
     /// Returns the API requests per minute while every load oscillates by 30% (falling first) without requiring a
     /// scale.
     async fn moving(&self, replicas: u32, lead: Duration, window: Duration) -> Result<f64> {
         let full = f64::from(replicas * PER_REPLICA);
         let (middle, amplitude, period) = (0.85 * full, -0.15 * full, Duration::from_secs(50));
-        self.cluster.set_load(&Shape::Sinusoid {
-            middle,
-            amplitude,
-            period,
-        });
+        self.cluster.set_load(
+            &self.cluster.services,
+            &Shape::Sinusoid {
+                middle,
+                amplitude,
+                period,
+            },
+        );
         sleep(lead).await;
         let mut requests = self.requests()?;
         sleep(window).await;

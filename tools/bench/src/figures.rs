@@ -7,13 +7,12 @@ use anyhow::{Context, Result};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::contender::Contender;
+use crate::run::Run;
 
-/// The figures of one contender at one fleet size. A figure is `None` if it is not measured for that contender.
+/// The figures of one run. A figure is `None` if that run does not measure it.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Figures {
-    pub(crate) contender: Contender,
-    pub(crate) size: u32,
+    pub(crate) run: Run,
     pub(crate) began: Timestamp,
     /// The duration of the whole run.
     pub(crate) took: f64,
@@ -42,17 +41,17 @@ pub(crate) struct SteadyState {
     pub(crate) mebibytes: f64,
 }
 
-/// The results of the load step. Times count from the moment when the new load becomes readable.
+/// The results of all load steps of a run. Times count from the moment when the new load becomes readable.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Step {
-    /// The time until the first query.
-    pub(crate) asked: Option<f64>,
     pub(crate) median: Time,
     pub(crate) p99: Time,
+    /// The mean time of each step's last write.
     pub(crate) last: Time,
     /// The number of API server requests that got no response.
     pub(crate) given_up: Option<f64>,
     pub(crate) changes_of_leader: Option<f64>,
+    /// The CPU time of the last step.
     pub(crate) cpu_seconds: CpuSeconds,
 }
 
@@ -112,21 +111,18 @@ impl Time {
 
 impl Figures {
     pub(crate) fn save(&self, folder: &Path) -> Result<()> {
-        Ok(fs::write(
-            file(folder, self.contender, self.size),
-            serde_json::to_string_pretty(self)?,
-        )?)
+        Ok(fs::write(file(folder, self.run), serde_json::to_string_pretty(self)?)?)
     }
 
-    pub(crate) fn load(folder: &Path, contender: Contender, size: u32) -> Result<Self> {
-        let file = file(folder, contender, size);
+    pub(crate) fn load(folder: &Path, run: Run) -> Result<Self> {
+        let file = file(folder, run);
         let text = fs::read_to_string(&file).with_context(|| format!("failed to read {}", file.display()))?;
         Ok(serde_json::from_str(&text)?)
     }
 }
 
-fn file(folder: &Path, contender: Contender, size: u32) -> PathBuf {
-    folder.join(format!("{contender:?}-{size}.json"))
+fn file(folder: &Path, run: Run) -> PathBuf {
+    folder.join(format!("{:?}-{}-{:?}.json", run.contender, run.size, run.workload))
 }
 
 #[cfg(test)]

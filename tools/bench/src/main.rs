@@ -1,4 +1,4 @@
-//! `make bench`: runs each contender at several fleet sizes, one run at a time, and generates the results page.
+//! `make bench`: measures the runs of [`run`], one at a time, and generates the results page.
 
 #![expect(clippy::print_stdout, reason = "the benchmark prints its progress")]
 
@@ -8,20 +8,22 @@ mod contender;
 mod experiment;
 mod figures;
 mod page;
-mod plot;
+mod pods;
 mod requests;
+mod run;
 mod running;
+mod step;
 mod usage;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use autoscaler_testkit::metrics_api::Keda;
-use clap::{Parser, ValueEnum};
+use clap::Parser;
 use jiff::Timestamp;
 
-use crate::contender::Contender;
+use crate::run::Run;
 
 /// The benchmark. Run it from the root of the repository.
 #[derive(Debug, Parser)]
@@ -34,21 +36,14 @@ enum Command {
         operator: PathBuf,
         /// The folder for the figures of each run.
         results: PathBuf,
-        /// The runs to measure, such as `series:10000`. Defaults to all.
-        #[arg(value_parser = run)]
-        runs: Vec<(Contender, u32)>,
+        /// The runs to measure, such as `series:10000` or `plain:5000:unready`. Defaults to all.
+        runs: Vec<Run>,
     },
-    /// Writes docs/benchmarks.md and its plots.
+    /// Writes docs/benchmarks.md.
     Page {
         /// The folder with the figures of all runs.
         results: PathBuf,
     },
-}
-
-fn run(text: &str) -> Result<(Contender, u32)> {
-    let (name, size) = text.split_once(':').context("expected CONTENDER:SIZE")?;
-    let contender = Contender::from_str(name, true).map_err(anyhow::Error::msg)?;
-    Ok((contender, size.parse()?))
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -60,23 +55,19 @@ async fn main() -> Result<()> {
             results,
             runs,
         } => {
-            let runs = if runs.is_empty() {
-                Contender::runs().collect()
-            } else {
-                runs
-            };
+            let runs = if runs.is_empty() { Run::ALL.into() } else { runs };
             Box::pin(measure(&operator, &results, runs)).await
         }
         Command::Page { results } => page::write(&results, Path::new("docs")),
     }
 }
 
-async fn measure(operator: &Path, results: &Path, runs: Vec<(Contender, u32)>) -> Result<()> {
+async fn measure(operator: &Path, results: &Path, runs: Vec<Run>) -> Result<()> {
     fs::create_dir_all(results)?;
-    for (contender, size) in runs {
-        println!("{}, {size} autoscalers", contender.title());
+    for run in runs {
+        println!("{run}: {} autoscalers", run.size);
         let began = Timestamp::now();
-        let mut figures = Box::pin(experiment::run(contender, size, operator)).await?;
+        let mut figures = Box::pin(experiment::run(run, operator)).await?;
         (figures.began, figures.took) = (began, Timestamp::now().duration_since(began).as_secs_f64());
         println!("  {}", serde_json::to_string(&figures)?);
         figures.save(results)?;

@@ -1,4 +1,4 @@
-//! Generates `docs/benchmarks.md` by replacing the placeholders in `page.md` with tables and plots.
+//! Generates `docs/benchmarks.md` by replacing the placeholders in `page.md` with tables.
 
 use std::fs;
 use std::path::Path;
@@ -8,63 +8,39 @@ use anyhow::{Context, Result};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::metrics_api::Keda;
 
-use crate::contender::Contender::{self, Hpa, HpaRaised, Plain, Series};
+use crate::contender::Contender::{Hpa, Plain, Series};
 use crate::figures::{Figures, Time};
-use crate::{plot, usage};
+use crate::run::{Run, Workload};
+use crate::usage;
 
 const PAGE: &str = include_str!("page.md");
 
-/// A cost that is measured for every contender. Lower is better.
-struct Cost {
-    /// The file name of the cost's plot, without the extension.
-    file: &'static str,
-    title: &'static str,
-    of: fn(&Figures) -> Option<f64>,
-}
-
-const fn cost(file: &'static str, title: &'static str, of: fn(&Figures) -> Option<f64>) -> Cost {
-    Cost { file, title, of }
-}
+/// The name of a cost that is measured for every contender, and its value in a run. Lower is better.
+type Cost = (&'static str, fn(&Figures) -> Option<f64>);
 
 const COSTS: [Cost; 8] = [
-    cost("step", "load step, p99 (s)", |run| Some(run.step.p99.seconds)),
-    cost("cold-start", "cold start, until all have a status (s)", |run| {
+    ("load step, p50", |run| Some(run.step.median.seconds)),
+    ("load step, p99", |run| Some(run.step.p99.seconds)),
+    ("cold start, until all have a status", |run| {
         Some(run.cold_start.seconds)
     }),
-    cost("requests-at-rest", "requests per minute, steady load", |run| {
-        Some(run.rest.requests)
-    }),
-    cost("requests-moving", "requests per minute, moving load", |run| {
-        run.moving_requests
-    }),
-    cost("queries", "queries per minute", |run| Some(run.rest.queries)),
-    cost("cpu", "CPU, steady load (s per minute)", |run| {
-        Some(run.rest.cpu_seconds)
-    }),
-    cost("memory", "peak memory (MiB)", |run| Some(run.peak_mebibytes)),
-    cost("handover", "leader change, until all have a decision (s)", |run| {
-        run.handover_to_decisions
-    }),
+    ("requests per minute, steady load", |run| Some(run.rest.requests)),
+    ("requests per minute, moving load", |run| run.moving_requests),
+    ("queries per minute", |run| Some(run.rest.queries)),
+    ("CPU, steady load", |run| Some(run.rest.cpu_seconds)),
+    ("peak memory", |run| Some(run.peak_mebibytes)),
 ];
 
 pub(crate) fn write(results: &Path, docs: &Path) -> Result<()> {
-    let runs = Contender::runs().map(|(contender, size)| Figures::load(results, contender, size));
+    let runs = Run::ALL.into_iter().map(|run| Figures::load(results, run));
     let runs: Vec<Figures> = runs.collect::<Result<_>>()?;
-    fs::create_dir_all(docs.join("benchmarks"))?;
-    let mut plots = Vec::new();
-    for Cost { file, title, of } in COSTS {
-        let file = format!("benchmarks/{file}.svg");
-        plot::draw(&docs.join(&file), title, &runs, of)?;
-        plots.push(format!("![{title}]({file})"));
-    }
     let parts = [
         ("{ratios}", ratios(&runs)),
-        ("{bare client}", bare_client(&runs)),
-        ("{plots}", plots.join("\n")),
+        ("{aims}", aims(&runs).context("a figure is missing")?),
+        ("{steps}", steps(&runs)),
         ("{times}", times(&runs)),
         ("{costs}", costs(&runs)),
         ("{leader}", leader(&runs)),
-        ("{growth}", growth(&runs)),
         ("{decision}", decision(results)?),
         ("{machine}", machine(&runs)?),
     ];
@@ -74,70 +50,94 @@ pub(crate) fn write(results: &Path, docs: &Path) -> Result<()> {
     Ok(fs::write(docs.join("benchmarks.md"), page)?)
 }
 
-fn find(runs: &[Figures], contender: Contender, size: u32) -> Option<&Figures> {
-    runs.iter().find(|run| (run.contender, run.size) == (contender, size))
+fn find(runs: &[Figures], run: Run) -> Option<&Figures> {
+    runs.iter().find(|figures| figures.run == run)
 }
 
-/// Renders a table with a column for each pair of runs. Each cell is the first run's cost divided by the second's.
-fn quotients(pairs: &[(String, Option<&Figures>, Option<&Figures>)]) -> String {
-    let head: Vec<&str> = pairs.iter().map(|(title, ..)| title.as_str()).collect();
-    let row = |cost: &Cost| {
-        let quotient = |(_, one, other): &(_, Option<&Figures>, Option<&Figures>)| {
-            Some((cost.of)((*one)?)? / (cost.of)((*other)?)?)
-        };
-        let quotients: Vec<_> = pairs.iter().map(quotient).collect();
-        let name = cost.title.split(" (").next().unwrap_or_default().to_owned();
-        let is_known = quotients.iter().any(Option::is_some);
-        is_known.then(|| [name].into_iter().chain(quotients.into_iter().map(maybe)).collect())
-    };
-    table(&format!(" | {}", head.join(" | ")), COSTS.iter().filter_map(row))
-}
-
+/// Renders a column for each run of another contender. Each cell is its cost divided by this operator's.
 fn ratios(runs: &[Figures]) -> String {
-    let pairs = [
-        (Hpa, 1_000),
-        (HpaRaised, 1_000),
-        (Hpa, 5_000),
-        (HpaRaised, 5_000),
-        (Contender::Keda, 200),
-    ];
-    quotients(&pairs.map(|(other, size)| {
-        (
-            format!("{} (N = {size})", other.title()),
-            find(runs, other, size),
-            find(runs, Plain, size),
-        )
-    }))
-}
-
-fn growth(runs: &[Figures]) -> String {
-    let title = "from 1,000 to 10,000".to_owned();
-    quotients(&[(title, find(runs, Plain, 10_000), find(runs, Plain, 1_000))])
-}
-
-fn bare_client(runs: &[Figures]) -> String {
-    let row = |run: &Figures| {
-        let (bare, last) = (find(runs, Series, run.size)?.bare_client?, run.step.last.seconds);
-        let times = |seconds: f64| format!("**{:.2}** ({seconds:.1} s)", seconds / bare);
-        let from_the_query = run.step.asked.map(|asked| times(last - asked)).unwrap_or_default();
-        let failures = [run.step.given_up, run.step.changes_of_leader].map(maybe);
-        let used = &run.step.cpu_seconds;
-        let used = [used.control_plane, used.prometheus, used.contender].map(number);
-        Some(cells(
-            run,
-            [format!("{bare:.1} s"), times(last), from_the_query, used.join(" / ")]
-                .into_iter()
-                .chain(failures),
-        ))
+    let others = || runs.iter().filter(|other| !other.run.contender.is_this_operator());
+    let row = |(name, cost): &Cost| {
+        let ratio = |other: &Figures| {
+            Some(
+                cost(other)?
+                    / cost(find(
+                        runs,
+                        Run {
+                            contender: Plain,
+                            ..other.run
+                        },
+                    )?)?,
+            )
+        };
+        [(*name).to_owned()]
+            .into_iter()
+            .chain(others().map(ratio).map(maybe))
+            .collect()
     };
-    let head = " | N | bare client | from the step | from the first query \
-                | CPU s: API server and etcd / Prometheus / ours | abandoned requests | leader changes";
-    table(
-        head,
-        runs.iter()
-            .filter(|run| run.contender.is_this_operator())
-            .filter_map(row),
-    )
+    let head: Vec<String> = others()
+        .map(|other| format!("{} (N = {})", other.run, other.run.size))
+        .collect();
+    table(&format!(" | {}", head.join(" | ")), COSTS.iter().map(row))
+}
+
+fn aims(runs: &[Figures]) -> Option<String> {
+    let ready = |contender, size| find(runs, Run::ready(contender, size));
+    let (plain, series) = (ready(Plain, 5_000)?, ready(Series, 5_000)?);
+    let unready = find(runs, Run::new(Plain, 5_000, Workload::Unready))?;
+    let forecast = find(runs, Run::new(Plain, 10_000, Workload::Forecast))?;
+    let aims = [
+        (
+            "seconds from a readable sample to the write, p50 of 200",
+            ready(Plain, 200)?.step.median.seconds,
+            2.0,
+        ),
+        (
+            "step of 5,000 with `series`, divided by the bare client's time",
+            series.step.last.seconds / series.bare_client?,
+            1.5,
+        ),
+        (
+            "peak memory at 5,000, divided by the HPA controller's",
+            plain.peak_mebibytes / ready(Hpa, 5_000)?.peak_mebibytes,
+            0.8,
+        ),
+        ("peak MiB at 10,000 with forecasts", forecast.peak_mebibytes, 200.0),
+        (
+            "requests per minute at 5,000 with no Ready pod",
+            unready.rest.requests,
+            150.0,
+        ),
+        (
+            "step of 5,000 with no Ready pod, divided by the step with Ready pods",
+            unready.step.last.seconds / plain.step.last.seconds,
+            1.5,
+        ),
+    ];
+    let row = |(name, measured, aim): (&str, f64, f64)| {
+        let is_met = if measured <= aim { "yes" } else { "**no**" };
+        vec![name.to_owned(), number(measured), number(aim), is_met.to_owned()]
+    };
+    Some(table(" | measured | aim: at most | met", aims.into_iter().map(row)))
+}
+
+fn steps(runs: &[Figures]) -> String {
+    let row = |Figures { step, bare_client, .. }: &Figures| {
+        let used = &step.cpu_seconds;
+        let used = [used.control_plane, used.prometheus, used.contender].map(number);
+        [
+            time(step.last),
+            maybe(*bare_client),
+            used.join(" / "),
+            maybe(step.given_up),
+            maybe(step.changes_of_leader),
+        ]
+    };
+    let head = " | N | last write | bare client | CPU s: API server and etcd / Prometheus / ours | abandoned requests | leader changes";
+    let large = runs
+        .iter()
+        .filter(|it| it.run.contender.is_this_operator() && it.run.size >= 5_000);
+    table(head, large.map(|figures| cells(figures, row(figures))))
 }
 
 fn times(runs: &[Figures]) -> String {
@@ -169,7 +169,7 @@ fn leader(runs: &[Figures]) -> String {
     let head = " | N | no leader after SIGTERM | until all have a decision | no leader after SIGKILL";
     table(
         head,
-        runs.iter().filter(|run| run.contender.is_this_operator()).map(row),
+        runs.iter().filter(|it| it.run.contender.is_this_operator()).map(row),
     )
 }
 
@@ -208,8 +208,8 @@ fn machine(runs: &[Figures]) -> Result<String> {
     ))
 }
 
-fn cells(run: &Figures, rest: impl IntoIterator<Item = String>) -> Vec<String> {
-    [run.contender.title().to_owned(), run.size.to_string()]
+fn cells(Figures { run, .. }: &Figures, rest: impl IntoIterator<Item = String>) -> Vec<String> {
+    [run.to_string(), run.size.to_string()]
         .into_iter()
         .chain(rest)
         .collect()

@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use jiff::Timestamp;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
@@ -98,13 +98,15 @@ impl Requests {
         Ok(())
     }
 
-    /// Waits for a 3-second window with at most one matching request, which allows for a Lease renewal.
-    pub(crate) async fn wait_until_quiet(&mut self, counts: fn(&str) -> bool) -> Result<()> {
-        loop {
+    /// Waits for a 3-second window with almost no status writes and events. A few remain while pods are not Ready.
+    pub(crate) async fn wait_until_written(&mut self) -> Result<()> {
+        let is_write = |line: &str| line.contains("metricautoscalers/") || line.contains("/events");
+        for _ in 0..120 {
             sleep(Duration::from_secs(3)).await;
-            if self.count(counts)? <= 1 {
+            if self.count(is_write)? <= 3 {
                 return Ok(());
             }
         }
+        bail!("the contender keeps writing statuses or events")
     }
 }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use autoscaler_testkit::binaries::{Program, Versions};
-use autoscaler_testkit::metrics_api::{Answer, Keda, MetricsApi};
+use autoscaler_testkit::metrics_api::{Answer, Keda, MetricsApi, Subject};
 use autoscaler_testkit::operator::Operator;
 use autoscaler_testkit::process::{Process, ProcessSpec};
 
 use crate::cluster::{Cluster, OPERATOR, Service};
 use crate::contender::Contender;
 
-/// The metrics adapter that the HPA controller reads from.
+/// The metrics adapter that a contender reads from.
 #[derive(Debug)]
 pub(crate) enum Adapter {
     /// A simulated metrics API. Its CPU and memory are not counted, while a real adapter would add to the HPA's
@@ -23,13 +23,16 @@ pub(crate) enum Adapter {
 
 impl Adapter {
     pub(crate) async fn start(cluster: &Cluster) -> Result<Self> {
-        if cluster.contender == Contender::Keda {
+        if cluster.run.contender == Contender::Keda {
             return Ok(Self::Keda(Box::new(
                 Keda::start(&cluster.plane, &cluster.kubeconfig()).await?,
             )));
         }
-        let exporter = Arc::clone(&cluster.exporter);
+        let (exporter, pods) = (Arc::clone(&cluster.exporter), Arc::clone(&cluster.pod_names));
         let double = MetricsApi::start(&cluster.plane, move |asked| {
+            if let Subject::Usage { selector } = &asked.subject {
+                return pods.usage(&exporter, &asked.namespace, selector);
+            }
             let load = exporter.value(&Service::series(&asked.namespace, &asked.metric));
             Answer::value(format!("{:.0}", load.unwrap_or_default()))
         });
@@ -55,7 +58,11 @@ pub(crate) fn hpa_controller(cluster: &Cluster) -> Result<Process> {
             "--leader-elect=false",
             "--secure-port=0",
         ])
-        .args(raised.into_iter().filter(|_| cluster.contender == Contender::HpaRaised));
+        .args(
+            raised
+                .into_iter()
+                .filter(|_| cluster.run.contender == Contender::HpaRaised),
+        );
     Ok(Process::spawn(&spec)?)
 }
 
