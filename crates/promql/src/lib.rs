@@ -26,6 +26,6 @@ pub use checks::{Checked, ProbeContext, Workload};
 pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use probe::{PodNames, label};
-pub use prometheus::{Measured, Prometheus};
+pub use prometheus::{Measured, Prometheus, SampleTimes};
 pub use response::{OwnSeries, Pick, PodLabels, QueryResult};
 pub use source::{ClientCertificate, NAMESPACE, SourceConfig, SourceError, Transport, When};

@@ -27,6 +27,8 @@ pub enum RequestKind {
     Proof,
     /// A range query for the history of a forecast (R33).
     History,
+    /// A request for the times at which a query's samples are scraped (R37).
+    Timing,
 }
 
 impl RequestKind {
@@ -37,6 +39,7 @@ impl RequestKind {
             Self::Probe => "probe",
             Self::Proof => "proof",
             Self::History => "history",
+            Self::Timing => "timing",
         }
     }
 }

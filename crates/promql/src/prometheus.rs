@@ -23,9 +23,11 @@ use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 mod history;
 mod probing;
 mod shared;
+mod timing;
 mod wake_check;
 
 use probing::Probes;
+pub use timing::SampleTimes;
 
 /// The maximum age of a response that is reused by another caller. It is half the shortest evaluation interval, so that
 /// an autoscaler never gets the response of its own previous evaluation. It is also far below any scrape interval.
@@ -328,7 +330,7 @@ fn explained(failure: Failure, query: &PlannedQuery) -> Failure {
 fn sharing(kind: RequestKind) -> Sharing {
     let max_age = match kind {
         RequestKind::Query => Some(SHARED_AGE),
-        RequestKind::Probe | RequestKind::History => None,
+        RequestKind::Probe | RequestKind::History | RequestKind::Timing => None,
         RequestKind::Proof => Some(PROOF_AGE),
     };
     Sharing {

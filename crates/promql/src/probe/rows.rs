@@ -75,7 +75,7 @@ impl<'a> Row<'a> {
         }
     }
 
-    pub(super) fn age(&self) -> Result<SignedDuration, Failure> {
+    pub(crate) fn age(&self) -> Result<SignedDuration, Failure> {
         // Prometheus stores milliseconds, so any finer part is a floating-point error.
         let age = SignedDuration::try_from_secs_f64(self.number).map_err(|_| malformed())?;
         age.round(jiff::Unit::Millisecond).map_err(|_| malformed())
