@@ -88,13 +88,14 @@ pub struct Horizon {
 
 /// The state of one metric's forecast: the rises of the coming hours, and the values of the last hours.
 ///
-/// It takes about 6 KiB. The week of history is dropped after learning, because the operator may hold 10,000 of these.
+/// It takes about 4.5 KiB. The week of history is dropped after learning, because the operator may hold 10,000 of these.
 #[derive(Debug, Clone)]
 pub struct Forecaster {
     lead: i64,
     rises: Minutes,
-    /// For each minute of `rises`, the number of earlier days that have data.
-    days: Box<[u8]>,
+    /// The number of earlier days that have data, with the index into `rises` from which it applies. Only changes are
+    /// listed, to save memory.
+    days: Box<[(u16, u8)]>,
     recent: Minutes,
 }
 
@@ -168,18 +169,20 @@ impl Forecaster {
         let (rises, days): (Vec<_>, Vec<_>) = (first..=now + LIFETIME_MINUTES)
             .map(|minute| horizon.rise(history, minute, now))
             .unzip();
+        let mut days: Vec<(u16, u8)> = (0..).zip(days).collect();
+        days.dedup_by_key(|(_, days)| *days);
         let recent = now - recent_minutes(lead)..=now;
         Self {
             lead,
             rises: Minutes::from_values(first, rises),
-            days: days.into(),
+            days: days.as_slice().into(),
             recent: Minutes::from_values(*recent.start(), recent.map(|minute| history.get(minute))),
         }
     }
 
     /// Returns whether the history has enough days for any time of the coming hours.
     pub fn has_history(&self) -> bool {
-        self.days.iter().any(|days| *days >= FEWEST_DAYS)
+        self.days.iter().any(|(_, days)| *days >= FEWEST_DAYS)
     }
 
     /// Records a reading if it is the first with a value in its minute, and returns the forecast at `now`.
@@ -190,8 +193,9 @@ impl Forecaster {
         now: Timestamp,
     ) -> Result<Forecast, NoForecast> {
         let now = minute_of(now);
-        let days = self.rises.index(now).map(|index| self.days[index]);
-        let days = days.ok_or(NoForecast::Expired)?;
+        let index = self.rises.index(now).ok_or(NoForecast::Expired)?;
+        let days = self.days.iter().rfind(|(from, _)| usize::from(*from) <= index);
+        let days = days.map_or(0, |(_, days)| *days);
         self.recent.advance_to(now);
         if let Some(load) = metric.load(reading) {
             self.recent.set_if_missing(now, load.as_f64());
