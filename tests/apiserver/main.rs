@@ -30,6 +30,7 @@ mod recipes;
 mod scale_to_zero;
 mod scaling;
 mod schedules;
+mod scrape_phase;
 mod series;
 mod shared;
 mod side_by_side;

@@ -178,6 +178,9 @@ async fn write(
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
+    if let Err(denied) = autoscaler.memory.denied_write.check(&context.targets.retries) {
+        return Effect::Failed(denied);
+    }
     let (priority, before) = (priority(autoscaler, &attempt), autoscaler.queue_entry.waited);
     let Some(placed) = queueing::wait(context, autoscaler, priority).await else {
         return Effect::Queued;
@@ -217,14 +220,19 @@ async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVie
     let ScaleAttempt { from, to, at, .. } = attempt;
     if to == Replicas::ZERO {
         // Store `asleepSince` first, so that the next leader can distinguish a scale to zero from a manual pause (R25).
-        let mut asleep = autoscaler.status.newest().clone();
+        let mut asleep = autoscaler.status.newest();
         asleep.asleep_since = Some(Time(explain::whole_seconds(at)));
         let written = store(context, &autoscaler.snapshot, &mut autoscaler.status, &asleep).await;
         if !autoscaler.note_write(written) {
             return Effect::Failed(TargetError::SleepNotStored);
         }
     }
-    let (outcome, effect) = match compare_and_write(context, autoscaler, target, to).await {
+    let written = compare_and_write(context, autoscaler, target, to).await;
+    autoscaler
+        .memory
+        .denied_write
+        .record(&written, &context.targets.retries);
+    let (outcome, effect) = match written {
         Ok(ScaleOutcome::Written { replicas: stored, .. }) => {
             autoscaler.memory.unconfirmed = None;
             if stored == from {

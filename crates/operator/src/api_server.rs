@@ -1,6 +1,7 @@
 //! Access to the Kubernetes API server: clients, watches, caches, the request queue and events. No scaling logic is
 //! here.
 
+pub(crate) mod budget;
 pub(crate) mod cache;
 pub(crate) mod client;
 pub(crate) mod events;

@@ -113,7 +113,7 @@ impl Autoscaler {
             pods: None,
             forecasts: Forecasts::default(),
             membership,
-            status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
+            status: StoredStatus::new(&status, snapshot.resource_version.clone(), owed),
             events: VecDeque::new(),
             queue_entry: QueueEntry::default(),
             min_interval,
@@ -200,7 +200,7 @@ impl Autoscaler {
     pub(crate) fn note_write(&mut self, written: StatusWrite) -> bool {
         if written == StatusWrite::Overwritten {
             self.reload_history(Continuity::Broken, self.latest);
-            self.membership.merge_foreign_status(&self.status.accepted);
+            self.membership.merge_foreign_status(&self.status.accepted());
         }
         self.pods.take_if(|_| self.status.is_gone);
         written == StatusWrite::Accepted

@@ -14,6 +14,7 @@ use crate::member_client::MemberClient;
 use crate::metrics_api::MetricsApi;
 use crate::own_metrics::Metrics;
 use crate::profiles::Profiles;
+use crate::scrape_phases::ScrapePhases;
 use crate::sources::Sources;
 use crate::throttle::Throttle;
 use crate::workload::conflicts::Conflicts;
@@ -50,6 +51,8 @@ pub(crate) struct Context {
     pub sources: Arc<Sources>,
     /// The limit on how many evaluations start at once (R31).
     pub throttle: Arc<Throttle>,
+    /// The times at which the queries' samples are scraped (R37).
+    pub phases: Arc<ScrapePhases>,
     /// The client for the resource, custom and external metrics APIs.
     pub metrics_api: Arc<MetricsApi>,
     /// The cache of scale targets.

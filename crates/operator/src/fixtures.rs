@@ -22,6 +22,7 @@ use crate::member_client::MemberClient;
 use crate::metrics_api::MetricsApi;
 use crate::own_metrics::Metrics;
 use crate::profiles::Profiles;
+use crate::scrape_phases::ScrapePhases;
 use crate::sources::Sources;
 use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
@@ -47,6 +48,7 @@ impl ScriptedServer {
         let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
         Context {
             throttle: Arc::default(),
+            phases: ScrapePhases::new(clock.clone(), watches.clone()),
             settings: Arc::new(Settings {
                 min_interval: Duration::from_secs(5),
                 query_timeout: Duration::from_secs(5),

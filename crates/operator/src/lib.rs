@@ -24,6 +24,7 @@ mod profiles;
 mod queueing;
 mod reconcile;
 mod report;
+mod scrape_phases;
 mod sources;
 mod status_store;
 pub mod telemetry;

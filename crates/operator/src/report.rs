@@ -52,7 +52,7 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     log(autoscaler, acted, &changes);
     gauge(context, autoscaler, acted, &next.conditions);
     note_events(context, autoscaler, acted, &changes);
-    keep_status(&mut autoscaler.status, next, acted.at());
+    keep_status(context, &mut autoscaler.status, &next, acted.at());
 }
 
 /// Logs a membership check, updates the operator's metrics, and queues the status and events. Returns the current time.
@@ -69,16 +69,14 @@ fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Time
     );
     let events = events(&mut autoscaler.membership, &changes);
     keep_events(context, autoscaler, events, now);
-    keep_status(&mut autoscaler.status, next, now);
+    keep_status(context, &mut autoscaler.status, &next, now);
     now
 }
 
 /// Returns the condition changes that have not been logged or sent as events yet, and marks them as reported. Each
 /// change is reported once, even if the status write fails.
 fn unreported_changes(stored: &mut StoredStatus, next: &MetricAutoscalerStatus) -> Vec<ConditionChange> {
-    let changes = ConditionChange::between(stored.reported(), &next.conditions);
-    stored.report(&next.conditions);
-    changes
+    ConditionChange::between(&stored.report(&next.conditions), &next.conditions)
 }
 
 fn outcome(acted: &Acted) -> EvaluationOutcome {
@@ -274,7 +272,9 @@ mod tests {
             observed_generation: None,
         };
         let now = autoscaler.now(&context.clock);
-        set_condition(&mut autoscaler.status.accepted.conditions, verdict, now);
+        let mut status = MetricAutoscalerStatus::default();
+        set_condition(&mut status.conditions, verdict, now);
+        autoscaler.status.keep(&status);
         report_membership_check(&context, &mut autoscaler).await;
         let mut shown = String::new();
         encode(&mut shown, &registry).unwrap();

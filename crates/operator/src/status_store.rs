@@ -86,7 +86,7 @@ async fn record_result(
     context.metrics.status_written(category);
     let error = match result {
         Ok(version) => {
-            stored.accept(next.clone(), version);
+            stored.accept(next, version);
             return StatusWrite::Accepted;
         }
         Err(error) => error,

@@ -10,7 +10,7 @@ const OPERATOR: &str = "crates/operator/src";
 
 /// Each module, from the top layer down, with the lower modules that it may import.
 const LAYERS: &str = "
-    controller: reconcile marking report act evaluate autoscaler context profiles sources metrics_api workload leader admin api_server health own_metrics args clock
+    controller: reconcile marking report act evaluate autoscaler context profiles scrape_phases sources metrics_api workload leader admin api_server health own_metrics args clock
     reconcile: marking report act evaluate membership autoscaler context throttle own_metrics
     marking: act evaluate queueing autoscaler context workload api_server
     report: act evaluate queueing status_store autoscaler forecasts context workload api_server own_metrics
@@ -21,8 +21,9 @@ const LAYERS: &str = "
     status_store: autoscaler context api_server
     autoscaler: forecasts profiles sources metrics_api workload api_server args clock
     forecasts:
-    context: throttle profiles member_client sources metrics_api workload api_server own_metrics args clock
+    context: throttle scrape_phases profiles member_client sources metrics_api workload api_server own_metrics args clock
     throttle:
+    scrape_phases: clock
     profiles: api_server clock
     member_client:
     sources: own_metrics args

@@ -1,6 +1,7 @@
 //! A watch-backed cache of one resource kind. It stores only the fields that the operator needs from each object.
 
 mod failure;
+mod objects;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -14,11 +15,11 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 pub(crate) use failure::WatchFailure;
+use objects::{IndexKey, Objects};
 
 use crate::api_server::guard::{describe_error, describe_status};
 use crate::api_server::watcher::ResilientWatcher;
 
-type ByNamespace<V> = HashMap<String, HashMap<String, V>>;
 type Projection<V> = Box<dyn Fn(&DynamicObject) -> Option<V> + Send + Sync>;
 
 /// The sync state of a cache.
@@ -48,7 +49,7 @@ pub(crate) struct Cache<V> {
     project: Projection<V>,
     first: watch::Sender<InitialList>,
     failure: Mutex<Option<WatchFailure>>,
-    objects: RwLock<ByNamespace<V>>,
+    objects: RwLock<Objects<V>>,
 }
 
 impl<V> fmt::Debug for Cache<V> {
@@ -67,8 +68,14 @@ impl<V: Clone> Cache<V> {
             project: Box::new(project),
             first: watch::Sender::new(InitialList::Pending),
             failure: Mutex::default(),
-            objects: RwLock::default(),
+            objects: RwLock::new(Objects::new(None)),
         }
+    }
+
+    /// Adds an index to an empty cache, for [`Self::find`].
+    pub(crate) fn with_index(self, key: IndexKey<V>) -> Self {
+        let objects = RwLock::new(Objects::new(Some(key)));
+        Self { objects, ..self }
     }
 
     /// Returns the sync state. If the watch is denied after the initial list, the state is `Forbidden` only until RBAC
@@ -105,64 +112,55 @@ impl<V: Clone> Cache<V> {
 
     /// Returns the cached value of an object. Cluster-scoped objects have the empty namespace.
     pub(crate) fn get(&self, namespace: &str, name: &str) -> Option<V> {
-        self.read().get(namespace)?.get(name).cloned()
+        self.read().in_namespace(namespace)?.get(name).cloned()
     }
 
-    /// Returns the names of all cached objects in a namespace.
-    pub(crate) fn names(&self, namespace: &str) -> Vec<String> {
+    /// Returns the names of all cached objects in a namespace, or no names if there are more than `limit`.
+    pub(crate) fn names(&self, namespace: &str, limit: usize) -> Vec<String> {
         let objects = self.read();
-        objects
-            .get(namespace)
-            .into_iter()
-            .flat_map(HashMap::keys)
-            .cloned()
-            .collect()
+        let few = objects.in_namespace(namespace).filter(|all| all.len() <= limit);
+        few.into_iter().flat_map(HashMap::keys).cloned().collect()
     }
 
-    /// Returns the alphabetically first name among the objects in `namespace` that match the predicate.
-    pub(crate) fn find(&self, namespace: &str, fits: impl Fn(&V) -> bool) -> Option<String> {
+    /// Returns the alphabetically first name among the objects in `namespace` that have the index key and match the
+    /// predicate.
+    pub(crate) fn find(&self, namespace: &str, key: u64, fits: impl Fn(&V) -> bool) -> Option<String> {
         let objects = self.read();
-        objects
-            .get(namespace)?
-            .iter()
-            .filter(|(_, value)| fits(value))
-            .map(|(name, _)| name.clone())
-            .min()
+        let (name, _) = objects.with_key(namespace, key).find(|(_, value)| fits(value))?;
+        Some(name.clone())
     }
 
     /// Inserts a value that does not come from a watch.
     pub(crate) fn put(&self, namespace: &str, name: &str, value: V) {
-        self.write()
-            .entry(namespace.to_owned())
-            .or_default()
-            .insert(name.to_owned(), value);
+        self.write().insert(namespace, name, value);
     }
 
     /// Replaces the cached value of an object if `is_older` returns true for it. Does not insert a missing object,
     /// because the object may have been deleted since the caller fetched it.
     pub(crate) fn update(&self, namespace: &str, name: &str, value: &V, is_older: impl FnOnce(&V) -> bool) {
         let mut objects = self.write();
-        let known = objects.get_mut(namespace).and_then(|names| names.get_mut(name));
-        if let Some(known) = known.filter(|known| is_older(known)) {
-            *known = value.clone();
+        let known = objects.in_namespace(namespace).and_then(|names| names.get(name));
+        if known.is_some_and(is_older) {
+            objects.insert(namespace, name, value.clone());
         }
     }
 
     /// Removes an object from the cache.
     pub(crate) fn remove(&self, namespace: &str, name: &str) {
-        remove(&mut self.write(), namespace, name);
+        self.write().remove(namespace, name);
     }
 
     /// Returns all values in `namespace` that match the predicate.
     pub(crate) fn select(&self, namespace: &str, fits: impl Fn(&V) -> bool) -> Vec<V> {
         let objects = self.read();
-        let values = objects.get(namespace).into_iter().flat_map(HashMap::values);
+        let values = objects.in_namespace(namespace).into_iter().flat_map(HashMap::values);
         values.filter(|value| fits(value)).cloned().collect()
     }
 
     /// Empties the cache and marks it as synced. Used when the API server does not serve the kind.
     pub(crate) fn clear(&self) {
-        self.write().clear();
+        let empty = self.read().emptied();
+        *self.write() = empty;
         self.clear_failure();
         self.complete();
     }
@@ -191,17 +189,18 @@ impl<V: Clone> Cache<V> {
         is_fatal: impl Fn(&watcher::Error) -> bool,
     ) {
         let mut events = ResilientWatcher::new(resource, api, config);
-        let mut listed = ByNamespace::new();
+        let empty = self.read().emptied();
+        let mut listed = empty.emptied();
         loop {
             match events.next().await {
                 Ok(None) => self.clear_failure(),
-                Ok(Some(Event::Init)) => listed.clear(),
+                Ok(Some(Event::Init)) => listed = empty.emptied(),
                 Ok(Some(Event::InitApply(object))) => self.store(&mut listed, &object),
                 Ok(Some(Event::InitDone)) => {
                     if events.is_healthy() {
                         self.clear_failure();
                     }
-                    *self.write() = std::mem::take(&mut listed);
+                    *self.write() = std::mem::replace(&mut listed, empty.emptied());
                     self.complete();
                 }
                 Ok(Some(Event::Apply(object))) => {
@@ -239,13 +238,13 @@ impl<V: Clone> Cache<V> {
         ));
     }
 
-    fn store(&self, objects: &mut ByNamespace<V>, object: &DynamicObject) {
+    fn store(&self, objects: &mut Objects<V>, object: &DynamicObject) {
         let Some((namespace, name)) = key(object) else {
             return;
         };
         match (self.project)(object) {
-            Some(value) => drop(objects.entry(namespace).or_default().insert(name, value)),
-            None => remove(objects, &namespace, &name),
+            Some(value) => objects.insert(&namespace, &name, value),
+            None => objects.remove(&namespace, &name),
         }
     }
 
@@ -272,11 +271,11 @@ impl<V: Clone> Cache<V> {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, ByNamespace<V>> {
+    fn read(&self) -> RwLockReadGuard<'_, Objects<V>> {
         self.objects.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, ByNamespace<V>> {
+    fn write(&self) -> RwLockWriteGuard<'_, Objects<V>> {
         self.objects.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -284,15 +283,6 @@ impl<V: Clone> Cache<V> {
 fn key(object: &DynamicObject) -> Option<(String, String)> {
     let namespace = object.metadata.namespace.clone().unwrap_or_default();
     Some((namespace, object.metadata.name.clone()?))
-}
-
-fn remove<V>(objects: &mut ByNamespace<V>, namespace: &str, name: &str) {
-    if let Some(names) = objects.get_mut(namespace) {
-        names.remove(name);
-        if names.is_empty() {
-            objects.remove(namespace);
-        }
-    }
 }
 
 /// Returns the HTTP status code of a watch error, if it has one.

@@ -183,11 +183,17 @@ impl Queue {
         state.paused_until = state.paused_until.max(Some(until));
     }
 
+    /// Returns the wait time of the oldest request.
+    pub(crate) fn longest_wait(&self) -> Duration {
+        let oldest = self.lock().by_age.keys().next().copied();
+        oldest.map(|(since, _)| since.elapsed()).unwrap_or_default()
+    }
+
     pub(crate) fn backlog(&self) -> Backlog {
+        let longest = self.longest_wait();
         let state = self.lock();
-        let oldest = state.by_age.keys().next();
         let mut backlog = Backlog {
-            longest: oldest.map(|(since, _)| since.elapsed()).unwrap_or_default(),
+            longest,
             given: state.given,
             ..Backlog::default()
         };

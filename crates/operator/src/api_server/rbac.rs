@@ -30,6 +30,10 @@ struct NamespaceScope {
 }
 
 impl MissingPermission {
+    pub(crate) fn verb(&self) -> &'static str {
+        self.verb
+    }
+
     /// Describes the missing permission for `verb` on a resource or its `/scale` subresource. `namespace` is set if the
     /// operator watches a single namespace.
     pub(crate) fn new(

@@ -68,7 +68,8 @@ pub(crate) struct MembershipState {
     due: Option<BootTime>,
     /// The last membership check. If `None`, a new check is due.
     last_check: Option<LastCheck>,
-    report: Option<MembershipReport>,
+    /// Boxed, because most autoscalers have no members.
+    report: Option<Box<MembershipReport>>,
     /// Whether this leader has set the finalizer. The snapshot has that information too, but may be out of date.
     has_finalizer: bool,
     /// Whether the last check found the operation stalled.
@@ -116,8 +117,8 @@ struct Takeover {
     /// The time until which a request of the previous leader may arrive.
     until: Option<Timestamp>,
     /// A copy of the operation, which membership checks advance during the wait. It replaces the operation when the
-    /// wait ends.
-    lookahead: Option<Operation>,
+    /// wait ends. Boxed, because every autoscaler has this field.
+    lookahead: Option<Box<Operation>>,
 }
 
 /// The input that membership checks get from the last evaluation.
@@ -233,19 +234,19 @@ impl MembershipState {
         }
         let must_wait = self.execution.takeover.until.is_some_and(|until| now < until);
         if !must_wait && let Some(lookahead) = std::mem::take(&mut self.execution.takeover).lookahead {
-            self.update_operation(lookahead);
+            self.update_operation(*lookahead);
         }
         must_wait
     }
 
     /// Takes the copy of the operation that is advanced while this leader waits for the previous leader's request.
     pub(crate) fn take_lookahead(&mut self) -> Option<Operation> {
-        self.execution.takeover.lookahead.take()
+        self.execution.takeover.lookahead.take().map(|operation| *operation)
     }
 
     /// Keeps the advanced copy of the operation, so that the next membership check can continue from it.
     pub(crate) fn record_lookahead(&mut self, operation: Operation) {
-        self.execution.takeover.lookahead = Some(operation);
+        self.execution.takeover.lookahead = Some(Box::new(operation));
     }
 
     /// Clears the state after `spec.membership` was removed. Keeps track of the finalizer, which may still be set.
@@ -354,12 +355,12 @@ impl MembershipState {
     /// Keeps the report of a check, completed or failed, and marks the last decision as seen.
     pub(crate) fn finish_check(&mut self, report: MembershipReport) {
         self.evaluation.is_new = false;
-        self.report = Some(report);
+        self.report = Some(Box::new(report));
     }
 
     /// Replaces the report when no membership check has run.
     pub(crate) fn set_report(&mut self, report: Option<MembershipReport>) {
-        self.report = report;
+        self.report = report.map(Box::new);
     }
 
     /// Records that the decision `intent` needs no further operation, and clears the goal of earlier operations.
@@ -569,7 +570,7 @@ impl MembershipState {
 
     /// Returns the report of the last check. An autoscaler without `spec.membership` has none.
     pub(crate) fn report(&self) -> Option<&MembershipReport> {
-        self.report.as_ref()
+        self.report.as_deref()
     }
 
     /// Returns the value of `status.operation`.

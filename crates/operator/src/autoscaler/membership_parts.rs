@@ -44,7 +44,7 @@ impl MembershipParts<'_> {
     pub(crate) fn note_write(&mut self, written: StatusWrite) -> bool {
         if written == StatusWrite::Overwritten {
             self.outcome.is_overwritten = true;
-            self.membership.merge_foreign_status(&self.status.accepted);
+            self.membership.merge_foreign_status(&self.status.accepted());
         }
         written == StatusWrite::Accepted
     }

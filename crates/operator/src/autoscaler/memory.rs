@@ -9,6 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
+use crate::workload::denial::Denial;
 use crate::workload::shortage::Shortage;
 
 /// The history of decisions, and the facts about the target that one evaluation passes to the next.
@@ -33,6 +34,10 @@ pub(crate) struct Memory {
     pub shortage: Option<Shortage>,
     /// The cap of `maxReplicasFrom` at the last evaluation.
     pub cap: Option<Cap>,
+    /// The missing RBAC permission to read the target, if any.
+    pub denied_read: Denial,
+    /// The missing RBAC permission to scale the target, if any.
+    pub denied_write: Denial,
 }
 
 impl Memory {
@@ -68,7 +73,9 @@ impl Memory {
             unconfirmed: None,
             confirmed: None,
             rollout_since: None,
-            shortage: status.not_ready_since.as_ref().map(|since| Shortage::since(since.0)),
+            denied_read: Denial::default(),
+            denied_write: Denial::default(),
+            shortage: Shortage::from_status(status),
         }
     }
 

@@ -20,7 +20,7 @@ const MAX_UNCONFIRMED: usize = 8;
 #[derive(Debug)]
 pub(crate) struct StoredStatus {
     /// The status that the API server last accepted.
-    pub accepted: MetricAutoscalerStatus,
+    accepted: PackedStatus,
     /// The object's resourceVersion, for the next write.
     pub resource_version: String,
     /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
@@ -29,16 +29,33 @@ pub(crate) struct StoredStatus {
     pub is_gone: bool,
     /// A status that was rejected because the installed CRD lacks some of its fields.
     pub outdated_crd: Option<Box<OutdatedCrd>>,
-    /// The conditions last reported in the log and in events, if they differ from the accepted ones.
+    /// The conditions last reported in the log and in events, if they differ from the accepted ones. Their messages
+    /// are left out to save memory, because thousands of statuses can be waiting at once.
     reported: Option<Vec<Condition>>,
     /// A newer status that the API server has not accepted yet. It must be kept, because nothing else records the
     /// replica changes that it lists.
-    unaccepted: Option<Box<MetricAutoscalerStatus>>,
+    unaccepted: Option<PackedStatus>,
     /// The history and operation of each status write whose outcome is unknown, since the last accepted write.
     unconfirmed: Vec<StoredState>,
     owed: bool,
     refusals: u32,
     not_before: BootTime,
+}
+
+/// A status as JSON. This takes about half the memory of the struct and its dozens of small strings.
+#[derive(Debug)]
+struct PackedStatus(Box<str>);
+
+impl PackedStatus {
+    fn new(status: &MetricAutoscalerStatus) -> Self {
+        // Copy the text, because shrinking its buffer would fragment the heap.
+        let text = serde_json::to_string(status).expect("a status can be serialized");
+        Self(text.as_str().into())
+    }
+
+    fn unpack(&self) -> MetricAutoscalerStatus {
+        serde_json::from_str(&self.0).expect("a serialized status can be parsed")
+    }
 }
 
 /// The fields of a status that hold the operator's state: the history, and the operation's record.
@@ -81,11 +98,11 @@ pub(crate) enum WriteFailure {
 
 impl StoredStatus {
     /// Starts from a status that the API server holds. `owed` means that a write is already pending.
-    pub(crate) fn new(status: MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
+    pub(crate) fn new(status: &MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
         Self {
             withheld_since: None,
             reported: None,
-            accepted: status,
+            accepted: PackedStatus::new(status),
             is_gone: false,
             outdated_crd: None,
             unaccepted: None,
@@ -97,19 +114,25 @@ impl StoredStatus {
         }
     }
 
+    /// Returns the status that the API server last accepted.
+    pub(crate) fn accepted(&self) -> MetricAutoscalerStatus {
+        self.accepted.unpack()
+    }
+
     /// Returns the newest status, accepted or not. The next status is built from it.
-    pub(crate) fn newest(&self) -> &MetricAutoscalerStatus {
-        self.unaccepted.as_deref().unwrap_or(&self.accepted)
+    pub(crate) fn newest(&self) -> MetricAutoscalerStatus {
+        self.unaccepted.as_ref().unwrap_or(&self.accepted).unpack()
     }
 
-    /// Returns the conditions last reported in the log and in events.
-    pub(crate) fn reported(&self) -> &[Condition] {
-        self.reported.as_deref().unwrap_or(&self.accepted.conditions)
-    }
-
-    /// Records that these conditions were reported in the log and in events.
-    pub(crate) fn report(&mut self, conditions: &[Condition]) {
-        self.reported = (!are_alike(conditions, &self.accepted.conditions)).then(|| conditions.to_vec());
+    /// Records that these conditions were reported in the log and in events, and returns those reported before.
+    pub(crate) fn report(&mut self, conditions: &[Condition]) -> Vec<Condition> {
+        let brief = |condition: &Condition| Condition {
+            message: String::new(),
+            ..condition.clone()
+        };
+        let (accepted, before) = (self.accepted().conditions, self.reported.take());
+        self.reported = (!are_alike(conditions, &accepted)).then(|| conditions.iter().map(brief).collect());
+        before.unwrap_or(accepted)
     }
 
     /// Returns whether no write is pending.
@@ -131,11 +154,11 @@ impl StoredStatus {
     /// written. For a status without a history, only the operation is compared.
     pub(crate) fn is_ours(&self, found: Option<&MetricAutoscalerStatus>) -> bool {
         let found = found.map(StoredState::from_status);
-        let stored = Some(StoredState::from_status(&self.accepted));
+        let stored = StoredState::from_status(&self.accepted());
         match &found {
-            None => self.accepted.operation.is_none(),
-            Some(StoredState { history: None, record }) => *record == stored.and_then(|stored| stored.record),
-            Some(found) => stored.as_ref() == Some(found) || self.unconfirmed.contains(found),
+            None => stored.record.is_none(),
+            Some(StoredState { history: None, record }) => *record == stored.record,
+            Some(found) => stored == *found || self.unconfirmed.contains(found),
         }
     }
 
@@ -146,15 +169,15 @@ impl StoredStatus {
 
     /// Records that the API server holds a status from another writer.
     pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
-        let before = std::mem::replace(&mut self.accepted, found.cloned().unwrap_or_default());
+        let before = self.accepted();
+        self.accepted = PackedStatus::new(&found.cloned().unwrap_or_default());
         self.reported.get_or_insert(before.conditions);
         StatusWrite::Overwritten
     }
 
     /// Records that the API server accepted `status`.
-    pub(crate) fn accept(&mut self, status: MetricAutoscalerStatus, resource_version: String) {
-        let reported = self.reported.take();
-        let reported = reported.unwrap_or_else(|| std::mem::take(&mut self.accepted.conditions));
+    pub(crate) fn accept(&mut self, status: &MetricAutoscalerStatus, resource_version: String) {
+        let reported = self.reported.take().unwrap_or_else(|| self.accepted().conditions);
         *self = Self {
             reported: (!are_alike(&reported, &status.conditions)).then_some(reported),
             withheld_since: self.withheld_since,
@@ -164,9 +187,9 @@ impl StoredStatus {
     }
 
     /// Keeps `status` as the pending write. The next status is built from it.
-    pub(crate) fn keep(&mut self, status: MetricAutoscalerStatus) {
+    pub(crate) fn keep(&mut self, status: &MetricAutoscalerStatus) {
         self.owed = true;
-        self.unaccepted = Some(Box::new(status));
+        self.unaccepted = Some(PackedStatus::new(status));
     }
 
     /// Marks a status write as pending.
@@ -183,7 +206,7 @@ impl StoredStatus {
         interval: Duration,
         now: BootTime,
     ) {
-        self.keep(status.clone());
+        self.keep(status);
         match setback {
             WriteFailure::Missed => {}
             WriteFailure::OutcomeUnknown => {
@@ -231,7 +254,7 @@ mod tests {
             history: Some("accepted".to_owned()),
             ..MetricAutoscalerStatus::default()
         };
-        StoredStatus::new(status, "1".to_owned(), false)
+        StoredStatus::new(&status, "1".to_owned(), false)
     }
 
     #[test]
@@ -241,7 +264,7 @@ mod tests {
             assert!(!stored.is_due(at(1)));
             stored.record_failure(setback, &MetricAutoscalerStatus::default(), INTERVAL, at(1));
             assert!(stored.is_due(at(1)) && !stored.is_flushed(), "{setback:?}");
-            stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
+            stored.accept(&MetricAutoscalerStatus::default(), "2".to_owned());
             assert!(!stored.is_due(at(2)) && stored.is_flushed(), "{setback:?}");
         }
     }
@@ -264,7 +287,7 @@ mod tests {
             }
         }
         assert_eq!(attempts, [0, 15, 45, 105, 225, 465, 765, 1_065, 1_365]);
-        stored.accept(MetricAutoscalerStatus::default(), "2".to_owned());
+        stored.accept(&MetricAutoscalerStatus::default(), "2".to_owned());
         stored.mark_pending();
         assert!(stored.is_due(at(1_366)));
     }
@@ -291,11 +314,11 @@ mod tests {
         ] {
             let mut stored = stored();
             stored.record_failure(setback, &with("pending", None), INTERVAL, at(1));
-            assert_eq!(stored.newest(), &with("pending", None), "{setback:?}");
-            stored.keep(with("pending in a pause", None));
-            assert_eq!(stored.newest(), &with("pending in a pause", None), "{setback:?}");
-            stored.accept(with("accepted later", None), "2".to_owned());
-            assert_eq!(stored.newest(), &with("accepted later", None), "{setback:?}");
+            assert_eq!(stored.newest(), with("pending", None), "{setback:?}");
+            stored.keep(&with("pending in a pause", None));
+            assert_eq!(stored.newest(), with("pending in a pause", None), "{setback:?}");
+            stored.accept(&with("accepted later", None), "2".to_owned());
+            assert_eq!(stored.newest(), with("accepted later", None), "{setback:?}");
         }
     }
 
@@ -314,7 +337,7 @@ mod tests {
 
     #[test]
     fn m15_operation_changed_or_removed_by_another_writer_is_detected() {
-        let mut stored = StoredStatus::new(with("same", Some("gating")), "1".to_owned(), false);
+        let mut stored = StoredStatus::new(&with("same", Some("gating")), "1".to_owned(), false);
         assert!(stored.is_ours(Some(&with("same", Some("gating")))));
         assert!(!stored.is_ours(Some(&with("same", Some("draining")))));
         assert!(!stored.is_ours(Some(&with("same", None))) && !stored.is_ours(None));

@@ -20,6 +20,7 @@ use crate::leader::terms::Stopped;
 use crate::metrics_api::MetricsApi;
 use crate::own_metrics::Metrics;
 use crate::profiles::Profiles;
+use crate::scrape_phases::ScrapePhases;
 use crate::sources::Sources;
 use crate::workload::conflicts::Conflicts;
 use crate::workload::pods::Pods;
@@ -93,6 +94,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
         settings: Arc::new(settings(&args)),
         sources,
         throttle: Arc::default(),
+        phases: ScrapePhases::new(clock.clone(), watches.clone()),
         metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
         targets: Arc::new(targets),
         pods: Arc::new(pods),

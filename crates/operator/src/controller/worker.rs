@@ -26,6 +26,7 @@ use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
 use crate::report::{name, report};
+use crate::scrape_phases::TimedQuery;
 
 /// The maximum back-off after repeated panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
@@ -70,6 +71,8 @@ struct Worker<'a> {
     evaluation: Evaluation,
     /// The number of consecutive evaluations or member checks that panicked.
     panics: u32,
+    /// An evaluation time just after a scrape, in milliseconds since the epoch, if one is known (R37).
+    after_scrape: Option<u64>,
 }
 
 impl<'a> Worker<'a> {
@@ -86,6 +89,7 @@ impl<'a> Worker<'a> {
             stop,
             evaluation,
             panics: 0,
+            after_scrape: None,
         }
     }
 
@@ -126,6 +130,7 @@ impl<'a> Worker<'a> {
                 .since(began)
                 .saturating_sub(self.autoscaler.queue_entry.waited);
             metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
+            self.after_scrape = self.time_after_scrape(outcome);
             due = self.next_evaluation();
             due = self
                 .next_deadline(began_at)
@@ -207,16 +212,36 @@ impl<'a> Worker<'a> {
         Some(self.context.clock.boot().plus(pause))
     }
 
+    /// Returns an evaluation time just after a scrape of the first metric's series, if they have a single phase.
+    fn time_after_scrape(&self, outcome: EvaluationOutcome) -> Option<u64> {
+        let Autoscaler { spec, memory, .. } = &*self.autoscaler;
+        let spec = spec.as_ref().ok()?;
+        let metric = spec.metrics.first()?.as_query()?;
+        let timed = TimedQuery {
+            source: metric.source.clone(),
+            client: memory.sources.client(&metric.source).ok()?,
+            query: metric.query.clone(),
+            interval: spec.interval,
+        };
+        // An autoscaler that looks nothing up still follows the others with its query, to share their request.
+        let may_look_up = metric.checks.is_checked
+            && metric.checks.per_pod.is_none()
+            && metric.query.plan().is_ok()
+            && outcome != EvaluationOutcome::Inert;
+        self.context
+            .phases
+            .time(timed, memory.history.sleep.is_asleep(), may_look_up)
+    }
+
     /// Returns the next scheduled evaluation time. Autoscalers that send the same query get the same times. `waited` is
     /// the time spent in the request queue, which must not cause a scheduled evaluation to be skipped.
     fn next_tick(&self, waited: Duration) -> BootTime {
         let (clock, autoscaler) = (&self.context.clock, &self.autoscaler);
         let wall = u64::try_from((clock.now() - waited).as_millisecond()).unwrap_or(0);
-        let pause = until_next_tick(
-            wall,
-            autoscaler.interval(),
-            query_hash(&autoscaler.snapshot, &autoscaler.spec),
-        );
+        let phase = self
+            .after_scrape
+            .unwrap_or_else(|| query_hash(&autoscaler.snapshot, &autoscaler.spec));
+        let pause = until_next_tick(wall, autoscaler.interval(), phase);
         clock.boot().plus(pause.saturating_sub(waited))
     }
 }
@@ -237,11 +262,11 @@ fn query_hash(snapshot: &Snapshot, spec: &Result<CompiledSpec, SpecError>) -> u6
     hasher.finish()
 }
 
-/// Returns the time until the next scheduled evaluation. `query_hash` selects the offset within the interval. The
+/// Returns the time until the next scheduled evaluation. The remainder of `phase` is the offset within the interval. The
 /// result is at least half an interval, so that the second evaluation does not closely follow the one at startup.
-fn until_next_tick(now_milliseconds: u64, interval: Duration, query_hash: u64) -> Duration {
+fn until_next_tick(now_milliseconds: u64, interval: Duration, phase: u64) -> Duration {
     let interval = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
-    let phase = query_hash % interval / TICK_GRANULARITY_MS * TICK_GRANULARITY_MS;
+    let phase = (phase % interval).next_multiple_of(TICK_GRANULARITY_MS) % interval;
     let earliest = now_milliseconds + interval / 2;
     let past = (earliest % interval + interval - phase) % interval;
     let tick = if past == 0 {
@@ -310,7 +335,7 @@ mod tests {
         let first = tick(1_000_003);
         assert_eq!(tick(1_000_900), first);
         assert_eq!(tick(first), first + 15_000);
-        assert_eq!(first % 15_000, 4_700);
+        assert_eq!(first % 15_000, 4_800);
     }
 
     #[test]

@@ -23,7 +23,7 @@ use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::pods::{OwnedPod, PodsError, TargetPod, TargetPods};
 use crate::workload::scale_target::{KindError, TargetError, TargetView, last_progress, with_default_deadline};
-use crate::workload::shortage;
+use crate::workload::shortage::{self, Subject};
 
 pub(super) use sole_writer::contended;
 use sole_writer::sole_writer;
@@ -188,7 +188,10 @@ impl Obstacle {
 async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Seen, Obstacle> {
     let (mut spec, mode, reference) = active_spec(input)?;
     let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
-    let target = target(input, memory, &reference).await?;
+    memory.denied_read.check(&context.targets.retries)?;
+    let target = target(input, memory, &reference).await;
+    memory.denied_read.record(&target, &context.targets.retries);
+    let target = target?;
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;
@@ -199,11 +202,6 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     }
     note_readiness(memory, &spec, &target, now);
     let rollout = rollout(memory, &target, now);
-    let went_on = memory.rollout_since.map(|(at, _)| at);
-    if let Some(lasting) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
-        let note = lasting.describe(&context.targets, &namespace, &reference.name, &target);
-        spec.notes.extend(Box::pin(note).await);
-    }
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
         Box::pin(watch_pods(context, watch, &namespace, &reference, &target))
             .await
@@ -213,6 +211,16 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         Ok(None)
     };
     let own = pods.as_ref().ok().and_then(Option::as_ref);
+    let went_on = memory.rollout_since.map(|(at, _)| at);
+    if let Some(shortage) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
+        let subject = Subject {
+            namespace: &namespace,
+            name: &reference.name,
+            target: &target,
+            pods: own.map(Vec::as_slice),
+        };
+        spec.notes.extend(shortage.describe(&context.targets, subject, now));
+    }
     let observation = Observation {
         replicas: target.replicas.unwrap_or(Replicas::ZERO),
         ready: target.ready,

@@ -294,7 +294,7 @@ fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) 
     MetricAutoscalerStatus {
         operation,
         membership: parts.membership.past().status(),
-        ..parts.status.newest().clone()
+        ..parts.status.newest()
     }
 }
 

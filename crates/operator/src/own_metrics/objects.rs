@@ -1,7 +1,7 @@
 //! The per-autoscaler gauges. They are encoded from the current state at each scrape, so that a deleted autoscaler
 //! leaves no series behind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -72,7 +72,7 @@ pub(crate) struct ReadingGauges {
 }
 
 /// A condition of an autoscaler.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct ConditionGauge {
     /// The condition's type.
     pub condition: String,
@@ -84,13 +84,19 @@ pub(crate) struct ConditionGauge {
 
 /// The gauge values of all autoscalers that this replica handles.
 #[derive(Debug, Default)]
-pub(super) struct Objects(Mutex<BTreeMap<ObjectName, ObjectSeries>>);
+pub(super) struct Objects {
+    series: Mutex<BTreeMap<ObjectName, ObjectSeries>>,
+    /// The distinct lists of conditions. Autoscalers share them to save memory, because most have the same list.
+    conditions: Mutex<HashSet<Arc<[ConditionGauge]>>>,
+}
 
 /// The gauge values of one autoscaler, with its UID to distinguish it from a recreated one of the same name.
 #[derive(Debug)]
 struct ObjectSeries {
     uid: String,
+    /// The gauge values, without the conditions.
     gauges: Gauges,
+    conditions: Arc<[ConditionGauge]>,
     operation: Option<OperationGauge>,
 }
 
@@ -98,7 +104,16 @@ impl Objects {
     pub(super) fn show(&self, object: ObjectName, uid: &str, mut gauges: Gauges, operation: Option<OperationGauge>) {
         gauges.readings.shrink_to_fit();
         let uid = uid.to_owned();
-        self.lock().insert(object, ObjectSeries { uid, gauges, operation });
+        let conditions = self.shared(std::mem::take(&mut gauges.conditions));
+        self.lock().insert(
+            object,
+            ObjectSeries {
+                uid,
+                gauges,
+                conditions,
+                operation,
+            },
+        );
     }
 
     pub(super) fn show_membership_check(
@@ -107,8 +122,9 @@ impl Objects {
         conditions: Vec<ConditionGauge>,
         operation: Option<OperationGauge>,
     ) {
+        let conditions = self.shared(conditions);
         if let Some(series) = self.lock().get_mut(object) {
-            series.gauges.conditions = conditions;
+            series.conditions = conditions;
             series.operation = operation;
         }
     }
@@ -124,9 +140,19 @@ impl Objects {
         self.lock().clear();
     }
 
+    fn shared(&self, conditions: Vec<ConditionGauge>) -> Arc<[ConditionGauge]> {
+        let mut known = self.conditions.lock().unwrap_or_else(PoisonError::into_inner);
+        known.get(&*conditions).cloned().unwrap_or_else(|| {
+            known.retain(|list| Arc::strong_count(list) > 1);
+            let list = Arc::from(conditions);
+            known.insert(Arc::clone(&list));
+            list
+        })
+    }
+
     fn lock(&self) -> MutexGuard<'_, BTreeMap<ObjectName, ObjectSeries>> {
         // Poisoning can be ignored, because no update leaves the map inconsistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.series.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -266,7 +292,7 @@ fn conditions(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, Obj
             condition,
             status,
             reason,
-        } in &series.gauges.conditions
+        } in &*series.conditions
         {
             let labels = [
                 namespace,

@@ -64,7 +64,7 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
     (
         "kind",
         "`query`: the query of an autoscaler. `probe`: a check of the age and coverage of its series. `proof`: a check whether a \
-         missing result means no load. `history`: a range query for a forecast",
+         missing result means no load. `history`: a range query for a forecast. `timing`: a query for the times of scrapes",
     ),
     (
         "operation",

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::status::{self, ConditionChange, is_worth_writing};
+use super::status::{self, ConditionChange, is_worth_writing, refresh_age};
 use super::{log, note_events, unreported_changes};
 use crate::act::Acted;
 use crate::api_server::events::{BURST, EventNote};
@@ -86,25 +86,31 @@ async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
 
 /// Queues the status `next` if it is worth a write. Also queues it if the last write did not succeed: that write may
 /// have been stored although its response was lost, so the stored status is unknown.
-pub(super) fn keep_status(stored: &mut StoredStatus, next: MetricAutoscalerStatus, now: Timestamp) {
-    if !stored.is_flushed() || is_worth_delivering(stored, &next, now) {
+pub(super) fn keep_status(context: &Context, stored: &mut StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) {
+    let age = refresh_age(context.guard.queue().longest_wait());
+    if !stored.is_flushed() || is_worth_delivering(stored, next, now, age) {
         stored.keep(next);
     }
 }
 
 /// Returns whether `next` is worth a write. During the grace period before a bad reading is reported (R29), changes to
 /// the history do not count.
-fn is_worth_delivering(stored: &StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
-    let accepted = &stored.accepted;
+fn is_worth_delivering(
+    stored: &StoredStatus,
+    next: &MetricAutoscalerStatus,
+    now: Timestamp,
+    age: SignedDuration,
+) -> bool {
+    let accepted = &stored.accepted();
     if stored.withheld_since.is_none() {
-        return is_worth_writing(accepted, next, now);
+        return is_worth_writing(accepted, next, now, age);
     }
     let with_old_history = MetricAutoscalerStatus {
         history: accepted.history.clone(),
         idle_since: accepted.idle_since.clone(),
         ..next.clone()
     };
-    is_worth_writing(accepted, &with_old_history, now)
+    is_worth_writing(accepted, &with_old_history, now, age)
 }
 
 /// Queues events for delivery. Drops the oldest if there are more than `BURST`.
@@ -123,7 +129,7 @@ struct UnreportedRejection;
 
 /// Writes the newest status or, if the CRD is outdated, the part of it that the CRD accepts.
 async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<UnreportedRejection> {
-    let next = &autoscaler.status.newest().clone();
+    let next = &autoscaler.status.newest();
     let Some(outdated) = autoscaler.status.outdated_crd.take() else {
         send(context, autoscaler, next).await;
         return autoscaler.status.outdated_crd.is_some().then_some(UnreportedRejection);
@@ -133,7 +139,7 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<Unrepor
         return None;
     }
     autoscaler.status.outdated_crd = Some(outdated);
-    let is_reported = ConditionChange::between(&autoscaler.status.accepted.conditions, &next.conditions).is_empty();
+    let is_reported = ConditionChange::between(&autoscaler.status.accepted().conditions, &next.conditions).is_empty();
     (!is_reported).then_some(UnreportedRejection)
 }
 
@@ -154,7 +160,7 @@ async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now
     let acted = Acted::blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
     let accepted = MetricAutoscalerStatus {
         conditions: status::after(autoscaler, &acted, now).conditions,
-        ..autoscaler.status.accepted.clone()
+        ..autoscaler.status.accepted()
     };
     let changes = unreported_changes(&mut autoscaler.status, &accepted);
     log(autoscaler, &acted, &changes);

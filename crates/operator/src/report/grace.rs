@@ -1,8 +1,10 @@
 //! Delays reporting a reading that has only just stopped being Fresh (R29). Otherwise one late scrape would cause two
 //! status writes for every autoscaler. Only the report is delayed: the decision uses the bad reading at once.
 
+use std::cell::LazyCell;
 use std::time::Duration;
 
+use autoscaler_api::MetricStatus;
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::reading::ReadingClass;
 
@@ -31,15 +33,14 @@ fn is_only_a_bad_reading(autoscaler: &Autoscaler, acted: &Acted) -> bool {
     let (Effect::Held, Some(decided)) = (acted.effect(), acted.decided()) else {
         return false;
     };
-    let (decision, shown) = (&decided.decision, autoscaler.status.newest());
+    let (decision, shown) = (&decided.decision, LazyCell::new(|| autoscaler.status.newest()));
     let has_turned_bad = |step: &MetricStep| {
-        let mut fresh = shown
-            .current_metrics
-            .iter()
-            .filter(|it| it.reading == ReadingClass::Fresh.as_str());
         let is_estimated = decision.history.estimated_since.contains_key(&step.metric);
         let is_bad = step.reading.class() != ReadingClass::Fresh;
-        fresh.any(|it| it.name == step.metric && (is_bad || is_estimated && it.since.is_none()))
+        let was_good = |it: &MetricStatus| {
+            it.name == step.metric && it.reading == ReadingClass::Fresh.as_str() && (is_bad || it.since.is_none())
+        };
+        (is_bad || is_estimated) && shown.current_metrics.iter().any(was_good)
     };
     decision.metrics().any(has_turned_bad)
         && decision.change().is_none()

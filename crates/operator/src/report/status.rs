@@ -19,17 +19,17 @@ use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
-use crate::autoscaler::status::StoredStatus;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
-pub(crate) use change::is_worth_writing;
+pub(crate) use change::{is_worth_writing, refresh_age};
 pub(crate) use conditions::ConditionChange;
 
 /// Builds the status after an evaluation.
 pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
+    let stored = autoscaler.status.newest();
     let mut status = match acted {
-        Acted::Blocked { blocked, effect } => blocked_status(&autoscaler.status, blocked, effect),
-        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &autoscaler.status, decided, effect),
+        Acted::Blocked { blocked, effect } => blocked_status(&stored, blocked, effect),
+        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &stored, decided, effect),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
     planning::update(&mut status, autoscaler, acted, now);
@@ -44,7 +44,7 @@ pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> M
 
 /// Builds the status after a membership check between two evaluations. Updates only membership and history fields.
 pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
-    let mut status = autoscaler.status.newest().clone();
+    let mut status = autoscaler.status.newest();
     set_membership(&mut status, autoscaler, now);
     remember(&mut status, &autoscaler.memory);
     status
@@ -108,14 +108,14 @@ fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
 
 fn decided_status(
     memory: &Memory,
-    stored: &StoredStatus,
+    stored: &MetricAutoscalerStatus,
     decided: &Decided,
     effect: &Effect,
 ) -> MetricAutoscalerStatus {
     let decision = &decided.decision;
     let scaled = matches!(effect, Effect::Scaled { .. }) || memory.confirmed.is_some();
     MetricAutoscalerStatus {
-        conditions: stored.newest().conditions.clone(),
+        conditions: stored.conditions.clone(),
         current_metrics: decision.metrics().map(|step| metric(decided, step)).collect(),
         current_replicas: Some(decision.current.as_i32()),
         decisions: decisions(memory, stored, decided, effect),
@@ -123,7 +123,7 @@ fn decided_status(
         last_scale_time: if scaled {
             Some(time(decision.at))
         } else {
-            stored.newest().last_scale_time.clone()
+            stored.last_scale_time.clone()
         },
         next_change_time: decision.next_change.map(time),
         not_ready_since: memory
@@ -149,8 +149,7 @@ fn blocked_summary(blocked: &Blocked, effect: &Effect) -> String {
 
 /// Builds the status when no decision is possible. Keeps the last replica count and past decisions, and clears the
 /// metrics.
-fn blocked_status(stored: &StoredStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
-    let stored = stored.newest();
+fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
     let mut status = MetricAutoscalerStatus {
         current_metrics: Vec::new(),
         desired_replicas: None,
@@ -287,8 +286,8 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
 }
 
 /// Returns `status.decisions`: one line for each of the most recent replica changes.
-fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: &Effect) -> Vec<String> {
-    let mut lines = stored.newest().decisions.clone();
+fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided, effect: &Effect) -> Vec<String> {
+    let mut lines = stored.decisions.clone();
     let decision = &decided.decision;
     if let Some(foreign) = decision.trail.foreign_change {
         let by = decided.seen.target.last_set_by.as_deref();
@@ -297,7 +296,7 @@ fn decisions(memory: &Memory, stored: &StoredStatus, decided: &Decided, effect: 
     lines.extend(memory.confirmed.iter().map(|attempt| attempt.line.clone()));
     let is_new_dry_run_change = decided.seen.mode == EffectiveMode::DryRun
         && decision.change().is_some()
-        && stored.newest().desired_replicas != Some(decision.desired.as_i32());
+        && stored.desired_replicas != Some(decision.desired.as_i32());
     if is_new_dry_run_change {
         lines.push(explain::change_of_dry_run(decision));
     }

@@ -38,8 +38,7 @@ const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The identity of a scale target within a namespace. It ignores the API version.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct TargetKey {
-    /// A hash of `name`. It is the first field, so that `==` rejects most keys quickly. Speed matters here, because
-    /// each evaluation scans all autoscalers in its namespace.
+    /// A hash of `name`. The caches index their autoscalers by it.
     hash: u64,
     group: String,
     kind: String,
@@ -139,6 +138,15 @@ pub(crate) struct Conflicts {
 }
 
 impl Conflicts {
+    fn new() -> Self {
+        Self {
+            horizontal_pod_autoscalers: Cache::new(Claim::from_hpa).with_index(|claim| claim.target.hash),
+            scaled_objects: Cache::new(Claim::from_scaled_object).with_index(|claim| claim.target.hash),
+            metric_autoscalers: Cache::<Contender>::new(|_| None).with_index(|other| other.target.hash),
+            began: Instant::now(),
+        }
+    }
+
     /// Starts watching HPAs, and `ScaledObject`s whenever the API server serves them, until `stop` is cancelled.
     pub(crate) fn watch(
         client: &Client,
@@ -146,12 +154,7 @@ impl Conflicts {
         namespace: Option<&str>,
         stop: &CancellationToken,
     ) -> Arc<Self> {
-        let conflicts = Arc::new(Self {
-            horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
-            scaled_objects: Cache::new(Claim::from_scaled_object),
-            metric_autoscalers: Cache::new(|_| None),
-            began: Instant::now(),
-        });
+        let conflicts = Arc::new(Self::new());
         let hpas = ApiResource::from_gvk(&hpa());
         let api = dynamic(client, &hpas, namespace);
         let (watched, stopped) = (conflicts.clone(), stop.clone());
@@ -249,22 +252,25 @@ impl Conflicts {
         let keda = || {
             let points_here = |claim: &Claim| claim.target == me.target;
             self.scaled_objects
-                .find(namespace, points_here)
+                .find(namespace, me.target.hash, points_here)
                 .map(Writer::ScaledObject)
         };
         let hpas = &self.horizontal_pod_autoscalers;
         let scales = |claim: &Claim| claim.target == me.target && claim.keeps_within.is_none();
-        let hpa = || hpas.find(namespace, scales).map(Writer::HorizontalPodAutoscaler);
+        let hpa = || {
+            hpas.find(namespace, me.target.hash, scales)
+                .map(Writer::HorizontalPodAutoscaler)
+        };
         let older = |other: &Contender| other.target == me.target && other.beats(me);
         let older_autoscaler = || {
             self.metric_autoscalers
-                .find(namespace, older)
+                .find(namespace, me.target.hash, older)
                 .map(Writer::MetricAutoscaler)
         };
         if let Some(writer) = keda().or_else(hpa).or_else(older_autoscaler) {
             return Conflict::Writer(writer);
         }
-        let keeps = hpas.find(namespace, |claim| claim.target == me.target);
+        let keeps = hpas.find(namespace, me.target.hash, |claim| claim.target == me.target);
         let kept = keeps.and_then(|name| Some((hpas.get(namespace, &name)?.keeps_within?, name)));
         kept.map_or(Conflict::None, |(bounds, name)| Conflict::KeptWithin(name, bounds))
     }
@@ -275,7 +281,7 @@ impl Conflicts {
         let kinds = [&self.horizontal_pod_autoscalers, &self.scaled_objects];
         kinds
             .iter()
-            .any(|claims| claims.find(namespace, scales_to_zero).is_some())
+            .any(|claims| claims.find(namespace, me.target.hash, scales_to_zero).is_some())
     }
 }
 

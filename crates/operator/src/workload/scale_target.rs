@@ -21,6 +21,8 @@ use kube::core::GroupVersionKind;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
+use super::denial::Retries;
+use crate::api_server::budget::Budget;
 use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingPermission;
@@ -45,6 +47,10 @@ const MAX_RETRY: Duration = Duration::from_mins(10);
 /// The maximum number of concurrent discovery requests. They bypass the shared request queue, so that a hanging
 /// aggregated API cannot delay writes. It can only delay the discovery of other kinds.
 const DISCOVERIES: usize = 2;
+
+/// The maximum number of names that a missing target's name is compared with. In a namespace with more objects the
+/// operator suggests no name, because thousands of missing targets would then use all of its CPU.
+const MAX_SUGGESTIONS: usize = 200;
 
 /// The reason why a target cannot be read or scaled.
 #[derive(Debug, thiserror::Error)]
@@ -107,7 +113,11 @@ pub(crate) struct Targets {
     pub(super) client: Client,
     pub(super) guard: ApiGuard,
     discovery: ApiGuard,
-    pub(super) clock: Clock,
+    clock: Clock,
+    /// The budget for finding out why pods are missing.
+    pub(super) lookups: Budget,
+    /// The budget for retrying requests that RBAC has denied.
+    pub retries: Retries,
     namespace: Option<String>,
     stop: CancellationToken,
     kinds: Mutex<BTreeMap<(String, String), KindState>>,
@@ -172,6 +182,8 @@ impl Targets {
             discovery: guard.with_own_slots(DISCOVERIES),
             guard,
             clock,
+            lookups: Budget::default(),
+            retries: Retries::default(),
             namespace,
             stop,
             kinds: Mutex::default(),
@@ -243,7 +255,7 @@ impl Targets {
             return Box::pin(self.live(guard, reference, namespace)).await;
         }
         let Some(view) = kind.views.get(namespace, &reference.name) else {
-            return Err(not_found(reference, kind.views.names(namespace)));
+            return Err(not_found(reference, kind.views.names(namespace, MAX_SUGGESTIONS)));
         };
         if view.replicas.is_some() {
             return Ok(view);

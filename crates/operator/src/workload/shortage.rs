@@ -1,49 +1,85 @@
-//! Explains why a target has fewer Ready replicas than desired. Pods and events are listed only after the shortage has
-//! lasted for two minutes.
+//! Explains why a target has fewer Ready replicas than desired (R36). The target's conditions and the pod watch come
+//! first. Only if they do not suffice, a background task lists pods and events. An evaluation never waits for it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::clip;
 use autoscaler_core::{Replicas, explain};
+use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1::{ContainerStatus, Event, Pod};
+use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::Api;
 use kube::api::ListParams;
+use serde::de::DeserializeOwned;
+use tokio::time::{Instant, sleep};
+use tokio_util::task::AbortOnDropHandle;
 
-use super::scale_target::{TargetView, Targets};
-use crate::clock::BootTime;
+use super::pod_problem::pod_problem;
+use super::pods::TargetPod;
+use super::scale_target::{Shape, TargetView, Targets};
+use crate::api_server::queue::Priority;
 
 /// How long a target must have too few Ready replicas before that is reported, so that new pods have time to become
 /// Ready.
 const REPORT_AFTER: SignedDuration = SignedDuration::from_mins(2);
 
-/// The interval at which the pods are listed again to find out why they are not Ready.
+/// The time after which the cause is looked up, so that the first report usually has it.
+const LOOK_UP_AFTER: SignedDuration = SignedDuration::from_secs(90);
+
+/// The minimum time between two lookups for one target.
 const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The maximum number of pods to list.
 const MAX_PODS: u32 = 500;
 
+/// The text that precedes the cause in the summary.
+const CAUSE: &str = "; cause: ";
+
 /// The maximum length of the reported cause.
 const MAX_REASON: usize = 512;
 
 /// A period during which a target has fewer Ready replicas than desired.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Shortage {
     /// The latest number of Ready replicas. `None` if the shortage was restored from the status.
     ready: Option<Replicas>,
     /// The start of the shortage, or the last time that another replica became Ready if that is later.
     since: Timestamp,
-    /// The cause found from pods and events, and the time of that lookup.
-    pods: Option<(Option<String>, BootTime)>,
+    /// The result of the last lookup.
+    cause: Option<String>,
+    /// The next lookup.
+    lookup: Option<AbortOnDropHandle<Option<String>>>,
+}
+
+/// The target whose shortage is explained.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub namespace: &'a str,
+    pub name: &'a str,
+    pub target: &'a TargetView,
+    /// The target's pods, if the operator watches them anyway.
+    pub pods: Option<&'a [TargetPod]>,
 }
 
 impl Shortage {
-    /// Creates a shortage that started at `since`, for example from the stored status.
-    pub(crate) fn since(since: Timestamp) -> Self {
+    /// Restores a shortage from the status. It keeps the cause in the summary until the next lookup, so that a new
+    /// leader does not rewrite every status twice.
+    pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Option<Self> {
+        let parts = status.summary.as_deref().and_then(|summary| summary.split_once(CAUSE));
+        Some(Self {
+            cause: parts.map(|(_, cause)| cause.to_owned()),
+            ..Self::since(status.not_ready_since.as_ref()?.0)
+        })
+    }
+
+    fn since(since: Timestamp) -> Self {
         Self {
             ready: None,
             since,
-            pods: None,
+            cause: None,
+            lookup: None,
         }
     }
 
@@ -65,40 +101,48 @@ impl Shortage {
         (now.duration_since(self.since) >= REPORT_AFTER).then_some(self.since)
     }
 
-    /// Returns the status message, such as "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z; cause: …".
-    pub(crate) async fn describe(
-        &mut self,
-        targets: &Targets,
-        namespace: &str,
-        name: &str,
-        target: &TargetView,
-    ) -> Option<String> {
-        let boot = targets.clock.boot();
-        let (pod_cause, _) = match self
-            .pods
-            .take()
-            .filter(|(_, checked_at)| boot < checked_at.plus(RECHECK_INTERVAL))
-        {
-            Some(known) => self.pods.insert(known),
-            None => self
-                .pods
-                .insert((find_cause(targets, namespace, name, target).await, boot)),
-        };
-        let why = [&target.failure, pod_cause, &target.timed_out]
-            .into_iter()
-            .flatten()
-            .next();
+    /// Returns the status message, such as "only 6 of 10 replicas are Ready since 2026-11-22T14:02:00Z; cause: …", if
+    /// the shortage has lasted long enough.
+    pub(crate) fn describe(&mut self, targets: &Arc<Targets>, subject: Subject<'_>, now: Timestamp) -> Option<String> {
+        let Subject { target, pods, .. } = subject;
+        let problems = pods.into_iter().flatten();
+        let watched = first(problems.filter_map(|own| Some((&*own.pod.name, own.problem.as_deref()?))));
+        let known = target.failure.as_deref().or(watched);
+        if known.is_some() || now.duration_since(self.since) < LOOK_UP_AFTER {
+            (self.cause, self.lookup) = (None, None);
+        } else {
+            self.look_up(targets, subject);
+        }
+        self.lasting(now)?;
+        let why = known.or(self.cause.as_deref()).or(target.timed_out.as_deref());
         let why = why.map(|why| clip(why.trim_end_matches('.').to_owned(), MAX_REASON));
-        let why = why.map_or(String::new(), |why| format!("; cause: {why}"));
+        let why = why.map_or(String::new(), |why| format!("{CAUSE}{why}"));
         let (ready, desired, since) = (target.ready?, target.replicas?, explain::time(self.since));
         Some(format!(
             "only {ready} of {desired} replicas are Ready since {since}{why}"
         ))
     }
+
+    /// Takes the result of a finished lookup, and starts the next one.
+    fn look_up(&mut self, targets: &Arc<Targets>, subject: Subject<'_>) {
+        let mut delay = Duration::ZERO;
+        if let Some(finished) = self.lookup.take_if(|lookup| lookup.is_finished()) {
+            let found = tokio::task::unconstrained(finished).now_or_never();
+            self.cause = found.and_then(Result::ok).flatten();
+            delay = RECHECK_INTERVAL;
+        }
+        self.lookup.get_or_insert_with(|| {
+            let lookup = Lookup::new(targets, subject);
+            AbortOnDropHandle::new(tokio::spawn(async move {
+                sleep(delay).await;
+                lookup.find_cause().await
+            }))
+        });
+    }
 }
 
-/// Updates the shortage from the target, and returns it if it has lasted long enough to be reported. `rollout` is the
-/// time of a rollout's last progress, which restarts the timer.
+/// Updates the shortage from the target, and returns it. `rollout` is the time of a rollout's last progress, which
+/// restarts the timer.
 pub(crate) fn observe<'a>(
     shortage: &'a mut Option<Shortage>,
     target: &TargetView,
@@ -109,41 +153,81 @@ pub(crate) fn observe<'a>(
     *shortage = Shortage::update(shortage.take(), ready, desired, now);
     let short = shortage.as_mut()?;
     short.since = rollout.map_or(short.since, |progressed_at| progressed_at.max(short.since));
-    short.lasting(now).and(Some(short))
+    Some(short)
 }
 
-/// Returns why the first unready pod is not Ready, or else why a pod could not be created. Returns `None` if a request
-/// fails, for example because RBAC denies it.
-async fn find_cause(targets: &Targets, namespace: &str, name: &str, target: &TargetView) -> Option<String> {
-    let pods: Api<Pod> = Api::namespaced(targets.client.clone(), namespace);
-    let selected = ListParams::default().labels(target.selector.as_ref()?).limit(MAX_PODS);
-    let listed = targets
-        .guard
-        .read("read the pods of the target", pods.list(&selected))
-        .await;
-    let mut own = listed.ok()?.items;
-    own.retain(|pod| is_own(pod, name, target));
-    if let Some(why) = first_pod_problem(own) {
-        return Some(why);
+/// The requests that find the cause of one shortage.
+struct Lookup {
+    targets: Arc<Targets>,
+    namespace: String,
+    name: String,
+    uid: String,
+    /// The selector of the pods to list. `None` if they are watched, or if the target has no selector.
+    selector: Option<String>,
+    /// Whether to list events. Deployments and `ReplicaSet`s report a failed creation in a condition instead.
+    has_events: bool,
+}
+
+impl Lookup {
+    fn new(targets: &Arc<Targets>, subject: Subject<'_>) -> Self {
+        Self {
+            targets: targets.clone(),
+            namespace: subject.namespace.to_owned(),
+            name: subject.name.to_owned(),
+            uid: subject.target.uid.clone(),
+            selector: subject.target.selector.clone().filter(|_| subject.pods.is_none()),
+            has_events: matches!(subject.target.shape, Shape::StatefulSet | Shape::Custom),
+        }
     }
-    let events: Api<Event> = Api::namespaced(targets.client.clone(), namespace);
-    let failed = ListParams::default().fields(&format!("involvedObject.uid={},reason=FailedCreate", target.uid));
-    let listed = targets
-        .guard
-        .read("read the events of the target", events.list(&failed))
-        .await;
-    let last = listed
-        .ok()?
-        .items
-        .into_iter()
-        .max_by_key(|event| event.last_timestamp.as_ref().map(|time| time.0))?;
-    last.message
+
+    /// Returns why the first unready pod is not Ready, or else why a pod could not be created. Returns `None` if a
+    /// request fails, for example because RBAC denies it.
+    async fn find_cause(&self) -> Option<String> {
+        if let Some(selector) = &self.selector {
+            let selected = || ListParams::default().labels(selector).limit(MAX_PODS);
+            let mut pods: Vec<Pod> = self.list("read the pods of the target", selected).await?;
+            pods.retain(|pod| is_own(pod, &self.name, &self.uid));
+            if let Some(why) = first_pod_problem(&pods) {
+                return Some(why);
+            }
+        }
+        if !self.has_events {
+            return None;
+        }
+        let failed = || ListParams::default().fields(&format!("involvedObject.uid={},reason=FailedCreate", self.uid));
+        let events: Vec<Event> = self.list("read the events of the target", failed).await?;
+        let time = |event: &Event| event.last_timestamp.as_ref().map(|time| time.0);
+        events.into_iter().max_by_key(time)?.message
+    }
+
+    /// Lists objects within the budget, at the lowest priority. The request is built late and boxed, because thousands
+    /// of lookups may be waiting.
+    async fn list<K>(&self, what: &'static str, parameters: impl FnOnce() -> ListParams) -> Option<Vec<K>>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+        K: Clone + DeserializeOwned + std::fmt::Debug,
+    {
+        self.targets.lookups.spend().await;
+        let listed = Box::pin(async {
+            let api = Api::<K>::namespaced(self.targets.client.clone(), &self.namespace);
+            let guard = self.targets.guard.with_slot(Priority::Event, Instant::now()).await;
+            guard.read(what, api.list(&parameters())).await
+        });
+        Some(listed.await.ok()?.items)
+    }
 }
 
-/// Returns the problem of the first pod that has one, in the order in which a `StatefulSet` creates pods.
-fn first_pod_problem(mut pods: Vec<Pod>) -> Option<String> {
-    pods.sort_by_key(|pod| pod.metadata.name.as_ref().map(|name| (name.len(), name.clone())));
-    pods.iter().filter(|pod| !is_finished(pod)).find_map(pod_problem)
+fn first_pod_problem(pods: &[Pod]) -> Option<String> {
+    first(pods.iter().filter(|pod| !is_finished(pod)).filter_map(|pod| {
+        let name = pod.metadata.name.as_deref()?;
+        Some((name, pod_problem(name, pod.status.as_ref()?)?))
+    }))
+}
+
+/// Returns the problem of the first pod, in the order in which a `StatefulSet` creates pods.
+fn first<'a, T>(problems: impl Iterator<Item = (&'a str, T)>) -> Option<T> {
+    let first = problems.min_by_key(|(name, _)| (name.len(), *name));
+    first.map(|(_, problem)| problem)
 }
 
 /// Returns whether the pod has terminated or is being deleted. Such a pod is replaced, so it does not explain missing
@@ -154,56 +238,21 @@ fn is_finished(pod: &Pod) -> bool {
 }
 
 /// Returns whether the target owns the pod, directly or through a `ReplicaSet`.
-fn is_own(pod: &Pod, name: &str, target: &TargetView) -> bool {
+fn is_own(pod: &Pod, name: &str, uid: &str) -> bool {
     let mut owners = pod.metadata.owner_references.iter().flatten();
     let is_revision = |owner: &str| {
         let hash = owner.strip_prefix(name).and_then(|rest| rest.strip_prefix('-'));
         hash.is_some_and(|hash| !hash.contains('-'))
     };
-    owners.any(|owner| owner.uid == target.uid || is_revision(&owner.name))
-}
-
-/// Describes why a pod is not Ready, such as "pod web-3: `ImagePullBackOff`: …". Returns `None` if it has no problem.
-fn pod_problem(pod: &Pod) -> Option<String> {
-    let status = pod.status.as_ref()?;
-    let mut statuses = status
-        .init_container_statuses
-        .iter()
-        .chain(&status.container_statuses)
-        .flatten();
-    let condition = |condition_type: &str| {
-        let mut conditions = status.conditions.iter().flatten();
-        let found = conditions.find(|condition| condition.type_ == condition_type && condition.status == "False")?;
-        Some((found.reason.clone(), found.message.clone()))
-    };
-    let (reason, message) = statuses
-        .find_map(stopped)
-        .or_else(|| condition("PodScheduled"))
-        .or_else(|| condition("Ready"))?;
-    let parts: Vec<String> = [pod.metadata.name.clone(), reason, message]
-        .into_iter()
-        .flatten()
-        .collect();
-    Some(format!("pod {}", parts.join(": ")))
-}
-
-/// Returns the reason and message if a container has failed or is blocked. A normal start does not count.
-fn stopped(container: &ContainerStatus) -> Option<(Option<String>, Option<String>)> {
-    let state = container.state.as_ref()?;
-    if let Some(ended) = state.terminated.as_ref().filter(|ended| ended.exit_code != 0) {
-        return Some((ended.reason.clone(), Some(format!("exit code {}", ended.exit_code))));
-    }
-    let waiting = state.waiting.as_ref()?;
-    let begins = ["ContainerCreating", "PodInitializing"].map(Some);
-    (!begins.contains(&waiting.reason.as_deref())).then(|| (waiting.reason.clone(), waiting.message.clone()))
+    owners.any(|owner| owner.uid == uid || is_revision(&owner.name))
 }
 
 #[cfg(test)]
 mod tests {
-    use rstest::rstest;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
+    use crate::api_server::scripted::ScriptedServer;
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(1_795_348_800 + second).unwrap()
@@ -231,46 +280,74 @@ mod tests {
 
     #[test]
     fn r16_operator_restart_keeps_the_time_since_which_replicas_are_not_ready() {
-        let before = Some(Shortage::since(at(0)));
-        let after = Shortage::update(before, Replicas::new(6), Replicas::new(10), at(600));
-        assert_eq!(after.unwrap().lasting(at(600)), Some(at(0)));
+        let status = json!({"notReadySince": at(0), "summary": format!("holding{CAUSE}no node")});
+        let before = Shortage::from_status(&serde_json::from_value(status).unwrap());
+        let after = Shortage::update(before, Replicas::new(6), Replicas::new(10), at(600)).unwrap();
+        assert_eq!(after.lasting(at(600)), Some(at(0)));
+        assert_eq!(after.cause.as_deref(), Some("no node"));
     }
 
-    #[rstest]
-    #[case::no_node(
-        json!({"conditions": [
-            {"type": "Ready", "status": "False"},
-            {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3 nodes are available"},
-        ]}),
-        Some("pod web-0: Unschedulable: 0/3 nodes are available")
-    )]
-    #[case::no_image(
-        json!({"containerStatuses": [
-            {"name": "main", "image": "x", "imageID": "", "ready": false, "restartCount": 0,
-             "state": {"waiting": {"reason": "ImagePullBackOff", "message": "not found"}}},
-        ]}),
-        Some("pod web-0: ImagePullBackOff: not found")
-    )]
-    #[case::has_failed(
-        json!({"containerStatuses": [
-            {"name": "main", "image": "x", "imageID": "", "ready": false, "restartCount": 3,
-             "state": {"terminated": {"reason": "Error", "exitCode": 1}}},
-        ]}),
-        Some("pod web-0: Error: exit code 1")
-    )]
-    #[case::not_ready(
-        json!({"conditions": [
-            {"type": "Ready", "status": "False", "reason": "ContainersNotReady", "message": "containers with unready status: [main]"},
-        ]}),
-        Some("pod web-0: ContainersNotReady: containers with unready status: [main]")
-    )]
-    #[case::ready(json!({"conditions": [{"type": "Ready", "status": "True"}]}), None)]
-    fn message_about_an_unready_pod_contains_its_name_and_the_cause(
-        #[case] status: Value,
-        #[case] expected: Option<&str>,
-    ) {
-        let pod = serde_json::from_value(json!({"metadata": {"name": "web-0"}, "status": status})).unwrap();
-        assert_eq!(pod_problem(&pod).as_deref(), expected);
+    const PODS: &str = "/api/v1/namespaces/default/pods";
+
+    fn pending_pod() -> serde_json::Value {
+        let conditions = json!([{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]);
+        let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-1", "uid": "r-1"});
+        json!({
+            "apiVersion": "v1", "kind": "Pod", "status": {"phase": "Pending", "conditions": conditions},
+            "metadata": {"name": "web-1-a", "ownerReferences": [owner]},
+        })
+    }
+
+    /// Evaluates `count` shortages of a Deployment every 15 seconds for a minute. Returns their last messages, and the
+    /// number of pod lists.
+    async fn explained(count: usize, status: serde_json::Value, pods: Option<&[TargetPod]>) -> (Vec<String>, usize) {
+        let server = ScriptedServer::default();
+        server.serve_list(PODS, &[pending_pod()]);
+        let targets = server.context().targets;
+        let deployment = json!({
+            "metadata": {"name": "web", "uid": "u-1", "resourceVersion": "1"}, "status": status,
+            "spec": {"replicas": 3, "selector": {"matchLabels": {"app": "web"}}},
+        });
+        let target = TargetView::from_object(&serde_json::from_value(deployment).unwrap(), Shape::Deployment).unwrap();
+        let subject = Subject {
+            namespace: "default",
+            name: "web",
+            target: &target,
+            pods,
+        };
+        let mut shortages: Vec<_> = (0..count).map(|_| Shortage::since(at(0))).collect();
+        let mut messages = Vec::new();
+        for second in [120, 135, 150, 165] {
+            let describe = |shortage: &mut Shortage| shortage.describe(&targets, subject, at(second)).unwrap();
+            messages = shortages.iter_mut().map(describe).collect();
+            sleep(Duration::from_secs(15)).await;
+        }
+        (messages, server.request_count(&format!("get {PODS}")))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r36_lookups_of_all_targets_share_one_request_a_second() {
+        let (messages, lists) = explained(1_000, json!({}), None).await;
+        let explained = messages.iter().filter(|message| message.contains("Unschedulable"));
+        assert!((45..=46).contains(&explained.count()));
+        assert!((60..=61).contains(&lists), "{lists}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r36_cause_from_a_condition_or_a_watched_pod_needs_no_request() {
+        let failure =
+            json!({"conditions": [{"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}]});
+        let watched = [TargetPod::from_json(pending_pod())];
+        for (status, pods, cause) in [
+            (failure, None, "quota"),
+            (json!({}), Some(&watched[..]), "Unschedulable"),
+        ] {
+            let (messages, lists) = explained(1, status, pods).await;
+            assert!(
+                messages[0].contains(cause) && lists == 0,
+                "{messages:?} after {lists} lists"
+            );
+        }
     }
 
     #[test]
@@ -285,6 +362,6 @@ mod tests {
             let status = json!({"phase": phase, "conditions": [{"type": "Ready", "status": ready}]});
             serde_json::from_value(json!({"metadata": {"name": name}, "status": status})).unwrap()
         });
-        assert_eq!(first_pod_problem(pods.into()).as_deref(), Some("pod web-2"));
+        assert_eq!(first_pod_problem(&pods).as_deref(), Some("pod web-2"));
     }
 }

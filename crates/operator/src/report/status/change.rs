@@ -2,7 +2,9 @@
 //!
 //! A change to a decision, a reading's quality, a condition or the history is written at once. Two kinds of change wait
 //! until the stored status is a minute old: a value that has moved by more than 10%, and a new message for a problem
-//! whose reason is unchanged.
+//! whose reason is unchanged. They wait longer while the API server is busy.
+
+use std::time::Duration;
 
 use autoscaler_api::conditions::{ConditionType, Status, reason};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
@@ -11,13 +13,26 @@ use autoscaler_core::reading::ReadingClass;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-/// The minimum age of the stored status before a changed value or message is worth a write.
-const VALUE_AGE: SignedDuration = SignedDuration::from_secs(60);
+/// Returns the minimum age of the stored status before a changed value or message is worth a write. It grows with the
+/// longest wait in the API request queue, so that these writes leave room for the others.
+pub(crate) fn refresh_age(longest_wait: Duration) -> SignedDuration {
+    let minutes = 1.0 + longest_wait.as_secs_f64().min(9.0);
+    SignedDuration::from_secs_f64(60.0 * minutes)
+}
 
-/// Returns whether `next` differs enough from `stored` to be written.
-pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+/// Returns whether `next` differs enough from `stored` to be written. `age` is the current [`refresh_age`].
+pub(crate) fn is_worth_writing(
+    stored: &MetricAutoscalerStatus,
+    next: &MetricAutoscalerStatus,
+    now: Timestamp,
+    age: SignedDuration,
+) -> bool {
+    let is_old = stored
+        .observed_at
+        .as_ref()
+        .is_none_or(|at| now.duration_since(at.0) >= age);
     significant_fields(stored) != significant_fields(next)
-        || (is_old(stored, now)
+        || (is_old
             && (any_value_moved(&stored.current_metrics, &next.current_metrics)
                 || stored.replica_cap != next.replica_cap
                 || any_problem_reworded(stored, next)))
@@ -74,7 +89,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         observed_generation: *observed_generation,
         operation: operation.clone(),
         readiness: readiness.clone(),
-        // A cap's value triggers a write only after `VALUE_AGE`.
+        // A cap's value triggers a write only after `refresh_age`.
         replica_cap: replica_cap.and(Some(0)),
         replica_cap_until: replica_cap_until.clone(),
         scale_down_waiting_since: scale_down_waiting_since.clone(),
@@ -105,7 +120,7 @@ fn significant_condition_fields(condition: &Condition) -> Condition {
     }
 }
 
-/// Returns the metric without its values, proposal and reason, which trigger a write only after `VALUE_AGE`.
+/// Returns the metric without its values, proposal and reason, which trigger a write only after `refresh_age`.
 fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
     let MetricStatus {
         name,
@@ -133,13 +148,6 @@ fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
         target_type: target_type.clone(),
         value: None,
     }
-}
-
-fn is_old(stored: &MetricAutoscalerStatus, now: Timestamp) -> bool {
-    stored
-        .observed_at
-        .as_ref()
-        .is_none_or(|at| now.duration_since(at.0) >= VALUE_AGE)
 }
 
 fn any_value_moved(stored: &[MetricStatus], next: &[MetricStatus]) -> bool {

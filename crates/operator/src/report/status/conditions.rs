@@ -26,7 +26,7 @@ use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::spec::EffectiveMode;
-use crate::autoscaler::status::{Finding, StoredStatus};
+use crate::autoscaler::status::Finding;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
 use crate::workload::scale_target::TargetError;
@@ -107,7 +107,7 @@ pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, a
         Acted::Blocked { blocked, .. } => blocked_findings(blocked),
         Acted::Decided { decided, effect } => {
             let limited = scaling_limited(decided);
-            let able = able_to_scale(&autoscaler.status, &autoscaler.membership, decided, effect, &limited);
+            let able = able_to_scale(conditions, &autoscaler.membership, decided, effect, &limited);
             [
                 (ConditionType::Ready, ready(decided)),
                 (ConditionType::ScalingActive, scaling_active(decided)),
@@ -288,7 +288,7 @@ fn unreadable(decision: &Decision) -> Option<&'static str> {
 }
 
 fn able_to_scale(
-    stored: &StoredStatus,
+    stored: &[Condition],
     membership: &MembershipState,
     decided: &Decided,
     effect: &Effect,
@@ -355,9 +355,8 @@ fn window_message(window: &Limit, (_, _, limited): &Finding) -> String {
 }
 
 /// Returns the stored message of `AbleToScale` if its reason is `SucceededRescale`.
-fn rescaled(stored: &StoredStatus) -> Option<String> {
-    let conditions = &stored.newest().conditions;
-    let last = conditions
+fn rescaled(stored: &[Condition]) -> Option<String> {
+    let last = stored
         .iter()
         .find(|condition| condition.type_ == ConditionType::AbleToScale.as_str())?;
     (last.reason == reason::SUCCEEDED_RESCALE).then(|| last.message.clone())

@@ -52,7 +52,7 @@ fn scale_up_is_recorded_and_still_shown_at_the_next_evaluation() {
     assert!(status.decisions[0].starts_with("2026-11-22T12:00:01Z 3 -> 6: "));
     assert_eq!(status.last_scale_time, Some(time(at(1))));
 
-    autoscaler.status.accepted = status;
+    autoscaler.status.accept(&status, String::new());
     let acted = held(decided(&mut autoscaler, fresh("300"), at(16)));
     let next = after(&autoscaler, &acted, at(16));
     assert_eq!(reason_of(&next, "AbleToScale"), pair("True", "SucceededRescale"));
@@ -77,15 +77,15 @@ fn unreadable_metric_is_reported_with_cause_and_start_time() {
 #[test]
 fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() {
     let unavailable = || Reading::Failed(Failure::of(FailureClass::Unavailable));
-    let news = |autoscaler: &Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
-        let changes = ConditionChange::between(autoscaler.status.reported(), &after.conditions);
+    let news = |autoscaler: &mut Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
+        let changes = ConditionChange::between(&autoscaler.status.report(&after.conditions), &after.conditions);
         let news = changes.into_iter().filter(|change| change.causes_event);
         news.map(|change| change.reason).collect()
     };
     let mut one = autoscaler(&json!({}));
     let acted = held(decided(&mut one, unavailable(), at(1)));
     let outage = after(&one, &acted, at(1));
-    assert_eq!(news(&one, &outage), ["SourceUnavailable"]);
+    assert_eq!(news(&mut one, &outage), ["SourceUnavailable"]);
 
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut two = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
@@ -96,7 +96,7 @@ fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() 
     let acted = held(decided_on(&mut two, readings(unavailable()), at(16)));
     let partly = after(&two, &acted, at(16));
     assert_eq!(reason_of(&partly, "Ready"), pair("True", "ValidMetricFound"));
-    assert_eq!(news(&two, &partly), ["ScaleDownBlockedByMetric"]);
+    assert_eq!(news(&mut two, &partly), ["ScaleDownBlockedByMetric"]);
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn dry_run_records_the_same_change_only_once() {
     assert_eq!(reason_of(&status, "Ready"), pair("True", "DryRun"));
     assert_eq!((status.current_replicas, status.desired_replicas), (Some(3), Some(6)));
     assert_eq!(status.decisions.len(), 1);
-    autoscaler.status.accepted = status;
+    autoscaler.status.accept(&status, String::new());
     let again = held(decided(&mut autoscaler, fresh("600"), at(16)));
     assert_eq!(after(&autoscaler, &again, at(16)).decisions.len(), 1);
 }
@@ -220,7 +220,7 @@ fn r21_status_is_written_only_after_a_significant_change() {
     let first = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let stored = after(&autoscaler, &first, at(1));
     assert!(is_worth_writing(&MetricAutoscalerStatus::default(), &stored, at(1)));
-    autoscaler.status.accepted = stored.clone();
+    autoscaler.status.accept(&stored, String::new());
     let evaluate = |autoscaler: &mut Autoscaler, load: &str, now: Timestamp| {
         let acted = held(decided(autoscaler, fresh(load), now));
         after(autoscaler, &acted, now)
@@ -236,6 +236,17 @@ fn r21_status_is_written_only_after_a_significant_change() {
     moved.current_metrics[0].value = Some("120".to_owned());
     assert!(!is_worth_writing(&stored, &moved, at(30)));
     assert!(is_worth_writing(&stored, &moved, at(61)));
+    // A busy API server delays a moved value by up to ten minutes, but never a changed decision.
+    let when_busy = |next, wait, now| {
+        change::is_worth_writing(&stored, next, now, refresh_age(std::time::Duration::from_secs(wait)))
+    };
+    assert!(!when_busy(&moved, 1, at(120)) && when_busy(&moved, 1, at(121)));
+    assert!(!when_busy(&moved, 10_000, at(600)) && when_busy(&moved, 10_000, at(601)));
+    let rescaled = MetricAutoscalerStatus {
+        desired_replicas: Some(99),
+        ..stored.clone()
+    };
+    assert!(when_busy(&rescaled, 10_000, at(2)));
     // A change of the reading's quality, here from Fresh to Failed, is written at once.
     let failed = Reading::Failed(Failure::of(FailureClass::Timeout));
     let acted = held(decided(&mut autoscaler, failed, at(616)));
@@ -257,7 +268,10 @@ fn interval_below_the_minimum_is_clamped_and_reported() {
 #[test]
 fn status_fits_the_limits_of_its_schema() {
     let mut autoscaler = autoscaler(&json!({}));
-    autoscaler.status.accepted.decisions = vec!["x".repeat(4000); 9];
+    autoscaler.status.keep(&MetricAutoscalerStatus {
+        decisions: vec!["x".repeat(4000); 9],
+        ..MetricAutoscalerStatus::default()
+    });
     let (from, to) = (Replicas::new(3), Replicas::new(6));
     let acted = Acted::Decided {
         decided: decided(&mut autoscaler, fresh("600"), at(1)),
@@ -286,4 +300,9 @@ fn status_shows_the_stored_replica_count_if_admission_control_alters_a_scale_up(
     assert_eq!(able.message, explain::rescaled(decision, to));
     assert_eq!(status.decisions, [explain::change(decision, to)]);
     assert!(status.decisions[0].contains(" 3 -> 4: "));
+}
+
+/// Returns whether `next` is worth a write while the API server is idle.
+fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+    change::is_worth_writing(stored, next, now, refresh_age(std::time::Duration::ZERO))
 }

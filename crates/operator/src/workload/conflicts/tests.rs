@@ -135,12 +135,7 @@ async fn r22_scaled_object_conflicts_only_while_keda_is_installed() {
 
 #[tokio::test(start_paused = true)]
 async fn r22_conflict_check_is_pending_until_all_kinds_of_autoscalers_are_listed() {
-    let conflicts = Conflicts {
-        began: Instant::now(),
-        horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
-        scaled_objects: Cache::new(Claim::from_scaled_object),
-        metric_autoscalers: Cache::new(|_| None),
-    };
+    let conflicts = Conflicts::new();
     let me = me();
     let completions: [&dyn Fn(); 3] = [
         &|| conflicts.complete(),
@@ -157,12 +152,7 @@ async fn r22_conflict_check_is_pending_until_all_kinds_of_autoscalers_are_listed
 /// Covers case E78 from the HPA's tests: another HPA that scales a different workload.
 #[tokio::test(start_paused = true)]
 async fn r22_e78_hpa_of_another_target_is_not_a_conflict() {
-    let conflicts = Conflicts {
-        began: Instant::now(),
-        horizontal_pod_autoscalers: Cache::new(Claim::from_hpa),
-        scaled_objects: Cache::new(Claim::from_scaled_object),
-        metric_autoscalers: Cache::new(|_| None),
-    };
+    let conflicts = Conflicts::new();
     let target = |name| Claim {
         target: TargetKey::new("apps/v1", "Deployment", name),
         keeps_within: None,

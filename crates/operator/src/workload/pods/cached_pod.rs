@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady};
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::PodStatus;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::owner::Owner;
 use super::removable::DELETION_COST;
 use super::requests::{self, Container, Requests};
+use crate::workload::pod_problem::pod_problem;
 
 /// A pod in the cache, with its labels and its direct owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +41,8 @@ pub(crate) struct TargetPod {
     pub(crate) containers: Vec<Container>,
     /// The effective resource requests of the whole pod, if it has pod-level requests. Empty otherwise.
     pub(crate) requests: Requests,
+    /// The reason why the pod is not Ready, unless it is Ready or terminating.
+    pub(crate) problem: Option<Box<str>>,
 }
 
 impl TargetPod {
@@ -77,6 +82,7 @@ impl CachedPod {
         };
         Some(Self {
             own: TargetPod {
+                problem: problem(&pod, &object.data),
                 pod,
                 ip: text("/status/podIP").map(str::to_owned),
                 containers: requests::containers(&object.data),
@@ -111,6 +117,14 @@ fn started(data: &Value) -> Option<Timestamp> {
         .into_iter()
         .flatten()
         .try_fold(start_time, |latest, container| Some(latest.max(running(container)?)))
+}
+
+fn problem(pod: &Pod, data: &Value) -> Option<Box<str>> {
+    if pod.terminating || pod.ready.is_some_and(|ready| ready.status == Some(true)) {
+        return None;
+    }
+    let status = PodStatus::deserialize(&data["status"]).ok()?;
+    pod_problem(&pod.name, &status).map(Into::into)
 }
 
 fn ready(data: &Value) -> Option<PodReady> {

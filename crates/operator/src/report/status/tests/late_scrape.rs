@@ -46,7 +46,7 @@ impl Steady {
     }
 
     fn ready(&self) -> String {
-        reason_of(&self.autoscaler.status.accepted, "Ready").0
+        reason_of(&self.autoscaler.status.accepted(), "Ready").0
     }
 }
 
@@ -71,7 +71,7 @@ async fn r29_bad_reading_is_reported_after_two_short_intervals_or_at_once_with_a
     let mut steady = Steady::every(seconds).await;
     assert_eq!(steady.writes([MISSING; 3]).await[..2], writes[..2]);
     assert_eq!(steady.ready(), "False");
-    let since = steady.autoscaler.status.accepted.current_metrics[0].since.clone();
+    let since = steady.autoscaler.status.accepted().current_metrics[0].since.clone();
     assert_eq!(
         since,
         Some(Time(Timestamp::from_second(3 * i64::from(seconds)).unwrap())),
