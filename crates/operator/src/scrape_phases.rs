@@ -89,14 +89,14 @@ impl ScrapePhases {
         let permit = self.lookups.acquire().await;
         let sent = self.clock.now();
         // Boxed, because thousands of lookups may be waiting.
-        let times = Box::pin(sample_times(&timed)).await?;
+        let samples = Box::pin(sample_times(&timed)).await?;
         drop(permit);
-        let Some(next) = times.next(timed.interval) else {
+        let Some(next) = samples.next(timed.interval) else {
             return Ok(None);
         };
-        // The source's clock may differ from the operator's. It read `times.now` while the request was in flight.
+        // The source's clock may differ from the operator's. It read `samples.now` while the request was in flight.
         let received = self.clock.now().max(sent);
-        let readable = times.now.clamp(sent, received) + next.duration_since(times.now) + MARGIN;
+        let readable = samples.now.clamp(sent, received) + next.duration_since(samples.now) + MARGIN;
         let Ok(wait) = Duration::try_from(readable.duration_since(received)) else {
             // The sample is overdue already.
             return Ok(None);
