@@ -79,7 +79,7 @@ impl Cluster {
             .with_api_server_arg("--advertise-address=192.0.2.1");
         let has_pods = run.workload == Workload::Cpu;
         let options = if has_pods {
-            let controllers = "--controllers=clusterrole-aggregation,deployment,replicaset";
+            let controllers = "--controllers=clusterrole-aggregation,deployment,replicaset,nodelifecycle";
             options.with_ready_pods().with_controller_manager_arg(controllers)
         } else {
             options.with_controller_manager_arg("--controllers=clusterrole-aggregation")

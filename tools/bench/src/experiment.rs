@@ -82,7 +82,7 @@ impl Experiment {
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
         if run.contender == Contender::Plain && matches!(run.workload, Workload::Ready | Workload::Forecast) {
             // A metric value is written at most once a minute (R24).
-            figures.moving_requests = Some(self.moving(replicas, INTERVAL, Duration::from_mins(1)).await?);
+            figures.moving_requests = Some(self.moving(replicas, Duration::from_mins(1)).await?);
         }
         if self.size >= LARGEST {
             self.force_relist().await?;
@@ -165,7 +165,7 @@ impl Experiment {
         requests.wait_until_written().await?;
         let rest = self.rest(&pids, Some(&adapter), period).await?;
         let moving_requests = match self.cluster.run.workload {
-            Workload::Ready => Some(self.moving(1, INTERVAL, period).await?),
+            Workload::Ready => Some(self.moving(1, period).await?),
             _ => None,
         };
         Ok(Figures {
@@ -224,11 +224,11 @@ impl Experiment {
         })
     }
 
-    /// Returns the API requests per minute while every load oscillates by 30% (falling first) without requiring a
-    /// scale.
-    async fn moving(&self, replicas: u32, lead: Duration, window: Duration) -> Result<f64> {
-        let full = f64::from(replicas * PER_REPLICA);
-        let (middle, amplitude, period) = (0.85 * full, -0.15 * full, Duration::from_secs(50));
+    /// Returns the API requests per minute while every load oscillates (falling first). The swing is 80% of one
+    /// replica's load, so it changes no recommendation.
+    async fn moving(&self, replicas: u32, window: Duration) -> Result<f64> {
+        let (full, amplitude) = (f64::from(replicas * PER_REPLICA), -0.4 * f64::from(PER_REPLICA));
+        let (middle, period) = (full + amplitude, Duration::from_secs(50));
         self.cluster.set_load(
             &self.cluster.services,
             &Shape::Sinusoid {
@@ -237,7 +237,7 @@ impl Experiment {
                 period,
             },
         );
-        sleep(lead).await;
+        sleep(INTERVAL).await;
         let mut requests = self.requests()?;
         sleep(window).await;
         Ok(f64::from(requests.count(|_| true)?) / minutes(window))

@@ -59,16 +59,11 @@ fn ratios(runs: &[Figures]) -> String {
     let others = || runs.iter().filter(|other| !other.run.contender.is_this_operator());
     let row = |(name, cost): &Cost| {
         let ratio = |other: &Figures| {
-            Some(
-                cost(other)?
-                    / cost(find(
-                        runs,
-                        Run {
-                            contender: Plain,
-                            ..other.run
-                        },
-                    )?)?,
-            )
+            let ours = Run {
+                contender: Plain,
+                ..other.run
+            };
+            Some(cost(other)? / cost(find(runs, ours)?)?)
         };
         [(*name).to_owned()]
             .into_iter()
