@@ -178,7 +178,8 @@ async fn write(
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
-    if let Err(denied) = autoscaler.memory.denied_write.check(&context.targets.retries) {
+    let retries = &context.targets.retries;
+    if let Err(denied) = autoscaler.memory.denied_write.check(&attempt.to, retries) {
         return Effect::Failed(denied);
     }
     let (priority, before) = (priority(autoscaler, &attempt), autoscaler.queue_entry.waited);
@@ -227,26 +228,27 @@ async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVie
             return Effect::Failed(TargetError::SleepNotStored);
         }
     }
-    let written = compare_and_write(context, autoscaler, target, to).await;
-    autoscaler
-        .memory
-        .denied_write
-        .record(&written, &context.targets.retries);
+    let mut written = compare_and_write(context, autoscaler, target, to).await;
+    if let Ok(ScaleOutcome::Written { replicas: stored, .. }) = written {
+        autoscaler.memory.unconfirmed = None;
+        if stored == from {
+            written = Err(TargetError::Undone { wanted: to, stored });
+        }
+    }
+    // A superseded write may not have been sent, so it does not show that the write is allowed.
+    if !matches!(written, Ok(ScaleOutcome::Superseded)) {
+        let retries = &context.targets.retries;
+        autoscaler.memory.denied_write.record(to, &written, retries);
+    }
     let (outcome, effect) = match written {
         Ok(ScaleOutcome::Written { replicas: stored, .. }) => {
-            autoscaler.memory.unconfirmed = None;
-            if stored == from {
-                let undone = TargetError::Undone { wanted: to, stored };
-                (ScaleWriteOutcome::Failed, Effect::Failed(undone))
-            } else {
-                autoscaler.record_change(Change {
-                    from,
-                    to: stored,
-                    at,
-                    cause: ChangeCause::Ours,
-                });
-                (ScaleWriteOutcome::Written, Effect::Scaled { from, to: stored })
-            }
+            autoscaler.record_change(Change {
+                from,
+                to: stored,
+                at,
+                cause: ChangeCause::Ours,
+            });
+            (ScaleWriteOutcome::Written, Effect::Scaled { from, to: stored })
         }
         Ok(ScaleOutcome::Superseded) => (ScaleWriteOutcome::Superseded, Effect::Superseded),
         Err(error) => {

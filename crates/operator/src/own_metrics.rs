@@ -154,8 +154,15 @@ impl Metrics {
     }
 
     /// Sets the gauges of one autoscaler after an evaluation, including those of its current membership operation.
-    pub(crate) fn show(&self, object: ObjectName, uid: &str, gauges: Gauges, operation: Option<OperationGauge>) {
-        self.objects.show(object, uid, gauges, operation);
+    pub(crate) fn show(
+        &self,
+        object: ObjectName,
+        uid: &str,
+        gauges: Gauges,
+        conditions: Vec<ConditionGauge>,
+        operation: Option<OperationGauge>,
+    ) {
+        self.objects.show(object, uid, gauges, conditions, operation);
     }
 
     /// Updates an autoscaler's condition and operation gauges after a membership check between two evaluations.

@@ -47,19 +47,23 @@ pub(crate) async fn report_membership_check(context: &Context, autoscaler: &mut 
 
 /// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
-    let next = status::after(autoscaler, acted, acted.at());
-    let changes = unreported_changes(&mut autoscaler.status, &next);
+    let (accepted, unaccepted) = (autoscaler.status.accepted(), autoscaler.status.unaccepted());
+    let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());
+    let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
     log(autoscaler, acted, &changes);
     gauge(context, autoscaler, acted, &next.conditions);
     note_events(context, autoscaler, acted, &changes);
-    keep_status(context, &mut autoscaler.status, &next, acted.at());
+    keep_status(context, &mut autoscaler.status, &accepted, &next, acted.at());
 }
 
 /// Logs a membership check, updates the operator's metrics, and queues the status and events. Returns the current time.
 fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
     let now = autoscaler.now(&context.clock);
-    let next = status::after_membership_check(autoscaler, now);
-    let changes = unreported_changes(&mut autoscaler.status, &next);
+    let (accepted, next) = (
+        autoscaler.status.accepted(),
+        status::after_membership_check(autoscaler, now),
+    );
+    let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
     log_changes(&autoscaler.snapshot, &autoscaler.membership, &changes);
     let conditions = next.conditions.iter().map(condition).collect();
     context.metrics.show_membership_check(
@@ -69,14 +73,18 @@ fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Time
     );
     let events = events(&mut autoscaler.membership, &changes);
     keep_events(context, autoscaler, events, now);
-    keep_status(context, &mut autoscaler.status, &next, now);
+    keep_status(context, &mut autoscaler.status, &accepted, &next, now);
     now
 }
 
 /// Returns the condition changes that have not been logged or sent as events yet, and marks them as reported. Each
 /// change is reported once, even if the status write fails.
-fn unreported_changes(stored: &mut StoredStatus, next: &MetricAutoscalerStatus) -> Vec<ConditionChange> {
-    ConditionChange::between(&stored.report(&next.conditions), &next.conditions)
+fn unreported_changes(
+    stored: &mut StoredStatus,
+    accepted: &MetricAutoscalerStatus,
+    next: &MetricAutoscalerStatus,
+) -> Vec<ConditionChange> {
+    ConditionChange::between(&stored.report(&accepted.conditions, &next.conditions), &next.conditions)
 }
 
 fn outcome(acted: &Acted) -> EvaluationOutcome {
@@ -146,12 +154,12 @@ fn gauge(context: &Context, autoscaler: &Autoscaler, acted: &Acted, conditions: 
         current: decision.map(|decision| decision.current),
         desired: decision.map(|decision| decision.desired),
         readings: acted.decided().map(readings).unwrap_or_default(),
-        conditions: conditions.iter().map(condition).collect(),
     };
+    let conditions = conditions.iter().map(condition).collect();
     let (name, uid) = (name(&autoscaler.snapshot), &autoscaler.snapshot.uid);
     context
         .metrics
-        .show(name, uid, gauges, operation(&autoscaler.membership));
+        .show(name, uid, gauges, conditions, operation(&autoscaler.membership));
 }
 
 pub(crate) fn name(snapshot: &Snapshot) -> ObjectName {
@@ -263,7 +271,7 @@ mod tests {
         };
         let (mut autoscaler, _newest) = server.create("web", &context.clock);
         let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
-        context.metrics.show(name, &uid, Gauges::default(), None);
+        context.metrics.show(name, &uid, Gauges::default(), Vec::new(), None);
         let verdict = Verdict {
             condition: ConditionType::AbleToScale,
             status: Status::True,

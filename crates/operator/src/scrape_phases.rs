@@ -12,6 +12,7 @@ use std::time::Duration;
 use autoscaler_core::Failure;
 use autoscaler_promql::single_flight::{Sharing, SingleFlight};
 use autoscaler_promql::{PlannedQuery, Prometheus, SampleTimes};
+use jiff::Timestamp;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -22,7 +23,7 @@ use crate::clock::Clock;
 /// The time that a scrape may take until its samples can be read.
 const MARGIN: Duration = Duration::from_secs(1);
 /// The shortest interval that is aligned. With a shorter one, the margin would cost about as much time as it saves.
-const MIN_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const MIN_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent lookups, so that they leave room for the evaluations' queries.
 const CONCURRENT_LOOKUPS: usize = 4;
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,7 +42,7 @@ pub(crate) struct TimedQuery {
 pub(crate) struct ScrapePhases {
     timetable: Mutex<Timetable>,
     hasher: RandomState,
-    lookups: Semaphore,
+    lookups: Arc<Semaphore>,
     /// Whether a scrape's samples arrived within [`MARGIN`]. Queries of the same metrics and scrape share this check.
     arrivals: Arc<SingleFlight<Result<bool, Failure>>>,
     clock: Clock,
@@ -54,19 +55,16 @@ impl ScrapePhases {
         Arc::new(Self {
             timetable: Mutex::default(),
             hasher: RandomState::new(),
-            lookups: Semaphore::new(CONCURRENT_LOOKUPS),
+            lookups: Arc::new(Semaphore::new(CONCURRENT_LOOKUPS)),
             arrivals: SingleFlight::new(),
             clock,
             end,
         })
     }
 
-    /// Returns a time at which the query should be evaluated, in milliseconds since the epoch, if it has a phase. The
-    /// other times are multiples of the interval later. Starts a lookup if one is due and `may_look_up` is set.
-    pub(crate) fn time(self: &Arc<Self>, timed: TimedQuery, is_asleep: bool, may_look_up: bool) -> Option<u64> {
-        if timed.interval < MIN_INTERVAL {
-            return None;
-        }
+    /// Returns a time at which the query should be evaluated, if it has a phase. The other times are multiples of the
+    /// interval later. Starts a lookup if one is due and `may_look_up` is set.
+    pub(crate) fn time(self: &Arc<Self>, timed: TimedQuery, is_asleep: bool, may_look_up: bool) -> Option<Timestamp> {
         let key = self
             .hasher
             .hash_one((client_id(&timed), timed.query.text(), timed.interval));
@@ -86,7 +84,8 @@ impl ScrapePhases {
 
     /// Predicts the time of the next sample, and returns its phase if that sample arrives in time.
     async fn look_up(&self, timed: TimedQuery) -> Result<Option<Phase>, Failure> {
-        let permit = self.lookups.acquire().await;
+        let lookups = self.lookups.clone();
+        let permit = lookups.acquire().await;
         let sent = self.clock.now();
         // Boxed, because thousands of lookups may be waiting.
         let samples = Box::pin(sample_times(&timed)).await?;
@@ -112,7 +111,8 @@ impl ScrapePhases {
         };
         let check = move |_| async move {
             sleep(wait).await;
-            Ok(sample_times(&timed).await?.includes(next))
+            let _permit = lookups.acquire().await;
+            Ok(Box::pin(sample_times(&timed)).await?.includes(next))
         };
         let arrival = self.arrivals.ask(&scrape, sharing, |_| false, check);
         Ok(arrival.answer.await?.then_some(phase))

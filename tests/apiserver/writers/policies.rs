@@ -1,5 +1,7 @@
 //! Admission policies that deny or mutate the operator's writes of the replica count.
 
+use std::time::Instant;
+
 use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
@@ -118,4 +120,43 @@ async fn e84_status_shows_the_message_of_an_admission_policy_that_denies_the_sca
     env.wait_replicas("Deployment", "web", 4).await;
     env.wait_condition("web", "AbleToScale", "True", "SucceededRescale")
         .await;
+}
+
+#[tokio::test]
+async fn r36_writes_that_a_policy_denies_share_one_retry_a_second_and_an_allowed_count_is_written() {
+    const AUTOSCALERS: u32 = 10;
+    let env = TestEnv::new("retries").await;
+    let names: Vec<String> = (0..AUTOSCALERS).map(|number| format!("web-{number}")).collect();
+    env.set_load(600.0).await;
+    for name in &names {
+        env.workload("Deployment", name, 2).await;
+    }
+    allow_only(&env, ("Deployment", &names[0]), "<= 4", 9).await;
+    let operator = env.operator().await;
+    for name in &names {
+        env.autoscale(name, "Deployment", name, "").await;
+    }
+    for name in &names {
+        env.wait_condition(name, "AbleToScale", "False", "FailedUpdateScale")
+            .await;
+    }
+
+    let denied = || operator.metric("metric_autoscaler_scale_writes_total", r#"outcome="failed""#);
+    let (began, before) = (Instant::now(), denied().await);
+    operator.wait_evaluations(8 * AUTOSCALERS).await;
+    let retries = denied().await - before;
+    // The margin covers the writes that were in flight at the start.
+    let budget = began.elapsed().as_secs_f64() + f64::from(AUTOSCALERS);
+    assert!((1.0..=budget).contains(&retries), "{retries} retries, budget {budget}");
+    for name in &names {
+        let message = env
+            .wait_condition(name, "AbleToScale", "False", "FailedUpdateScale")
+            .await;
+        assert_contains(&message, REASON);
+    }
+
+    env.set_load(400.0).await;
+    for name in &names {
+        env.wait_replicas("Deployment", name, 4).await;
+    }
 }

@@ -116,7 +116,7 @@ impl<V: Clone> Cache<V> {
     }
 
     /// Returns the names of all cached objects in a namespace, or no names if there are more than `limit`.
-    pub(crate) fn names(&self, namespace: &str, limit: usize) -> Vec<String> {
+    pub(crate) fn names_if_at_most(&self, namespace: &str, limit: usize) -> Vec<String> {
         let objects = self.read();
         let few = objects.in_namespace(namespace).filter(|all| all.len() <= limit);
         few.into_iter().flat_map(HashMap::keys).cloned().collect()
@@ -159,8 +159,7 @@ impl<V: Clone> Cache<V> {
 
     /// Empties the cache and marks it as synced. Used when the API server does not serve the kind.
     pub(crate) fn clear(&self) {
-        let empty = self.read().emptied();
-        *self.write() = empty;
+        self.write().take();
         self.clear_failure();
         self.complete();
     }
@@ -189,18 +188,17 @@ impl<V: Clone> Cache<V> {
         is_fatal: impl Fn(&watcher::Error) -> bool,
     ) {
         let mut events = ResilientWatcher::new(resource, api, config);
-        let empty = self.read().emptied();
-        let mut listed = empty.emptied();
+        let mut listed = self.read().emptied();
         loop {
             match events.next().await {
                 Ok(None) => self.clear_failure(),
-                Ok(Some(Event::Init)) => listed = empty.emptied(),
+                Ok(Some(Event::Init)) => drop(listed.take()),
                 Ok(Some(Event::InitApply(object))) => self.store(&mut listed, &object),
                 Ok(Some(Event::InitDone)) => {
                     if events.is_healthy() {
                         self.clear_failure();
                     }
-                    *self.write() = std::mem::replace(&mut listed, empty.emptied());
+                    *self.write() = listed.take();
                     self.complete();
                 }
                 Ok(Some(Event::Apply(object))) => {

@@ -34,10 +34,10 @@ pub(crate) struct Memory {
     pub shortage: Option<Shortage>,
     /// The cap of `maxReplicasFrom` at the last evaluation.
     pub cap: Option<Cap>,
-    /// The missing RBAC permission to read the target, if any.
-    pub denied_read: Denial,
-    /// The missing RBAC permission to scale the target, if any.
-    pub denied_write: Denial,
+    /// The last read of the target, if it was denied.
+    pub denied_read: Denial<()>,
+    /// The last write of a replica count, if it was denied.
+    pub denied_write: Denial<Replicas>,
 }
 
 impl Memory {

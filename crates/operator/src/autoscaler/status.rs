@@ -42,7 +42,7 @@ pub(crate) struct StoredStatus {
     not_before: BootTime,
 }
 
-/// A status as JSON. This takes about half the memory of the struct and its dozens of small strings.
+/// A status as JSON. This takes less memory than the struct and its dozens of small strings.
 #[derive(Debug)]
 struct PackedStatus(Box<str>);
 
@@ -119,20 +119,26 @@ impl StoredStatus {
         self.accepted.unpack()
     }
 
+    /// Returns the status that the API server has not accepted yet, if there is one.
+    pub(crate) fn unaccepted(&self) -> Option<MetricAutoscalerStatus> {
+        self.unaccepted.as_ref().map(PackedStatus::unpack)
+    }
+
     /// Returns the newest status, accepted or not. The next status is built from it.
     pub(crate) fn newest(&self) -> MetricAutoscalerStatus {
-        self.unaccepted.as_ref().unwrap_or(&self.accepted).unpack()
+        self.unaccepted().unwrap_or_else(|| self.accepted())
     }
 
     /// Records that these conditions were reported in the log and in events, and returns those reported before.
-    pub(crate) fn report(&mut self, conditions: &[Condition]) -> Vec<Condition> {
+    /// `accepted` has the conditions of the accepted status.
+    pub(crate) fn report(&mut self, accepted: &[Condition], conditions: &[Condition]) -> Vec<Condition> {
         let brief = |condition: &Condition| Condition {
             message: String::new(),
             ..condition.clone()
         };
-        let (accepted, before) = (self.accepted().conditions, self.reported.take());
-        self.reported = (!are_alike(conditions, &accepted)).then(|| conditions.iter().map(brief).collect());
-        before.unwrap_or(accepted)
+        let before = self.reported.take().unwrap_or_else(|| accepted.to_vec());
+        self.reported = (!are_alike(conditions, accepted)).then(|| conditions.iter().map(brief).collect());
+        before
     }
 
     /// Returns whether no write is pending.

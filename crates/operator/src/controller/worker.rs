@@ -26,7 +26,7 @@ use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
 use crate::report::{name, report};
-use crate::scrape_phases::TimedQuery;
+use crate::scrape_phases::{MIN_INTERVAL, TimedQuery};
 
 /// The maximum back-off after repeated panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
@@ -71,8 +71,8 @@ struct Worker<'a> {
     evaluation: Evaluation,
     /// The number of consecutive evaluations or member checks that panicked.
     panics: u32,
-    /// An evaluation time just after a scrape, in milliseconds since the epoch, if one is known (R37).
-    after_scrape: Option<u64>,
+    /// An evaluation time just after a scrape, if one is known (R37).
+    after_scrape: Option<Timestamp>,
 }
 
 impl<'a> Worker<'a> {
@@ -213,9 +213,9 @@ impl<'a> Worker<'a> {
     }
 
     /// Returns an evaluation time just after a scrape of the first metric's series, if they have a single phase.
-    fn time_after_scrape(&self, outcome: EvaluationOutcome) -> Option<u64> {
+    fn time_after_scrape(&self, outcome: EvaluationOutcome) -> Option<Timestamp> {
         let Autoscaler { spec, memory, .. } = &*self.autoscaler;
-        let spec = spec.as_ref().ok()?;
+        let spec = spec.as_ref().ok().filter(|spec| spec.interval >= MIN_INTERVAL)?;
         let metric = spec.metrics.first()?.as_query()?;
         let timed = TimedQuery {
             source: metric.source.clone(),
@@ -238,9 +238,10 @@ impl<'a> Worker<'a> {
     fn next_tick(&self, waited: Duration) -> BootTime {
         let (clock, autoscaler) = (&self.context.clock, &self.autoscaler);
         let wall = u64::try_from((clock.now() - waited).as_millisecond()).unwrap_or(0);
-        let phase = self
-            .after_scrape
-            .unwrap_or_else(|| query_hash(&autoscaler.snapshot, &autoscaler.spec));
+        let phase = self.after_scrape.map_or_else(
+            || query_hash(&autoscaler.snapshot, &autoscaler.spec),
+            |time| time.as_millisecond().unsigned_abs(),
+        );
         let pause = until_next_tick(wall, autoscaler.interval(), phase);
         clock.boot().plus(pause.saturating_sub(waited))
     }

@@ -188,9 +188,9 @@ impl Obstacle {
 async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Seen, Obstacle> {
     let (mut spec, mode, reference) = active_spec(input)?;
     let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
-    memory.denied_read.check(&context.targets.retries)?;
+    memory.denied_read.check(&(), &context.targets.retries)?;
     let target = target(input, memory, &reference).await;
-    memory.denied_read.record(&target, &context.targets.retries);
+    memory.denied_read.record((), &target, &context.targets.retries);
     let target = target?;
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
@@ -377,6 +377,7 @@ impl From<TargetError> for Obstacle {
             TargetError::NotSynced { .. } => reason::WAITING_FOR_CACHE,
             TargetError::Kind(KindError::Undiscovered { .. })
             | TargetError::SleepNotStored
+            | TargetError::Rejected(_)
             | TargetError::Call(_)
             | TargetError::OutcomeUnknown(_)
             | TargetError::Undone { .. }

@@ -41,8 +41,6 @@ pub(crate) struct Gauges {
     pub desired: Option<Replicas>,
     /// The latest reading of each metric.
     pub readings: Vec<ReadingGauges>,
-    /// The conditions from the autoscaler's status.
-    pub conditions: Vec<ConditionGauge>,
 }
 
 /// The gauge values of an autoscaler's membership operation in progress.
@@ -94,17 +92,23 @@ pub(super) struct Objects {
 #[derive(Debug)]
 struct ObjectSeries {
     uid: String,
-    /// The gauge values, without the conditions.
     gauges: Gauges,
     conditions: Arc<[ConditionGauge]>,
     operation: Option<OperationGauge>,
 }
 
 impl Objects {
-    pub(super) fn show(&self, object: ObjectName, uid: &str, mut gauges: Gauges, operation: Option<OperationGauge>) {
+    pub(super) fn show(
+        &self,
+        object: ObjectName,
+        uid: &str,
+        mut gauges: Gauges,
+        conditions: Vec<ConditionGauge>,
+        operation: Option<OperationGauge>,
+    ) {
         gauges.readings.shrink_to_fit();
         let uid = uid.to_owned();
-        let conditions = self.shared(std::mem::take(&mut gauges.conditions));
+        let conditions = self.shared(conditions);
         self.lock().insert(
             object,
             ObjectSeries {

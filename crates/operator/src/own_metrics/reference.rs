@@ -154,18 +154,18 @@ fn record_one_of_each(metrics: &Metrics) {
             target: Some(1.0),
             forecast: Some(Box::default()),
         }],
-        conditions: vec![ConditionGauge {
-            condition: text("Ready"),
-            status: text("True"),
-            reason: text("ValidMetricFound"),
-        }],
+    };
+    let ready = ConditionGauge {
+        condition: text("Ready"),
+        status: text("True"),
+        reason: text("ValidMetricFound"),
     };
     let operation = OperationGauge {
         kind: "Leave",
         phase: "Draining",
         began: jiff::Timestamp::UNIX_EPOCH,
     };
-    metrics.show(object, "uid", gauges, Some(operation));
+    metrics.show(object, "uid", gauges, vec![ready], Some(operation));
 }
 
 /// Parses the text after `# HELP `: `name help`, a `# TYPE` line, an optional `# UNIT` line, and the samples.

@@ -229,15 +229,15 @@ fn e100_deleting_an_autoscaler_removes_all_its_series() {
             reading("load", ReadingClass::Fresh, Some(7.5)),
             reading("queue", ReadingClass::Missing, None),
         ],
-        conditions: vec![ConditionGauge {
-            condition: "Ready".into(),
-            status: "True".into(),
-            reason: "ValidMetricFound".into(),
-        }],
     };
-    metrics.show(object("web"), "1", gauges(3), None);
-    metrics.show(object("broker"), "2", Gauges::default(), None);
-    metrics.show(object("web"), "1", gauges(4), None);
+    let conditions = vec![ConditionGauge {
+        condition: "Ready".into(),
+        status: "True".into(),
+        reason: "ValidMetricFound".into(),
+    }];
+    metrics.show(object("web"), "1", gauges(3), conditions.clone(), None);
+    metrics.show(object("broker"), "2", Gauges::default(), Vec::new(), None);
+    metrics.show(object("web"), "1", gauges(4), conditions, None);
     assert_eq!(
         samples_of(&registry, "metric_autoscaler_desired_replicas"),
         [r#"metric_autoscaler_desired_replicas{namespace="shop",name="web"} 4"#]
@@ -288,16 +288,13 @@ fn number_of_series_per_autoscaler_matches_the_documented_number() {
             readings: (0..metrics)
                 .map(|number| reading(&number.to_string(), ReadingClass::Fresh, Some(1.0)))
                 .collect(),
-            conditions: conditions
-                .iter()
-                .map(|condition| ConditionGauge {
-                    condition: condition.as_str().into(),
-                    status: "True".into(),
-                    reason: "Any".into(),
-                })
-                .collect(),
         };
-        shown.show(object, "1", gauges, operation);
+        let conditions = conditions.iter().map(|condition| ConditionGauge {
+            condition: condition.as_str().into(),
+            status: "True".into(),
+            reason: "Any".into(),
+        });
+        shown.show(object, "1", gauges, conditions.collect(), operation);
         samples(&registry)
             .iter()
             .filter(|line| line.contains("\"web\""))
@@ -337,6 +334,7 @@ fn operator_stops_exporting_per_autoscaler_series_when_it_stops_leading() {
         },
         "1",
         Gauges::default(),
+        Vec::new(),
         None,
     );
     assert_eq!(

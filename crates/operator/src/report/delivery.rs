@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use tokio::time::Instant;
 
-use super::status::{self, ConditionChange, is_worth_writing, refresh_age};
+use super::status::{self, ConditionChange, is_worth_writing, refresh_before};
 use super::{log, note_events, unreported_changes};
 use crate::act::Acted;
 use crate::api_server::events::{BURST, EventNote};
@@ -86,9 +86,15 @@ async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
 
 /// Queues the status `next` if it is worth a write. Also queues it if the last write did not succeed: that write may
 /// have been stored although its response was lost, so the stored status is unknown.
-pub(super) fn keep_status(context: &Context, stored: &mut StoredStatus, next: &MetricAutoscalerStatus, now: Timestamp) {
-    let age = refresh_age(context.guard.queue().longest_wait());
-    if !stored.is_flushed() || is_worth_delivering(stored, next, now, age) {
+pub(super) fn keep_status(
+    context: &Context,
+    stored: &mut StoredStatus,
+    accepted: &MetricAutoscalerStatus,
+    next: &MetricAutoscalerStatus,
+    now: Timestamp,
+) {
+    let old = refresh_before(now, context.guard.queue().longest_wait());
+    if !stored.is_flushed() || is_worth_delivering(stored, accepted, next, old) {
         stored.keep(next);
     }
 }
@@ -97,20 +103,19 @@ pub(super) fn keep_status(context: &Context, stored: &mut StoredStatus, next: &M
 /// the history do not count.
 fn is_worth_delivering(
     stored: &StoredStatus,
+    accepted: &MetricAutoscalerStatus,
     next: &MetricAutoscalerStatus,
-    now: Timestamp,
-    age: SignedDuration,
+    old: Timestamp,
 ) -> bool {
-    let accepted = &stored.accepted();
     if stored.withheld_since.is_none() {
-        return is_worth_writing(accepted, next, now, age);
+        return is_worth_writing(accepted, next, old);
     }
     let with_old_history = MetricAutoscalerStatus {
         history: accepted.history.clone(),
         idle_since: accepted.idle_since.clone(),
         ..next.clone()
     };
-    is_worth_writing(accepted, &with_old_history, now, age)
+    is_worth_writing(accepted, &with_old_history, old)
 }
 
 /// Queues events for delivery. Drops the oldest if there are more than `BURST`.
@@ -158,13 +163,14 @@ async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now
         .map(ToString::to_string)
         .unwrap_or_default();
     let acted = Acted::blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
-    let accepted = MetricAutoscalerStatus {
-        conditions: status::after(autoscaler, &acted, now).conditions,
-        ..autoscaler.status.accepted()
+    let accepted = autoscaler.status.accepted();
+    let explained = MetricAutoscalerStatus {
+        conditions: status::after(autoscaler, &autoscaler.status.newest(), &acted, now).conditions,
+        ..accepted.clone()
     };
-    let changes = unreported_changes(&mut autoscaler.status, &accepted);
+    let changes = unreported_changes(&mut autoscaler.status, &accepted, &explained);
     log(autoscaler, &acted, &changes);
-    send(context, autoscaler, &accepted).await;
+    send(context, autoscaler, &explained).await;
     // The rejected status still has to be written.
     autoscaler.status.mark_pending();
     note_events(context, autoscaler, &acted, &changes);

@@ -21,15 +21,19 @@ use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
-pub(crate) use change::{is_worth_writing, refresh_age};
+pub(crate) use change::{is_worth_writing, refresh_before};
 pub(crate) use conditions::ConditionChange;
 
-/// Builds the status after an evaluation.
-pub(crate) fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
-    let stored = autoscaler.status.newest();
+/// Builds the status after an evaluation. `stored` is the newest status before it.
+pub(crate) fn after(
+    autoscaler: &Autoscaler,
+    stored: &MetricAutoscalerStatus,
+    acted: &Acted,
+    now: Timestamp,
+) -> MetricAutoscalerStatus {
     let mut status = match acted {
-        Acted::Blocked { blocked, effect } => blocked_status(&stored, blocked, effect),
-        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, &stored, decided, effect),
+        Acted::Blocked { blocked, effect } => blocked_status(stored, blocked, effect),
+        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, stored, decided, effect),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
     planning::update(&mut status, autoscaler, acted, now);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::time::Instant;
 
-/// The time between two queries with the same phase. It is shorter if they would not fit into one interval otherwise.
+/// The mean time between two queries with the same phase. It is shorter if they would not fit into one interval.
 const SPACING: Duration = Duration::from_millis(4);
 /// The number of intervals between two lookups. A lookup sends up to two requests, so lookups add at most 4 %.
 const LOOKUP_INTERVALS: u32 = 50;
@@ -51,13 +51,13 @@ struct Query {
     used_asleep: Option<Instant>,
     next_lookup: Instant,
     phase: Option<Phase>,
-    /// The assigned evaluation time, in milliseconds since the epoch.
-    time: Option<u64>,
+    /// The assigned time between a readable sample and the evaluation.
+    delay: Option<Duration>,
 }
 
 impl Timetable {
-    /// Records that a query is in use. Returns its evaluation time in milliseconds since the epoch, if it has a phase.
-    pub(super) fn time(&mut self, key: u64, interval: Duration, is_asleep: bool) -> Option<u64> {
+    /// Records that a query is in use. Returns its evaluation time, if it has a phase.
+    pub(super) fn time(&mut self, key: u64, interval: Duration, is_asleep: bool) -> Option<Timestamp> {
         let now = Instant::now();
         let query = self.queries.entry(key).or_insert(Query {
             interval,
@@ -66,14 +66,15 @@ impl Timetable {
             // A new leader's first evaluations must not compete with lookups.
             next_lookup: now + interval / 4,
             phase: None,
-            time: None,
+            delay: None,
         });
         query.used = now;
         query.used_asleep = is_asleep.then_some(now).or(query.used_asleep);
         if self.assigned.is_none_or(|at| now >= at + REASSIGN_AFTER) {
             self.assign(now);
         }
-        self.queries.get(&key)?.time
+        let query = self.queries.get(&key)?;
+        Some(query.phase?.readable + query.delay?)
     }
 
     /// Returns whether a lookup of the query's phase is due, and schedules the next one if so.
@@ -84,10 +85,10 @@ impl Timetable {
             .is_some()
     }
 
-    /// Records the result of a lookup. It takes effect at the next assignment.
+    /// Records the result of a lookup. A first phase takes effect at the next assignment.
     pub(super) fn set_phase(&mut self, key: u64, phase: Option<Phase>) {
         if let Some(query) = self.queries.get_mut(&key) {
-            (query.phase, query.time) = (phase, phase.and(query.time));
+            query.phase = phase;
         }
     }
 
@@ -105,10 +106,7 @@ impl Timetable {
         for group in ranked.chunk_by_mut(|(one, _), (other, _)| one.0 == other.0) {
             let count = u32::try_from(group.len()).unwrap_or(u32::MAX);
             for (position, (_, query)) in (0..).zip(group) {
-                let delay: Duration = SPACING.min(query.interval / count) * position;
-                query.time = query
-                    .phase
-                    .map(|phase| (phase.readable + delay).as_millisecond().unsigned_abs());
+                query.delay = Some(SPACING.min(query.interval / count) * position);
             }
         }
     }
@@ -123,7 +121,7 @@ mod tests {
     const INTERVAL: Duration = Duration::from_secs(15);
 
     /// Returns the evaluation time of each query, given its source, the second of its scrape, and whether it is asleep.
-    async fn times(queries: &[(u64, i64, bool)]) -> Vec<u64> {
+    async fn times(queries: &[(u64, i64, bool)]) -> Vec<i64> {
         let mut timetable = Timetable::default();
         for (key, (source, second, is_asleep)) in (0..).zip(queries) {
             assert_eq!(timetable.time(key, INTERVAL, *is_asleep), None);
@@ -132,7 +130,7 @@ mod tests {
         }
         advance(INTERVAL).await;
         (0..queries.len() as u64)
-            .map(|key| timetable.time(key, INTERVAL, false).unwrap())
+            .map(|key| timetable.time(key, INTERVAL, false).unwrap().as_millisecond())
             .collect()
     }
 

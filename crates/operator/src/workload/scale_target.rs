@@ -50,7 +50,7 @@ const DISCOVERIES: usize = 2;
 
 /// The maximum number of names that a missing target's name is compared with. In a namespace with more objects the
 /// operator suggests no name, because thousands of missing targets would then use all of its CPU.
-const MAX_SUGGESTIONS: usize = 200;
+const MAX_COMPARED_NAMES: usize = 200;
 
 /// The reason why a target cannot be read or scaled.
 #[derive(Debug, thiserror::Error)]
@@ -78,6 +78,9 @@ pub(crate) enum TargetError {
     /// The operator lacks an RBAC permission for the target.
     #[error("{0}")]
     Forbidden(MissingPermission),
+    /// Admission control rejected the write. Contains the message of the failed call.
+    #[error("{0}")]
+    Rejected(String),
     /// An API call failed. The next evaluation retries it.
     #[error(transparent)]
     Call(#[from] CallError),
@@ -108,6 +111,19 @@ pub(crate) enum TargetError {
     },
 }
 
+impl TargetError {
+    /// Returns a copy of the error if it is a denial, which a retry of the request would repeat. A denied list is not
+    /// one, because the watch cache reports it without a request.
+    pub(super) fn as_denial(&self) -> Option<Self> {
+        match self {
+            Self::Forbidden(permission) if permission.verb() != "list" => Some(Self::Forbidden(permission.clone())),
+            Self::Rejected(message) => Some(Self::Rejected(message.clone())),
+            &Self::Undone { wanted, stored } => Some(Self::Undone { wanted, stored }),
+            _ => None,
+        }
+    }
+}
+
 /// The watches of all kinds that autoscalers use as scale targets.
 pub(crate) struct Targets {
     pub(super) client: Client,
@@ -116,7 +132,7 @@ pub(crate) struct Targets {
     clock: Clock,
     /// The budget for finding out why pods are missing.
     pub(super) lookups: Budget,
-    /// The budget for retrying requests that RBAC has denied.
+    /// The budget for retrying denied requests.
     pub retries: Retries,
     namespace: Option<String>,
     stop: CancellationToken,
@@ -255,7 +271,10 @@ impl Targets {
             return Box::pin(self.live(guard, reference, namespace)).await;
         }
         let Some(view) = kind.views.get(namespace, &reference.name) else {
-            return Err(not_found(reference, kind.views.names(namespace, MAX_SUGGESTIONS)));
+            return Err(not_found(
+                reference,
+                kind.views.names_if_at_most(namespace, MAX_COMPARED_NAMES),
+            ));
         };
         if view.replicas.is_some() {
             return Ok(view);

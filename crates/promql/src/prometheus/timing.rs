@@ -78,15 +78,15 @@ fn text(query: &PlannedQuery, interval: SignedDuration) -> String {
     let current = leaves
         .iter()
         .flat_map(|leaf| ["min", "max"].map(|end| times(end, leaf, SignedDuration::ZERO)));
-    let most = i32::try_from(LONGEST_PERIOD.as_secs() / interval.as_secs().max(1))
+    let max_intervals_back = i32::try_from(LONGEST_PERIOD.as_secs() / interval.as_secs().max(1))
         .unwrap_or(1)
         .max(1);
-    let earlier = [1, 2, 4]
+    // Earlier samples reveal the scrape interval, even if it is a multiple of `interval`.
+    let intervals_back = [1, 2, 4]
         .into_iter()
-        .filter(|count| *count < most)
-        .chain([most])
-        .map(|count| interval * count);
-    let earlier = earlier.filter_map(|ago| Some(times("max", leaves.first()?, ago)));
+        .filter(|count| *count < max_intervals_back)
+        .chain([max_intervals_back]);
+    let earlier = intervals_back.filter_map(|count| Some(times("max", leaves.first()?, interval * count)));
     // Each result needs labels of its own, or `or` would drop it.
     let numbered = |(number, time)| format!(r#"label_replace({time}, "number", "{number}", "", "")"#);
     let samples = current.chain(earlier).enumerate().map(numbered);

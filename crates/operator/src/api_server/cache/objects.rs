@@ -28,6 +28,11 @@ impl<V> Objects<V> {
         Self::new(self.key)
     }
 
+    /// Removes and returns all objects.
+    pub(super) fn take(&mut self) -> Self {
+        std::mem::replace(self, self.emptied())
+    }
+
     pub(super) fn in_namespace(&self, namespace: &str) -> Option<&HashMap<String, V>> {
         Some(&self.namespaces.get(namespace)?.by_name)
     }

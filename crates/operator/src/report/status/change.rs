@@ -10,27 +10,19 @@ use autoscaler_api::conditions::{ConditionType, Status, reason};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::Quantity;
 use autoscaler_core::reading::ReadingClass;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-/// Returns the minimum age of the stored status before a changed value or message is worth a write. It grows with the
-/// longest wait in the API request queue, so that these writes leave room for the others.
-pub(crate) fn refresh_age(longest_wait: Duration) -> SignedDuration {
+/// Returns the time up to which a stored status is old enough that a changed value or message is worth a write. That
+/// age grows with the longest wait in the API request queue, so that these writes leave room for the others.
+pub(crate) fn refresh_before(now: Timestamp, longest_wait: Duration) -> Timestamp {
     let minutes = 1.0 + longest_wait.as_secs_f64().min(9.0);
-    SignedDuration::from_secs_f64(60.0 * minutes)
+    now - Duration::from_secs_f64(60.0 * minutes)
 }
 
-/// Returns whether `next` differs enough from `stored` to be written. `age` is the current [`refresh_age`].
-pub(crate) fn is_worth_writing(
-    stored: &MetricAutoscalerStatus,
-    next: &MetricAutoscalerStatus,
-    now: Timestamp,
-    age: SignedDuration,
-) -> bool {
-    let is_old = stored
-        .observed_at
-        .as_ref()
-        .is_none_or(|at| now.duration_since(at.0) >= age);
+/// Returns whether `next` differs enough from `stored` to be written. `old` is the current [`refresh_before`].
+pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, old: Timestamp) -> bool {
+    let is_old = stored.observed_at.as_ref().is_none_or(|at| at.0 <= old);
     significant_fields(stored) != significant_fields(next)
         || (is_old
             && (any_value_moved(&stored.current_metrics, &next.current_metrics)
@@ -89,7 +81,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         observed_generation: *observed_generation,
         operation: operation.clone(),
         readiness: readiness.clone(),
-        // A cap's value triggers a write only after `refresh_age`.
+        // A cap's value triggers a write only if the stored status is old.
         replica_cap: replica_cap.and(Some(0)),
         replica_cap_until: replica_cap_until.clone(),
         scale_down_waiting_since: scale_down_waiting_since.clone(),
@@ -120,7 +112,7 @@ fn significant_condition_fields(condition: &Condition) -> Condition {
     }
 }
 
-/// Returns the metric without its values, proposal and reason, which trigger a write only after `refresh_age`.
+/// Returns the metric without its values, proposal and reason, which trigger a write only if the stored status is old.
 fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
     let MetricStatus {
         name,

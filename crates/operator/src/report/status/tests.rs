@@ -20,6 +20,10 @@ mod rewording;
 
 use fixtures::{at, autoscaler, decided, decided_on, fresh, held, pair, reason_of};
 
+fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
+    super::after(autoscaler, &autoscaler.status.newest(), acted, now)
+}
+
 #[test]
 fn autoscaler_with_steady_load_is_ready_and_not_limited() {
     let mut autoscaler = autoscaler(&json!({}));
@@ -78,7 +82,7 @@ fn unreadable_metric_is_reported_with_cause_and_start_time() {
 fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() {
     let unavailable = || Reading::Failed(Failure::of(FailureClass::Unavailable));
     let news = |autoscaler: &mut Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
-        let changes = ConditionChange::between(&autoscaler.status.report(&after.conditions), &after.conditions);
+        let changes = ConditionChange::between(&autoscaler.status.report(&[], &after.conditions), &after.conditions);
         let news = changes.into_iter().filter(|change| change.causes_event);
         news.map(|change| change.reason).collect()
     };
@@ -92,7 +96,7 @@ fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() 
     let readings = |queue| [("load", fresh("300")), ("queue", queue)];
     let acted = held(decided_on(&mut two, readings(fresh("300")), at(1)));
     let conditions = after(&two, &acted, at(1)).conditions;
-    two.status.report(&conditions);
+    two.status.report(&[], &conditions);
     let acted = held(decided_on(&mut two, readings(unavailable()), at(16)));
     let partly = after(&two, &acted, at(16));
     assert_eq!(reason_of(&partly, "Ready"), pair("True", "ValidMetricFound"));
@@ -238,7 +242,7 @@ fn r21_status_is_written_only_after_a_significant_change() {
     assert!(is_worth_writing(&stored, &moved, at(61)));
     // A busy API server delays a moved value by up to ten minutes, but never a changed decision.
     let when_busy = |next, wait, now| {
-        change::is_worth_writing(&stored, next, now, refresh_age(std::time::Duration::from_secs(wait)))
+        change::is_worth_writing(&stored, next, refresh_before(now, std::time::Duration::from_secs(wait)))
     };
     assert!(!when_busy(&moved, 1, at(120)) && when_busy(&moved, 1, at(121)));
     assert!(!when_busy(&moved, 10_000, at(600)) && when_busy(&moved, 10_000, at(601)));
@@ -304,5 +308,5 @@ fn status_shows_the_stored_replica_count_if_admission_control_alters_a_scale_up(
 
 /// Returns whether `next` is worth a write while the API server is idle.
 fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
-    change::is_worth_writing(stored, next, now, refresh_age(std::time::Duration::ZERO))
+    change::is_worth_writing(stored, next, refresh_before(now, std::time::Duration::ZERO))
 }

@@ -167,11 +167,15 @@ async fn write_scale(
             let live = read_live(target).await?;
             let same = |live: &TargetView| live.uid == decided_on.uid && live.replicas == decided_on.replicas;
             if live.as_ref().is_some_and(same) {
-                return Err(TargetError::Call(error));
+                return Err(TargetError::Rejected(error.to_string()));
             }
             Ok(ScaleOutcome::Superseded)
         }
         Err(error) if error.is_unknown() => Err(TargetError::OutcomeUnknown(error)),
+        // Admission control can also reject a write with these codes.
+        Err(error) if matches!(error.code(), Some(400 | 403)) && !error.lacks_permission("patch") => {
+            Err(TargetError::Rejected(error.to_string()))
+        }
         Err(error) => Err(to_target_error(error, "patch", kind, "/scale")),
     }
 }
