@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::SpecError;
+use autoscaler_api::{MetricAutoscalerStatus, SpecError};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
 use jiff::{SignedDuration, Timestamp};
@@ -71,9 +71,10 @@ pub(crate) struct Autoscaler {
 }
 
 impl Autoscaler {
-    /// Builds the state from the object and its stored status, if any. `epoch` is the number of the leader's term.
+    /// Builds the state from the object and its stored status. `epoch` is the number of the leader's term.
     pub(crate) fn resume(
         mut newest: watch::Receiver<Arc<Snapshot>>,
+        status: &MetricAutoscalerStatus,
         min_interval: Duration,
         continuity: Continuity,
         epoch: u64,
@@ -85,10 +86,9 @@ impl Autoscaler {
         let mut correction = Correction::default();
         correction.follow(clock.skew(), allowed);
         let now = correction.apply(clock.now());
-        let status = snapshot.status().cloned().unwrap_or_default();
         let lost = snapshot.is_status_lost;
         let mut memory = Memory::resume(
-            &status,
+            status,
             lost,
             Resumption {
                 continuity,
@@ -99,7 +99,7 @@ impl Autoscaler {
         // A newly detected gap in the history must be stored before the Lease is released. Otherwise the next leader
         // would not know about the gap (R16).
         let owed = memory.history.uncertain_since == Some(now);
-        let mut membership = MembershipState::from_status(&status);
+        let mut membership = MembershipState::from_status(status);
         membership.begin_term(epoch);
         let has_no_status = lost || status.observed_generation.is_none();
         if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS {
@@ -107,13 +107,13 @@ impl Autoscaler {
         }
         memory.unconfirmed = unfinished(&membership, now);
         Self {
-            selection: PodSelection::from_status(&status, now).map(Box::new),
+            selection: PodSelection::from_status(status, now).map(Box::new),
             spec,
             memory,
             pods: None,
             forecasts: Forecasts::default(),
             membership,
-            status: StoredStatus::new(&status, snapshot.resource_version.clone(), owed),
+            status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
             events: VecDeque::new(),
             queue_entry: QueueEntry::default(),
             min_interval,

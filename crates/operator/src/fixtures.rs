@@ -111,8 +111,10 @@ impl ScriptedServer {
         clock: &Clock,
     ) -> (Autoscaler, watch::Sender<Arc<Snapshot>>) {
         let typed: DynamicObject = serde_json::from_value(self.object(name)).unwrap();
-        let (newest, receiver) = watch::channel(Arc::new(Snapshot::from_object(&typed).unwrap()));
-        let autoscaler = Autoscaler::resume(receiver, Duration::from_secs(5), continuity, epoch, clock);
+        let mut snapshot = Snapshot::from_object(&typed).unwrap();
+        let status = snapshot.take_status();
+        let (newest, receiver) = watch::channel(Arc::new(snapshot));
+        let autoscaler = Autoscaler::resume(receiver, &status, Duration::from_secs(5), continuity, epoch, clock);
         (autoscaler, newest)
     }
 }

@@ -120,6 +120,11 @@ impl Snapshot {
     pub(crate) fn status(&self) -> Option<&MetricAutoscalerStatus> {
         self.status.as_deref()
     }
+
+    /// Removes and returns the stored status. A worker keeps its own copy, so its snapshot needs none.
+    pub(crate) fn take_status(&mut self) -> MetricAutoscalerStatus {
+        *self.status.take().unwrap_or_default()
+    }
 }
 
 /// Returns the API version in which the operator writes to this autoscaler. It matches the version that the user

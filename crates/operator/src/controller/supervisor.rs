@@ -112,7 +112,7 @@ impl Supervisor {
                 for key in &gone {
                     self.stop_worker(key);
                 }
-                self.listed.clear();
+                self.listed = HashSet::new();
                 self.context.conflicts.complete();
                 self.progress.note_synced();
             }
@@ -127,19 +127,18 @@ impl Supervisor {
 
     fn apply(&mut self, object: DynamicObject) -> Option<Key> {
         let key = (object.metadata.namespace.clone()?, object.metadata.name.clone()?);
-        let worker = self.workers.get(&key);
-        if worker.map(|worker| &worker.uid) != object.metadata.uid.as_ref() {
-            // The UID differs if the autoscaler is new, or was deleted and recreated while the watch was down.
+        // The UID differs if the autoscaler was deleted and recreated while the watch was down.
+        let is_same = |worker: &&WorkerHandle| Some(&worker.uid) == object.metadata.uid.as_ref();
+        if let Some(worker) = self.workers.get(&key).filter(is_same) {
+            let snapshot = Snapshot::without_status(object)?;
+            self.update_claim(&snapshot);
+            worker.newest.send_replace(Arc::new(snapshot));
+        } else {
             self.stop_worker(&key);
-            let snapshot = Arc::new(Snapshot::from_object(&object)?);
+            let snapshot = Snapshot::from_object(&object)?;
             self.update_claim(&snapshot);
             self.start_worker(key.clone(), snapshot);
         }
-        // Send the snapshot without its status to a new worker too. That worker has already loaded the status, so this
-        // frees the second copy.
-        let snapshot = Arc::new(Snapshot::without_status(object)?);
-        self.update_claim(&snapshot);
-        self.workers.get(&key)?.newest.send_replace(snapshot);
         Some(key)
     }
 
@@ -160,12 +159,13 @@ impl Supervisor {
         }
     }
 
-    fn start_worker(&mut self, key: Key, snapshot: Arc<Snapshot>) {
+    fn start_worker(&mut self, key: Key, mut snapshot: Snapshot) {
         let (clock, epoch) = (&self.context.clock, self.context.epoch);
         let uid = snapshot.uid.clone();
         let continuity = self.continuity(&snapshot);
-        let (newest, receiver) = watch::channel(snapshot);
-        let autoscaler = Autoscaler::resume(receiver, self.context.settings.min_interval, continuity, epoch, clock);
+        let (status, min_interval) = (snapshot.take_status(), self.context.settings.min_interval);
+        let (newest, receiver) = watch::channel(Arc::new(snapshot));
+        let autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
         self.tasks.spawn(worker::run(
             self.context.clone(),
