@@ -13,11 +13,20 @@ use crate::api_server::budget::Budget;
 const LONGEST_WAIT: Duration = Duration::from_mins(5);
 
 /// The retries of all autoscalers.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Retries {
     budget: Budget,
     /// The last time at which a retry was not denied.
     succeeded: Mutex<Option<Instant>>,
+}
+
+impl Default for Retries {
+    fn default() -> Self {
+        Self {
+            budget: Budget::one_every(Duration::from_secs(1)),
+            succeeded: Mutex::default(),
+        }
+    }
 }
 
 impl Retries {

@@ -48,6 +48,10 @@ const MAX_RETRY: Duration = Duration::from_mins(10);
 /// aggregated API cannot delay writes. It can only delay the discovery of other kinds.
 const DISCOVERIES: usize = 2;
 
+/// The time between two lookups of why pods are missing. A lookup can cause a status write, so together they are about
+/// one request a second (R36).
+const LOOKUP_PERIOD: Duration = Duration::from_secs(2);
+
 /// The maximum number of names that a missing target's name is compared with. In a namespace with more objects the
 /// operator suggests no name, because thousands of missing targets would then use all of its CPU.
 const MAX_COMPARED_NAMES: usize = 200;
@@ -198,7 +202,7 @@ impl Targets {
             discovery: guard.with_own_slots(DISCOVERIES),
             guard,
             clock,
-            lookups: Budget::default(),
+            lookups: Budget::one_every(LOOKUP_PERIOD),
             retries: Retries::default(),
             namespace,
             stop,

@@ -236,11 +236,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn r36_lookups_of_all_targets_share_one_request_a_second() {
+    async fn r36_lookups_of_all_targets_share_one_request_every_two_seconds() {
         let (messages, lists) = explained(1_000, json!({}), None).await;
         let explained = messages.iter().filter(|message| message.contains("Unschedulable"));
-        assert!((45..=46).contains(&explained.count()));
-        assert!((60..=61).contains(&lists), "{lists}");
+        assert!((23..=24).contains(&explained.count()));
+        assert!((30..=31).contains(&lists), "{lists}");
     }
 
     #[tokio::test(start_paused = true)]

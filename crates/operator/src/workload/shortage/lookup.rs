@@ -67,10 +67,10 @@ impl Lookup {
         K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
         K: Clone + DeserializeOwned + std::fmt::Debug,
     {
-        self.targets.lookups.spend().await;
-        let listed = Box::pin(async {
+        let enqueue = || self.targets.guard.with_slot(Priority::Event, Instant::now());
+        let guard = self.targets.lookups.spend(enqueue).await;
+        let listed = Box::pin(async move {
             let api = Api::<K>::namespaced(self.targets.client.clone(), &self.namespace);
-            let guard = self.targets.guard.with_slot(Priority::Event, Instant::now()).await;
             guard.read(what, api.list(&parameters())).await
         });
         Some(listed.await.ok()?.items)
