@@ -1,5 +1,5 @@
-//! One benchmark run: a cold start, the steady state, load steps on all services, and a fluctuating load. For this
-//! operator it also measures a leader change and a relist.
+//! One benchmark run: a cold start, the steady state, load steps on all services, and a fluctuating load. Some runs
+//! of this operator also measure a leader change and a relist.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,13 +10,13 @@ use autoscaler_testkit::operator::Operator;
 use autoscaler_testkit::process::Signal;
 use autoscaler_testkit::wait::eventually;
 use jiff::Timestamp;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::cluster::{Cluster, INTERVAL, OPERATOR, PER_REPLICA};
 use crate::contender::Contender;
 use crate::figures::{Figures, SteadyState, Time};
 use crate::requests::Requests;
-use crate::run::{Run, Workload};
+use crate::run::{LARGEST, Run, Workload};
 use crate::running::{self, Adapter};
 use crate::usage::Usage;
 use crate::{bare_client, step};
@@ -28,9 +28,6 @@ const DEADLINE: Duration = Duration::from_mins(6);
 const FIRST_PASS: Duration = Duration::from_secs(75);
 /// How long to wait for the HPA after a load step before extrapolating.
 const HPA_STEP_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The number of autoscalers that must fit in the shipped memory limit, including during a relist.
-const LARGEST: u32 = 10_000;
 
 /// The page size of the operator's list requests.
 const PAGE: u32 = 100;
@@ -61,9 +58,14 @@ impl Experiment {
             Workload::Cpu => Some(Box::pin(Adapter::start(cluster)).await?),
             _ => None,
         };
-        let (leader, mut figures) = self.start_and_replace_leader(program).await?;
+        let mut figures = Figures::default();
+        let (mut leader, mut decided) = self.cold_start(program, &mut figures).await?;
+        if run.has_leader_change() {
+            leader = self.change_leader(program, leader, &mut figures).await?;
+            decided = Instant::now();
+        }
         let pids = [leader.process.pid()];
-        self.settle(&leader).await?;
+        self.settle(&leader, decided).await?;
         figures.rest = if run == Run::ready(Contender::Plain, self.size) {
             self.steady_state_with_failed_scrapes(&leader).await?
         } else {
@@ -80,7 +82,11 @@ impl Experiment {
                 .await,
         );
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
-        if run.contender == Contender::Plain && matches!(run.workload, Workload::Ready | Workload::Forecast) {
+        if run.has_leader_change() {
+            // The aims for memory refer to these runs, so their peak includes the status writes of the last step.
+            self.requests()?.wait_until_written().await?;
+        }
+        if run.has_moving_load() {
             // A metric value is written at most once a minute (R24).
             figures.moving_requests = Some(self.moving(replicas, Duration::from_mins(1)).await?);
         }
@@ -99,33 +105,37 @@ impl Experiment {
         Ok(figures)
     }
 
-    /// Measures a cold start and a leader change. Returns the second leader, which starts from stored statuses.
-    async fn start_and_replace_leader(&self, program: &Path) -> Result<(Operator, Figures)> {
-        let (cluster, mut figures) = (&self.cluster, Figures::default());
-        cluster.create_autoscalers().await?;
+    /// Measures a cold start. Returns the leader, and the time at which it had a decision for every autoscaler.
+    async fn cold_start(&self, program: &Path, figures: &mut Figures) -> Result<(Operator, Instant)> {
+        self.cluster.create_autoscalers().await?;
         let (started, mut requests) = (Timestamp::now(), self.requests()?);
-        let (began, first) = (Instant::now(), running::operator(cluster, program, "first")?);
+        let (began, first) = (Instant::now(), running::operator(&self.cluster, program, "first")?);
         self.count_reaches_size(&first, "metric_autoscaler_autoscalers", "")
             .await;
-        figures.first_decisions = Some(began.elapsed().as_secs_f64());
+        let decided = Instant::now();
+        figures.first_decisions = Some((decided - began).as_secs_f64());
         let statuses = requests
             .writes(["metricautoscalers", "status"], self.size, DEADLINE)
             .await?;
         figures.cold_start = Time::at_rank(self.size, started, &statuses)?;
         requests.wait_until_written().await?;
+        Ok((first, decided))
+    }
 
-        let second = running::operator(cluster, program, "second")?;
+    /// Measures a leader change. Returns the second leader, which starts from stored statuses.
+    async fn change_leader(&self, program: &Path, first: Operator, figures: &mut Figures) -> Result<Operator> {
+        let second = running::operator(&self.cluster, program, "second")?;
         figures.peak_mebibytes = Usage::read(&[first.process.pid()])?.peak_mebibytes;
         let began = replace(&first, Signal::TERM, &second).await?;
         figures.handover = Some(began.elapsed().as_secs_f64());
         self.count_reaches_size(&second, "metric_autoscaler_autoscalers", "")
             .await;
         figures.handover_to_decisions = Some(began.elapsed().as_secs_f64());
-        Ok((second, figures))
+        Ok(second)
     }
 
-    /// Waits until a new leader has reached its steady state.
-    async fn settle(&self, leader: &Operator) -> Result<()> {
+    /// Waits until a leader has reached its steady state. It had a decision for every autoscaler at `decided`.
+    async fn settle(&self, leader: &Operator, decided: Instant) -> Result<()> {
         match self.cluster.run.workload {
             Workload::Forecast => {
                 let has_forecast = r#"type="ForecastAvailable",status="True""#;
@@ -133,10 +143,10 @@ impl Experiment {
                     .await;
             }
             // Replicas that are not Ready are reported after two minutes.
-            Workload::Unready => sleep(Duration::from_mins(2) + INTERVAL).await,
+            Workload::Unready => sleep_until(decided + Duration::from_mins(2) + INTERVAL).await,
             // The second evaluation looks up the time of the scrapes, and the next scrape confirms it (R37).
-            Workload::Ready | Workload::Asleep => sleep(3 * INTERVAL).await,
-            Workload::Cpu => sleep(INTERVAL).await,
+            Workload::Ready | Workload::Asleep => sleep_until(decided + 3 * INTERVAL).await,
+            Workload::Cpu => sleep_until(decided + INTERVAL).await,
         }
         self.requests()?.wait_until_written().await
     }
@@ -164,9 +174,10 @@ impl Experiment {
         // KEDA is still setting up as long as it creates events.
         requests.wait_until_written().await?;
         let rest = self.rest(&pids, Some(&adapter), period).await?;
-        let moving_requests = match self.cluster.run.workload {
-            Workload::Ready => Some(self.moving(1, period).await?),
-            _ => None,
+        let moving_requests = if self.cluster.run.has_moving_load() {
+            Some(self.moving(1, period).await?)
+        } else {
+            None
         };
         Ok(Figures {
             cold_start: Time::at_rank(self.size, began, &decided)?,

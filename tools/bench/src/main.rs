@@ -1,4 +1,4 @@
-//! `make bench`: measures the runs of [`run`], one at a time, and generates the results page.
+//! `make bench`: measures the runs of [`run`], and generates the results page.
 
 #![expect(clippy::print_stdout, reason = "the benchmark prints its progress")]
 
@@ -21,9 +21,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use autoscaler_testkit::metrics_api::Keda;
 use clap::Parser;
+use futures::future::try_join_all;
 use jiff::Timestamp;
 
-use crate::run::Run;
+use crate::run::{Run, SMALL};
 
 /// The benchmark. Run it from the root of the repository.
 #[derive(Debug, Parser)]
@@ -64,13 +65,16 @@ async fn main() -> Result<()> {
 
 async fn measure(operator: &Path, results: &Path, runs: Vec<Run>) -> Result<()> {
     fs::create_dir_all(results)?;
-    for run in runs {
+    let measure = async |run: &Run| -> Result<()> {
         println!("{run}: {} autoscalers", run.size);
         let began = Timestamp::now();
-        let mut figures = Box::pin(experiment::run(run, operator)).await?;
+        let mut figures = Box::pin(experiment::run(*run, operator)).await?;
         (figures.began, figures.took) = (began, Timestamp::now().duration_since(began).as_secs_f64());
         println!("  {}", serde_json::to_string(&figures)?);
-        figures.save(results)?;
+        figures.save(results)
+    };
+    for group in runs.chunk_by(|one, other| one.size.max(other.size) <= SMALL) {
+        try_join_all(group.iter().map(measure)).await?;
     }
     Ok(())
 }

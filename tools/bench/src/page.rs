@@ -164,7 +164,7 @@ fn leader(runs: &[Figures]) -> String {
     let head = " | N | no leader after SIGTERM | until all have a decision | no leader after SIGKILL";
     table(
         head,
-        runs.iter().filter(|it| it.run.contender.is_this_operator()).map(row),
+        runs.iter().filter(|it| it.run.has_leader_change()).map(row),
     )
 }
 
@@ -191,10 +191,11 @@ fn machine(runs: &[Figures]) -> Result<String> {
         let version = printed.split_whitespace().find(|word| word.contains('.'));
         versions.push(format!("{} {}", program.name(), version.unwrap_or_default()));
     }
+    let (first, last) = runs.first().zip(runs.last()).context("nothing was measured")?;
     Ok(format!(
         "Measured on {} in {:.0} minutes, on {} cores ({}) with {gibibytes:.0} GiB.\nVersions: ours {}, {}, KEDA {}.",
-        runs.first().context("nothing was measured")?.began.strftime("%F"),
-        runs.iter().map(|run| run.took).sum::<f64>() / 60.0,
+        first.began.strftime("%F"),
+        (last.began.duration_since(first.began).as_secs_f64() + last.took) / 60.0,
         std::thread::available_parallelism()?,
         model.unwrap_or(std::env::consts::ARCH),
         env!("CARGO_PKG_VERSION"),

@@ -11,6 +11,12 @@ use serde_json::{Value, json};
 use crate::cluster::{PER_REPLICA, Service};
 use crate::contender::Contender::{self, Hpa, HpaRaised, Keda, Plain, Series};
 
+/// Runs of up to this size use little CPU and mostly wait, so they are measured at the same time.
+pub(crate) const SMALL: u32 = 200;
+
+/// The number of autoscalers that must fit in the shipped memory limit, including during a relist.
+pub(crate) const LARGEST: u32 = 10_000;
+
 /// The state of the Deployments, and what they are scaled on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Workload {
@@ -41,13 +47,13 @@ impl Run {
         Self::ready(Plain, 200),
         Self::ready(Hpa, 200),
         Self::ready(Keda, 200),
+        Self::new(Plain, 60, Workload::Asleep),
+        Self::new(Keda, 60, Workload::Asleep),
         Self::ready(Plain, 5_000),
         Self::ready(Series, 5_000),
         Self::ready(Hpa, 5_000),
         Self::ready(HpaRaised, 5_000),
         Self::new(Plain, 5_000, Workload::Unready),
-        Self::new(Plain, 60, Workload::Asleep),
-        Self::new(Keda, 60, Workload::Asleep),
         Self::new(Plain, 1_000, Workload::Cpu),
         Self::new(HpaRaised, 1_000, Workload::Cpu),
         Self::new(Plain, 10_000, Workload::Forecast),
@@ -68,10 +74,20 @@ impl Run {
     /// Returns the number of load steps. Large runs get fewer, because their statuses take long to write.
     pub(crate) const fn steps(self) -> u32 {
         match self.size {
-            ..=1_000 => 3,
-            1_001..=5_000 => 2,
-            _ => 1,
+            ..=SMALL => 3,
+            LARGEST.. => 1,
+            _ => 2,
         }
+    }
+
+    /// Returns whether the run measures a load that fluctuates.
+    pub(crate) fn has_moving_load(self) -> bool {
+        self.size >= LARGEST || (self.size <= SMALL && self.workload == Workload::Ready)
+    }
+
+    /// Returns whether the run replaces the leader after the cold start.
+    pub(crate) fn has_leader_change(self) -> bool {
+        self.contender == Plain && matches!(self.workload, Workload::Ready | Workload::Forecast)
     }
 
     /// Returns whether the contender queries Prometheus. Otherwise it reads the load from the simulated metrics API.

@@ -46,7 +46,7 @@ pub(crate) async fn measure(cluster: &Cluster, pids: &[u32], limit: Duration) ->
             times.push(Time::at_rank(rank, began, &changes)?);
         }
         lasts.extend(times.last().copied());
-        if changes.len() < services.len() {
+        if changes.len() < services.len() || step + 1 == steps {
             break;
         }
         if cluster.run.workload == Workload::Cpu {
