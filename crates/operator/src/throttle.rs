@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,54 +16,86 @@ use tokio::time::sleep;
 /// The number of evaluations per source that may hold a permit at the same time.
 const PERMITS: usize = 512;
 
-/// A slow evaluation releases its permit after this time and continues without it, so that it does not block other
-/// evaluations.
-const LONGEST_HOLD: Duration = Duration::from_secs(1);
+/// If no holder of a source's permits finishes for this time, they release their permits and continue without them, so
+/// that hanging queries do not block other evaluations. While holders finish, the source is only busy. More evaluations
+/// would then use memory, and time out while they wait for it.
+const STALL: Duration = Duration::from_secs(1);
 
-/// The semaphores that limit starting evaluations, one for each source.
+/// The limits on starting evaluations, one for each source.
 #[derive(Debug, Default)]
-pub(crate) struct Throttle(Mutex<HashMap<String, Arc<Semaphore>>>);
+pub(crate) struct Throttle(Mutex<HashMap<String, Arc<Limit>>>);
+
+/// The permits of one source.
+#[derive(Debug)]
+struct Limit {
+    permits: Arc<Semaphore>,
+    /// The number of evaluations that finished while they held a permit.
+    finished: AtomicU64,
+}
 
 /// A permit to start an evaluation. The default value holds no permit, and is used for work that is not throttled.
 #[derive(Debug, Default)]
-pub(crate) struct Permit(Option<OwnedSemaphorePermit>);
+pub(crate) struct Permit(Option<(OwnedSemaphorePermit, Arc<Limit>)>);
 
 impl Throttle {
     /// Waits for a permit for `source`. Permits are granted in order of arrival.
     pub(crate) async fn permit(&self, source: &str) -> Permit {
-        Permit(self.permits(source).acquire_owned().await.ok())
+        let limit = self.limit(source);
+        let permit = limit.permits.clone().acquire_owned().await;
+        Permit(permit.ok().zip(Some(limit)))
     }
 
-    fn permits(&self, source: &str) -> Arc<Semaphore> {
+    fn limit(&self, source: &str) -> Arc<Limit> {
         let mut sources = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(permits) = sources.get(source) {
-            return permits.clone();
+        if let Some(limit) = sources.get(source) {
+            return limit.clone();
         }
-        sources.retain(|_, permits| Arc::strong_count(permits) > 1);
-        let permits = Arc::new(Semaphore::new(PERMITS));
-        sources.insert(source.to_owned(), permits.clone());
-        permits
+        sources.retain(|_, limit| Arc::strong_count(limit) > 1);
+        let limit = Arc::new(Limit {
+            permits: Arc::new(Semaphore::new(PERMITS)),
+            finished: AtomicU64::new(0),
+        });
+        sources.insert(source.to_owned(), limit.clone());
+        limit
+    }
+}
+
+impl Limit {
+    /// Returns when no holder of a permit has finished for [`STALL`].
+    async fn stalled(&self) {
+        loop {
+            let before = self.finished.load(Ordering::Relaxed);
+            sleep(STALL).await;
+            if self.finished.load(Ordering::Relaxed) == before {
+                return;
+            }
+        }
     }
 }
 
 impl Permit {
-    /// Runs an evaluation, and releases the permit when the evaluation ends or after [`LONGEST_HOLD`].
+    /// Runs an evaluation, and releases the permit when the evaluation ends or the source stalls.
     ///
-    /// That time limit starts only when `listed` completes, which signals that the initial list of autoscalers has
-    /// arrived. Until then, most evaluations cannot make progress.
+    /// A stall counts only after `listed` completes, which signals that the initial list of autoscalers has arrived.
+    /// Until then, most evaluations cannot make progress.
     pub(crate) async fn hold<T>(
         self,
         mut evaluation: Pin<Box<impl Future<Output = T>>>,
         listed: impl Future<Output = ()>,
     ) -> T {
-        let is_slow = async {
-            listed.await;
-            sleep(LONGEST_HOLD).await;
-        };
-        tokio::select! {
-            biased;
-            ended = &mut evaluation => return ended,
-            () = is_slow => drop(self.0),
+        if let Some((_permit, limit)) = self.0 {
+            let stalled = async {
+                listed.await;
+                limit.stalled().await;
+            };
+            tokio::select! {
+                biased;
+                ended = &mut evaluation => {
+                    limit.finished.fetch_add(1, Ordering::Relaxed);
+                    return ended;
+                }
+                () = stalled => {}
+            }
         }
         evaluation.await
     }
@@ -105,6 +138,25 @@ mod tests {
     async fn r31_evaluations_over_the_limit_wait_for_the_initial_list_of_autoscalers() {
         let seconds = start_seconds(repeat_n("any", PERMITS + 1), 7).await;
         assert_eq!(seconds[PERMITS - 1..], [0, 8]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r31_busy_source_keeps_the_limit_while_it_responds() {
+        let (throttle, source) = (Throttle::default(), tokio::sync::Mutex::new(()));
+        let (running, start) = (std::cell::Cell::new(0), Instant::now());
+        let concurrent = async |_| {
+            let evaluation = async {
+                let at_start = running.replace(running.get() + 1) + 1;
+                let _one_at_a_time = source.lock().await;
+                sleep(Duration::from_millis(10)).await;
+                running.set(running.get() - 1);
+                at_start
+            };
+            throttle.permit("busy").await.hold(Box::pin(evaluation), async {}).await
+        };
+        let most = join_all((0..2_000).map(concurrent)).await.into_iter().max();
+        assert_eq!(most, Some(PERMITS));
+        assert_eq!(start.elapsed().as_secs(), 20, "the source was never idle");
     }
 
     #[tokio::test(start_paused = true)]
