@@ -13,7 +13,7 @@ use autoscaler_core::Failure;
 use autoscaler_promql::single_flight::{Sharing, SingleFlight};
 use autoscaler_promql::{PlannedQuery, Prometheus, SampleTimes};
 use jiff::Timestamp;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -26,6 +26,9 @@ const MARGIN: Duration = Duration::from_secs(1);
 pub(crate) const MIN_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent lookups, so that they leave room for the evaluations' queries.
 const CONCURRENT_LOOKUPS: usize = 4;
+/// The maximum number of lookups that wait for their first response. Others begin at a later evaluation, so that they
+/// use no memory while the source is busy.
+const WAITING_LOOKUPS: usize = 256;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The query that determines when an autoscaler is evaluated.
@@ -43,6 +46,7 @@ pub(crate) struct ScrapePhases {
     timetable: Mutex<Timetable>,
     hasher: RandomState,
     lookups: Arc<Semaphore>,
+    waiting: Arc<Semaphore>,
     /// Whether a scrape's samples arrived within [`MARGIN`]. Queries of the same metrics and scrape share this check.
     arrivals: Arc<SingleFlight<Result<bool, Failure>>>,
     clock: Clock,
@@ -56,6 +60,7 @@ impl ScrapePhases {
             timetable: Mutex::default(),
             hasher: RandomState::new(),
             lookups: Arc::new(Semaphore::new(CONCURRENT_LOOKUPS)),
+            waiting: Arc::new(Semaphore::new(WAITING_LOOKUPS)),
             arrivals: SingleFlight::new(),
             clock,
             end,
@@ -70,11 +75,14 @@ impl ScrapePhases {
             .hash_one((client_id(&timed), timed.query.text(), timed.interval));
         let mut timetable = self.timetable();
         let time = timetable.time(key, timed.interval, is_asleep);
-        if may_look_up && timetable.begin_lookup(key) {
+        if may_look_up
+            && let Ok(place) = self.waiting.clone().try_acquire_owned()
+            && timetable.begin_lookup(key)
+        {
             let phases = self.clone();
             tokio::spawn(async move {
                 // After a failed request, the query keeps its phase.
-                if let Some(Ok(phase)) = phases.end.run_until_cancelled(phases.look_up(timed)).await {
+                if let Some(Ok(phase)) = phases.end.run_until_cancelled(phases.look_up(timed, place)).await {
                     phases.timetable().set_phase(key, phase);
                 }
             });
@@ -83,13 +91,13 @@ impl ScrapePhases {
     }
 
     /// Predicts the time of the next sample, and returns its phase if that sample arrives in time.
-    async fn look_up(&self, timed: TimedQuery) -> Result<Option<Phase>, Failure> {
+    async fn look_up(&self, timed: TimedQuery, place: OwnedSemaphorePermit) -> Result<Option<Phase>, Failure> {
         let lookups = self.lookups.clone();
         let permit = lookups.acquire().await;
         let sent = self.clock.now();
         // Boxed, because thousands of lookups may be waiting.
         let samples = Box::pin(sample_times(&timed)).await?;
-        drop(permit);
+        drop((permit, place));
         let Some(next) = samples.next(timed.interval) else {
             return Ok(None);
         };
