@@ -1,4 +1,4 @@
-//! One benchmark run: a cold start, the steady state, load steps on all services, and a fluctuating load. Some runs
+//! One benchmark run: a cold start, the steady state, a fluctuating load, and load steps on all services. Some runs
 //! of this operator also measure a leader change and a relist.
 
 use std::path::Path;
@@ -71,6 +71,10 @@ impl Experiment {
         } else {
             self.rest(&pids, adapter.as_ref(), 2 * INTERVAL).await?
         };
+        if run.has_moving_load() {
+            // A metric value is written at most once a minute (R24).
+            figures.moving_requests = Some(self.moving(Duration::from_mins(1)).await?);
+        }
 
         let lease_transitions = self.lease_transitions().await?;
         let (step, replicas) = step::measure(cluster, &pids, DEADLINE).await?;
@@ -83,12 +87,8 @@ impl Experiment {
         );
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
         if run.has_leader_change() {
-            // The aims for memory refer to these runs, so their peak includes the status writes of the last step.
+            // The aim for memory refers to such a run, so its peak includes the status writes of the last step.
             self.requests()?.wait_until_written().await?;
-        }
-        if run.has_moving_load() {
-            // A metric value is written at most once a minute (R24).
-            figures.moving_requests = Some(self.moving(replicas, Duration::from_mins(1)).await?);
         }
         if self.size >= LARGEST {
             self.force_relist().await?;
@@ -175,7 +175,7 @@ impl Experiment {
         requests.wait_until_written().await?;
         let rest = self.rest(&pids, Some(&adapter), period).await?;
         let moving_requests = if self.cluster.run.has_moving_load() {
-            Some(self.moving(1, period).await?)
+            Some(self.moving(period).await?)
         } else {
             None
         };
@@ -235,10 +235,10 @@ impl Experiment {
         })
     }
 
-    /// Returns the API requests per minute while every load oscillates (falling first). The swing is 80% of one
-    /// replica's load, so it changes no recommendation.
-    async fn moving(&self, replicas: u32, window: Duration) -> Result<f64> {
-        let (full, amplitude) = (f64::from(replicas * PER_REPLICA), -0.4 * f64::from(PER_REPLICA));
+    /// Returns the API requests per minute while every load oscillates (falling first). It stays between 20% and
+    /// 100% of one replica's load, so it changes no recommendation.
+    async fn moving(&self, window: Duration) -> Result<f64> {
+        let (full, amplitude) = (f64::from(PER_REPLICA), -0.4 * f64::from(PER_REPLICA));
         let (middle, period) = (full + amplitude, Duration::from_secs(50));
         self.cluster.set_load(
             &self.cluster.services,
