@@ -174,7 +174,8 @@ impl Forecaster {
         let recent = now - recent_minutes(lead)..=now;
         Self {
             lead,
-            rises: Minutes::from_values(first, rises),
+            // Copy the values, because shrinking their buffer would fragment the heap.
+            rises: Minutes::from_values(first, rises.iter().copied()),
             days: days.as_slice().into(),
             recent: Minutes::from_values(*recent.start(), recent.map(|minute| history.get(minute))),
         }

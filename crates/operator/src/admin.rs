@@ -68,13 +68,13 @@ fn metrics(registry: &Registry) -> Response {
 }
 
 /// A string stored in chunks. The metrics of 10,000 autoscalers take many megabytes, and a single `String` would need
-/// twice that memory while it reallocates.
+/// twice that memory while it reallocates. The chunks are small, so that they fit into the gaps of a fragmented heap.
 #[derive(Default)]
 struct Chunks(Vec<String>);
 
 impl fmt::Write for Chunks {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        const BYTES: usize = 16 << 10;
+        const BYTES: usize = 1 << 10;
         match self.0.last_mut().filter(|chunk| chunk.len() + text.len() <= BYTES) {
             Some(chunk) => chunk.push_str(text),
             None => self.0.push(String::with_capacity(BYTES) + text),

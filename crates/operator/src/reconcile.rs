@@ -156,7 +156,7 @@ async fn evaluate(
 async fn decide(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    seen: Seen,
+    seen: Box<Seen>,
     stop: &CancellationToken,
 ) -> Option<Decided> {
     let has_goal = autoscaler.membership.goal().is_some();

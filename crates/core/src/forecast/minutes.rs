@@ -77,10 +77,13 @@ impl Minutes {
 
     /// Moves the period forward so that it ends at `minute`. Its length stays the same.
     pub(super) fn advance_to(&mut self, minute: i64) {
-        let length = i64::try_from(self.values.len()).unwrap_or(i64::MAX);
-        if minute >= self.first + length {
-            let minutes = minute - length + 1..=minute;
-            *self = Self::from_values(*minutes.start(), minutes.map(|minute| self.get(minute)));
+        let length = self.values.len();
+        let first = minute + 1 - i64::try_from(length).unwrap_or(i64::MAX);
+        if let Ok(passed) = usize::try_from(first - self.first) {
+            let passed = passed.min(length);
+            self.values[..passed].fill(f32::NAN);
+            self.values.rotate_left(passed);
+            self.first = first;
         }
     }
 }

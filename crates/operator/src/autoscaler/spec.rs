@@ -46,8 +46,8 @@ impl EffectiveMode {
 pub(crate) struct CompiledSpec {
     /// The input for the core's decision.
     pub policy: Policy,
-    /// The metrics, in the order of the spec.
-    pub metrics: Vec<CompiledMetric>,
+    /// The metrics, in the order of the spec. Shared, because every evaluation clones the spec.
+    pub metrics: Arc<[CompiledMetric]>,
     /// The evaluation interval, raised to the operator's minimum if necessary.
     pub interval: Duration,
     /// Warnings about metrics that cannot work. They appear at the start of the summary.
@@ -77,7 +77,7 @@ pub(crate) struct Planning {
     pub has_times: bool,
     pub has_forecast: bool,
     /// With `spec.forecast`, each metric that cannot have a forecast, and the reason.
-    obstacles: Vec<(String, &'static str)>,
+    obstacles: Box<[(String, &'static str)]>,
 }
 
 impl Planning {
@@ -136,7 +136,7 @@ impl CompiledSpec {
         // Share a response for less than half an interval, so that no evaluation gets the response of the previous one.
         let shared_for = MAX_SHARED_AGE.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
         let compile = |metric| CompiledMetric::new(metric, spec.membership.is_some(), shared_for);
-        let metrics: Vec<CompiledMetric> = spec.named_metrics().iter().map(compile).collect();
+        let metrics: Arc<[CompiledMetric]> = spec.named_metrics().iter().map(compile).collect();
         let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
         let look_back = |name: &str| {
             let metric = queries().find(|metric| metric.name == name);

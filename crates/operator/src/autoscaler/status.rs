@@ -29,9 +29,8 @@ pub(crate) struct StoredStatus {
     pub is_gone: bool,
     /// A status that was rejected because the installed CRD lacks some of its fields.
     pub outdated_crd: Option<Box<OutdatedCrd>>,
-    /// The conditions last reported in the log and in events, if they differ from the accepted ones. Their messages
-    /// are left out to save memory, because thousands of statuses can be waiting at once.
-    reported: Option<Vec<Condition>>,
+    /// The conditions last reported in the log and in events, if they differ from the accepted ones.
+    reported: Option<ConditionStates>,
     /// A newer status that the API server has not accepted yet. It must be kept, because nothing else records the
     /// replica changes that it lists.
     unaccepted: Option<PackedStatus>,
@@ -55,6 +54,28 @@ impl PackedStatus {
 
     fn unpack(&self) -> MetricAutoscalerStatus {
         serde_json::from_str(&self.0).expect("a serialized status can be parsed")
+    }
+}
+
+/// The type, status and reason of each condition. They are lines of one string to save memory, because thousands of
+/// statuses can be waiting at once.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct ConditionStates(Box<str>);
+
+impl ConditionStates {
+    pub(crate) fn new(conditions: &[Condition]) -> Self {
+        let lines: Vec<String> = conditions.iter().map(Self::line).collect();
+        Self(lines.join("\n").into())
+    }
+
+    /// Returns whether a condition has the same type, status and reason as this one.
+    pub(crate) fn contains(&self, condition: &Condition) -> bool {
+        let wanted = Self::line(condition);
+        self.0.lines().any(|line| line == wanted)
+    }
+
+    fn line(condition: &Condition) -> String {
+        [&*condition.type_, &condition.status, &condition.reason].join(" ")
     }
 }
 
@@ -131,14 +152,11 @@ impl StoredStatus {
 
     /// Records that these conditions were reported in the log and in events, and returns those reported before.
     /// `accepted` has the conditions of the accepted status.
-    pub(crate) fn report(&mut self, accepted: &[Condition], conditions: &[Condition]) -> Vec<Condition> {
-        let brief = |condition: &Condition| Condition {
-            message: String::new(),
-            ..condition.clone()
-        };
-        let before = self.reported.take().unwrap_or_else(|| accepted.to_vec());
-        self.reported = (!are_alike(conditions, accepted)).then(|| conditions.iter().map(brief).collect());
-        before
+    pub(crate) fn report(&mut self, accepted: &[Condition], conditions: &[Condition]) -> ConditionStates {
+        let (accepted, reported) = (ConditionStates::new(accepted), ConditionStates::new(conditions));
+        let before = self.reported.take();
+        self.reported = (reported != accepted).then_some(reported);
+        before.unwrap_or(accepted)
     }
 
     /// Returns whether no write is pending.
@@ -177,15 +195,18 @@ impl StoredStatus {
     pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
         let before = self.accepted();
         self.accepted = PackedStatus::new(&found.cloned().unwrap_or_default());
-        self.reported.get_or_insert(before.conditions);
+        self.reported.get_or_insert(ConditionStates::new(&before.conditions));
         StatusWrite::Overwritten
     }
 
     /// Records that the API server accepted `status`.
     pub(crate) fn accept(&mut self, status: &MetricAutoscalerStatus, resource_version: String) {
-        let reported = self.reported.take().unwrap_or_else(|| self.accepted().conditions);
+        let reported = self
+            .reported
+            .take()
+            .unwrap_or_else(|| ConditionStates::new(&self.accepted().conditions));
         *self = Self {
-            reported: (!are_alike(&reported, &status.conditions)).then_some(reported),
+            reported: (reported != ConditionStates::new(&status.conditions)).then_some(reported),
             withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
             ..Self::new(status, resource_version, false)
@@ -230,14 +251,6 @@ impl StoredStatus {
             }
         }
     }
-}
-
-/// Returns whether the conditions are equal apart from their messages and timestamps.
-fn are_alike(these: &[Condition], others: &[Condition]) -> bool {
-    fn gist(of: &Condition) -> [&str; 3] {
-        [&of.type_, &of.status, &of.reason]
-    }
-    these.iter().map(gist).eq(others.iter().map(gist))
 }
 
 /// Status, reason and message of one condition.

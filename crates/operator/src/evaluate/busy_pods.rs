@@ -32,7 +32,7 @@ pub(crate) async fn add_busy_pods(
     autoscaler: &mut Autoscaler,
     decided: Decided,
     spec: &BusyPodsSpec,
-) -> Seen {
+) -> Box<Seen> {
     let mut result = PodValues::default();
     if needs_query(autoscaler, &decided) {
         result = read_values(context, &decided.seen, spec).await;

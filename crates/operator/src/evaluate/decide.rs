@@ -25,7 +25,7 @@ pub(crate) struct Decided {
     /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
     /// The inputs of the decision.
-    pub seen: Seen,
+    pub seen: Box<Seen>,
 }
 
 /// The results of the probes of one evaluation.
@@ -41,7 +41,7 @@ pub(crate) struct Probed {
 
 impl Decided {
     /// Makes a decision. `has_goal` is true while a cluster is moving to a member count that was decided earlier.
-    pub(crate) fn new(seen: Seen, history: &History, has_goal: bool) -> Self {
+    pub(crate) fn new(seen: Box<Seen>, history: &History, has_goal: bool) -> Self {
         let by = |policy: &Policy| decide_with(policy, &seen.observation, &seen.details, history, seen.now);
         let policy = &seen.spec.policy;
         let (decision, free) = (by(policy), has_goal.then(|| Box::new(by(&policy.at_any_pace()))));
@@ -54,7 +54,7 @@ impl Decided {
     }
 
     /// Returns the inputs of the decision, updated with the results of the probes.
-    pub(crate) fn probed(self, probed: Probed) -> Seen {
+    pub(crate) fn probed(self, probed: Probed) -> Box<Seen> {
         let mut seen = self.seen;
         seen.observation.readings = probed.readings;
         seen.details.findings.extend(probed.findings);

@@ -52,6 +52,8 @@ impl Input<'_> {
 }
 
 /// The inputs of a decision. The read step adds the readings.
+///
+/// It is passed in a box, because an async function keeps a copy of every variable that it was moved to.
 #[derive(Debug)]
 pub(crate) struct Seen {
     /// The state of the target, as `autoscaler-core` needs it for a decision.
@@ -88,7 +90,7 @@ pub(crate) struct Seen {
 impl Seen {
     /// Updates the replica count and the time if a membership operation scaled the target while a query was running.
     /// Otherwise the decision would attribute that change to another writer.
-    pub(crate) fn resized(mut self, resized: Option<(Replicas, Timestamp)>) -> Self {
+    pub(crate) fn resized(mut self: Box<Self>, resized: Option<(Replicas, Timestamp)>) -> Box<Self> {
         if let Some((replicas, now)) = resized {
             (self.target.replicas, self.observation.replicas, self.now) = (Some(replicas), replicas, now);
         }
@@ -132,7 +134,7 @@ pub(crate) async fn observe(
     input: Input<'_>,
     memory: &mut Memory,
     watch: &mut Option<TargetPods>,
-) -> Result<Seen, Box<Blocked>> {
+) -> Result<Box<Seen>, Box<Blocked>> {
     seen(&input, memory, watch).await.map_err(|obstacle| {
         let is_transient = obstacle.is_transient();
         if !is_transient {
@@ -185,7 +187,7 @@ impl Obstacle {
     }
 }
 
-async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Seen, Obstacle> {
+async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Obstacle> {
     let (mut spec, mode, reference) = active_spec(input)?;
     let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
     memory.denied_read.check(&(), &context.targets.retries)?;
@@ -237,7 +239,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         || spec
             .queries()
             .any(|metric| metric.checks.needs_target_in_steady_state());
-    Ok(Seen {
+    Ok(Box::new(Seen {
         observation,
         details: Details::default(),
         missing_forecasts: Vec::new(),
@@ -252,7 +254,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         spec,
         mode,
         now,
-    })
+    }))
 }
 
 /// Returns the target's pods. Starts a watch on them if necessary, which lasts until an evaluation no longer needs

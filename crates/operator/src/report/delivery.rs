@@ -15,7 +15,7 @@ use crate::api_server::events::{BURST, EventNote};
 use crate::api_server::queue::Priority;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::queue_entry::QueueEntry;
-use crate::autoscaler::status::StoredStatus;
+use crate::autoscaler::status::{ConditionStates, StoredStatus};
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::own_metrics::EventOutcome;
@@ -144,7 +144,8 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<Unrepor
         return None;
     }
     autoscaler.status.outdated_crd = Some(outdated);
-    let is_reported = ConditionChange::between(&autoscaler.status.accepted().conditions, &next.conditions).is_empty();
+    let accepted = ConditionStates::new(&autoscaler.status.accepted().conditions);
+    let is_reported = ConditionChange::between(&accepted, &next.conditions).is_empty();
     (!is_reported).then_some(UnreportedRejection)
 }
 

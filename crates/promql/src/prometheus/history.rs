@@ -29,9 +29,9 @@ impl Prometheus {
         let requests = &self.requests;
         let _permit = requests.slots.acquire_for_range().await;
         let sent = Instant::now();
-        let request = requests
-            .source
-            .send_range(query.text(), &requests.namespace, (start, end, 60), TIMEOUT);
+        let (source, period) = (&requests.source, (start, end, 60));
+        // Boxed, because thousands of range queries may be waiting for a permit.
+        let request = Box::pin(source.send_range(query.text(), &requests.namespace, period, TIMEOUT));
         let raw = timeout(TIMEOUT, request).await;
         let raw = raw.unwrap_or(Err(Failure::of(FailureClass::Timeout)));
         let result = raw.and_then(|raw| archive::parse(&raw).map_err(|refusal| refusal.failure));

@@ -26,7 +26,7 @@ use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::spec::EffectiveMode;
-use crate::autoscaler::status::Finding;
+use crate::autoscaler::status::{ConditionStates, Finding};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
 use crate::workload::scale_target::TargetError;
@@ -48,12 +48,8 @@ pub(crate) struct ConditionChange {
 
 impl ConditionChange {
     /// Returns the conditions in `after` whose status or reason differs from `before`.
-    pub(crate) fn between(before: &[Condition], after: &[Condition]) -> Vec<Self> {
-        let changed = |condition: &&Condition| {
-            !before.iter().any(|old| {
-                old.type_ == condition.type_ && old.status == condition.status && old.reason == condition.reason
-            })
-        };
+    pub(crate) fn between(before: &ConditionStates, after: &[Condition]) -> Vec<Self> {
+        let changed = |condition: &&Condition| !before.contains(condition);
         let named = |condition: &Condition| ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
         let good = |condition: &Condition, of: ConditionType| condition.status == of.good().as_str();
         let is_ready = after

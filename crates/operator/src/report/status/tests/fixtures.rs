@@ -107,7 +107,7 @@ pub(super) fn decided_at<const N: usize>(
     Box::new(Decided {
         decision,
         free: None,
-        seen,
+        seen: Box::new(seen),
     })
 }
 
