@@ -71,27 +71,24 @@ impl Experiment {
         } else {
             self.rest(&pids, adapter.as_ref(), 2 * INTERVAL).await?
         };
+        if self.size >= LARGEST {
+            self.force_relist().await?;
+        }
         if run.has_moving_load() {
             // A metric value is written at most once a minute (R24).
             figures.moving_requests = Some(self.moving(Duration::from_mins(1)).await?);
         }
 
-        let lease_transitions = self.lease_transitions().await?;
+        let given_up = || leader.metric("metric_autoscaler_api_requests_total", r#"code="none""#);
+        let (lease_transitions, given_up_before) = (self.lease_transitions().await?, given_up().await);
         let (step, replicas) = step::measure(cluster, &pids, DEADLINE).await?;
         ensure!(!step.last.is_extrapolated, "the load step did not finish in time");
         figures.step = step;
-        figures.step.given_up = Some(
-            leader
-                .metric("metric_autoscaler_api_requests_total", r#"code="none""#)
-                .await,
-        );
+        figures.step.given_up = Some(given_up().await - given_up_before);
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
         if run.has_leader_change() {
             // The aim for memory refers to such a run, so its peak includes the status writes of the last step.
             self.requests()?.wait_until_written().await?;
-        }
-        if self.size >= LARGEST {
-            self.force_relist().await?;
         }
         figures.peak_mebibytes = figures.peak_mebibytes.max(Usage::read(&pids)?.peak_mebibytes);
         if run.contender == Contender::Series {

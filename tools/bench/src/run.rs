@@ -85,9 +85,9 @@ impl Run {
         self.size >= LARGEST || (self.size <= SMALL && self.workload == Workload::Ready)
     }
 
-    /// Returns whether the run replaces the leader after the cold start.
+    /// Returns whether the run replaces the leader after the cold start. With forecasts, that would add seven minutes.
     pub(crate) fn has_leader_change(self) -> bool {
-        self.contender == Plain && matches!(self.workload, Workload::Ready | Workload::Forecast)
+        self == Self::ready(Plain, self.size)
     }
 
     /// Returns whether the contender queries Prometheus. Otherwise it reads the load from the simulated metrics API.
