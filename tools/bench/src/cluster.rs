@@ -115,6 +115,11 @@ impl Cluster {
         }
         cluster.create_deployments(replicas).await?;
         cluster.step_to(&cluster.services, replicas).await;
+        if run.queries_prometheus() {
+            // The time of the scrapes can be learned only from two samples (R37).
+            let samples = r#"count_over_time(load{service="service-0"}[1m])"#;
+            cluster.prometheus.wait_for(samples, |count| count >= 2.0).await;
+        }
         fs::create_dir_all(cluster.file(""))?;
         cluster.plane.write_kubeconfig(&cluster.kubeconfig(), &cluster.token)?;
         Ok(cluster)

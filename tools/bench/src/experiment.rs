@@ -245,7 +245,10 @@ impl Experiment {
                 period,
             },
         );
-        sleep(INTERVAL).await;
+        // This operator writes each status once and then pauses for a minute, so a later start would miss most writes.
+        if !self.cluster.run.contender.is_this_operator() {
+            sleep(INTERVAL).await;
+        }
         let mut requests = self.requests()?;
         sleep(window).await;
         Ok(f64::from(requests.count(|_| true)?) / minutes(window))

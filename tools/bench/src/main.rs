@@ -24,7 +24,7 @@ use clap::Parser;
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
-use crate::run::{Run, SMALL};
+use crate::run::Run;
 
 /// The benchmark. Run it from the root of the repository.
 #[derive(Debug, Parser)]
@@ -73,7 +73,7 @@ async fn measure(operator: &Path, results: &Path, runs: Vec<Run>) -> Result<()> 
         println!("  {}", serde_json::to_string(&figures)?);
         figures.save(results)
     };
-    for group in runs.chunk_by(|one, other| one.size.max(other.size) <= SMALL) {
+    for group in runs.chunk_by(|one, other| one.is_concurrent_with(*other)) {
         try_join_all(group.iter().map(measure)).await?;
     }
     Ok(())

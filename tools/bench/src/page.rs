@@ -188,11 +188,12 @@ fn machine(runs: &[Figures]) -> Result<String> {
         let version = printed.split_whitespace().find(|word| word.contains('.'));
         versions.push(format!("{} {}", program.name(), version.unwrap_or_default()));
     }
-    let (first, last) = runs.first().zip(runs.last()).context("nothing was measured")?;
+    let groups = runs.chunk_by(|one, other| one.run.is_concurrent_with(other.run));
+    let longest = |group: &[Figures]| group.iter().map(|run| run.took).fold(0.0, f64::max);
     Ok(format!(
         "Measured on {} in {:.0} minutes, on {} cores ({}) with {gibibytes:.0} GiB.\nVersions: ours {}, {}, KEDA {}.",
-        first.began.strftime("%F"),
-        (last.began.duration_since(first.began).as_secs_f64() + last.took) / 60.0,
+        runs.first().context("nothing was measured")?.began.strftime("%F"),
+        groups.map(longest).sum::<f64>() / 60.0,
         std::thread::available_parallelism()?,
         model.unwrap_or(std::env::consts::ARCH),
         env!("CARGO_PKG_VERSION"),

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use crate::cluster::{PER_REPLICA, Service};
 use crate::contender::Contender::{self, Hpa, HpaRaised, Keda, Plain, Series};
 
-/// Runs of up to this size use little CPU and mostly wait, so they are measured at the same time.
-pub(crate) const SMALL: u32 = 200;
+/// Runs of up to this size use little CPU, and mostly wait.
+const SMALL: u32 = 200;
 
 /// The number of autoscalers that must fit in the shipped memory limit, including during a relist.
 pub(crate) const LARGEST: u32 = 10_000;
@@ -78,6 +78,11 @@ impl Run {
             LARGEST.. => 1,
             _ => 2,
         }
+    }
+
+    /// Returns whether two runs are measured at the same time.
+    pub(crate) fn is_concurrent_with(self, other: Self) -> bool {
+        self.size.max(other.size) <= SMALL
     }
 
     /// Returns whether the run measures a load that fluctuates.
