@@ -60,13 +60,13 @@ impl Experiment {
         };
         let mut figures = Figures::default();
         let (mut leader, mut decided) = self.cold_start(program, &mut figures).await?;
-        if run.has_leader_change() {
+        if run.is_baseline() {
             leader = self.change_leader(program, leader, &mut figures).await?;
             decided = Instant::now();
         }
         let pids = [leader.process.pid()];
         self.settle(&leader, decided).await?;
-        figures.rest = if run == Run::ready(Contender::Plain, self.size) {
+        figures.rest = if run.is_baseline() {
             self.steady_state_with_failed_scrapes(&leader).await?
         } else {
             self.rest(&pids, adapter.as_ref(), 2 * INTERVAL).await?
@@ -86,8 +86,8 @@ impl Experiment {
         figures.step = step;
         figures.step.given_up = Some(given_up().await - given_up_before);
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
-        if run.has_leader_change() {
-            // The aim for memory refers to such a run, so its peak includes the status writes of the last step.
+        if run.is_baseline() {
+            // The aim for memory refers to a baseline run, so its peak includes the status writes of the last step.
             self.requests()?.wait_until_written().await?;
         }
         figures.peak_mebibytes = figures.peak_mebibytes.max(Usage::read(&pids)?.peak_mebibytes);

@@ -162,7 +162,7 @@ fn costs(runs: &[Figures]) -> String {
 fn leader(runs: &[Figures]) -> String {
     let row = |run: &Figures| cells(run, [run.handover, run.handover_to_decisions, run.crash].map(maybe));
     let head = " | N | no leader after SIGTERM | until all have a decision | no leader after SIGKILL";
-    table(head, runs.iter().filter(|it| it.run.has_leader_change()).map(row))
+    table(head, runs.iter().filter(|it| it.run.is_baseline()).map(row))
 }
 
 /// Extracts the median time of the `hold` benchmark from the saved output of `cargo bench`.

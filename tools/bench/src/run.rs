@@ -90,8 +90,9 @@ impl Run {
         self.size >= LARGEST || (self.size <= SMALL && self.workload == Workload::Ready)
     }
 
-    /// Returns whether the run replaces the leader after the cold start. With forecasts, that would add seven minutes.
-    pub(crate) fn has_leader_change(self) -> bool {
+    /// Returns whether this operator runs with one query for each Ready Deployment. Only such runs measure a leader
+    /// change and failed scrapes, to keep the benchmark short.
+    pub(crate) fn is_baseline(self) -> bool {
         self == Self::ready(Plain, self.size)
     }
 
