@@ -76,7 +76,8 @@ pub(crate) struct Planning {
     /// Whether the spec has a time zone or schedules.
     pub has_times: bool,
     pub has_forecast: bool,
-    /// With `spec.forecast`, each metric that cannot have a forecast, and the reason.
+    /// With `spec.forecast`, each metric that cannot have a forecast, and the reason. A boxed slice, because a `Vec`
+    /// would keep the 1 KB buffer that it is collected from.
     obstacles: Box<[(String, &'static str)]>,
 }
 
