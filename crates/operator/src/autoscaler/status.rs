@@ -1,9 +1,12 @@
 //! Tracks the status that the API server holds for an autoscaler, pending status writes, and their backoff.
 
+use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::Status;
+use flate2::Compression;
+use flate2::bufread::{DeflateDecoder, DeflateEncoder};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -41,20 +44,30 @@ pub(crate) struct StoredStatus {
     not_before: BootTime,
 }
 
-/// A status as JSON. This takes less memory than the struct and its dozens of small strings.
+/// A status as compressed JSON. This takes less memory than the struct and its dozens of small strings, and it grows
+/// little as decisions are added, because they repeat most of their text.
 #[derive(Debug)]
-struct PackedStatus(Box<str>);
+struct PackedStatus(Box<[u8]>);
 
 impl PackedStatus {
     fn new(status: &MetricAutoscalerStatus) -> Self {
-        // Copy the text, because shrinking its buffer would fragment the heap.
-        let text = serde_json::to_string(status).expect("a status can be serialized");
-        Self(text.as_str().into())
+        let json = serde_json::to_vec(status).expect("a status can be serialized");
+        let bytes = read_all(DeflateEncoder::new(json.as_slice(), Compression::default()));
+        // Copy the bytes, because shrinking their buffer would fragment the heap.
+        Self(bytes.as_slice().into())
     }
 
     fn unpack(&self) -> MetricAutoscalerStatus {
-        serde_json::from_str(&self.0).expect("a serialized status can be parsed")
+        serde_json::from_slice(&read_all(DeflateDecoder::new(&*self.0))).expect("a serialized status can be parsed")
     }
+}
+
+fn read_all(mut codec: impl Read) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(4_096);
+    codec
+        .read_to_end(&mut bytes)
+        .expect("the codec reads valid data from memory");
+    bytes
 }
 
 /// The type, status and reason of each condition. They are lines of one string to save memory, because thousands of
