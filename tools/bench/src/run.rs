@@ -71,11 +71,12 @@ impl Run {
         Self::new(contender, size, Workload::Ready)
     }
 
-    /// Returns the number of load steps. Large runs get fewer, because their statuses take long to write.
+    /// Returns the number of load steps. Large runs get fewer, because their statuses take long to write. The largest
+    /// gets as many as a status lists decisions, because memory grows with that list.
     pub(crate) const fn steps(self) -> u32 {
         match self.size {
             ..=SMALL => 3,
-            LARGEST.. => 1,
+            LARGEST.. => 5,
             _ => 2,
         }
     }

@@ -11,7 +11,7 @@ use crate::cluster::{Cluster, INTERVAL};
 use crate::figures::{CpuSeconds, Step, Time};
 use crate::pods;
 use crate::requests::Requests;
-use crate::run::Workload;
+use crate::run::{LARGEST, Workload};
 use crate::usage::Usage;
 
 /// Runs the steps of a run, each of which adds one replica. Returns their figures, and the final replica count.
@@ -52,7 +52,10 @@ pub(crate) async fn measure(cluster: &Cluster, pids: &[u32], limit: Duration) ->
         if cluster.run.workload == Workload::Cpu {
             pods::wait_until_ready(cluster, replicas).await?;
         }
-        requests.wait_until_written().await?;
+        // In the largest run the forecasts keep changing after a step, so its statuses would never settle.
+        if cluster.run.size < LARGEST {
+            requests.wait_until_written().await?;
+        }
     }
     times.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
     let percentile = |percent: usize| times[(times.len() * percent).div_ceil(100) - 1];
