@@ -72,6 +72,21 @@ impl Brokers {
             .await;
         }
     }
+
+    /// Waits until a broker knows `count` subscriptions, including those that it replicates from other brokers.
+    async fn wait_subscriptions(&self, ordinal: u32, count: u32) {
+        let api = (self.address(ordinal), PORT).into();
+        let what = format!("broker-{ordinal} knows {count} subscriptions");
+        eventually_slowly(&what, TIMEOUT, || async {
+            let metrics = Broker::new(api, api).get("/metrics").await?.text;
+            let line = metrics
+                .lines()
+                .find(|line| line.starts_with("vernemq_router_subscriptions"));
+            let is_complete = line.is_some_and(|line| line.ends_with(&format!(" {count}")));
+            is_complete.then_some(()).ok_or(format!("{line:?}"))
+        })
+        .await;
+    }
 }
 
 #[rstest]
@@ -87,6 +102,10 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
         let connection = eventually_slowly(&client, TIMEOUT, || clients::subscribe(broker, &client)).await;
         connection.disconnect().await.unwrap();
         clients::publish(broker, &client, &messages).await.unwrap();
+    }
+    // A subscription that has not been replicated yet is lost if its broker stops without a drain.
+    for ordinal in 0..3 {
+        brokers.wait_subscriptions(ordinal, 3 * SESSIONS).await;
     }
 
     // After `kubectl scale`, the operator only makes the others forget the broker, so that they serve clients again.
