@@ -170,10 +170,18 @@ async fn m4_node_loss_before_the_commit_removes_no_member() {
     let operator = case.operator("operator").await;
     case.before_the_commit().await;
     case.cluster.kubelet.lose().await.unwrap();
+    // A membership check from before the loss could still commit.
+    case.cluster.wait_healthy("False", reason::MEMBER_SILENT).await;
     case.cluster.kubelet.log().clear();
     operator.wait_evaluations(5).await;
     assert_eq!((case.times(HARD), case.times(RESIZE)), (0, 0));
     case.cluster.env.set_load(300.0).await;
+    // If the members return before two decisions have seen the load, the leave continues (M5).
+    eventually_slowly("the load aborts the leave", TIMEOUT, || async {
+        let operation = case.cluster.env.status("broker").await.operation;
+        operation.is_none_or(|operation| operation.phase == "Aborting")
+    })
+    .await;
     case.cluster.kubelet.heal().await.unwrap();
     case.assert_ends_intact(3).await;
     assert_eq!((case.times(HARD), case.times(RESIZE)), (0, 0));
