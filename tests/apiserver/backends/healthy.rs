@@ -204,7 +204,8 @@ pub(super) async fn rate_is_late(backend: Backend) {
 pub(super) async fn nan_counts_as_zero(backend: Backend) {
     let export = |pod: &Exporter, share: Share| {
         serve(pod, share);
-        pod.set_rate("http_server_requests_seconds_sum", share.even() * 2.0);
+        // A whole ratio would give another replica count if the query result were slightly too high.
+        pod.set_rate("http_server_requests_seconds_sum", share.even() * 1.5);
     };
     let web = Workload::start(
         backend,
