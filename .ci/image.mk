@@ -56,9 +56,11 @@ image: buildah image-context ## Build the image, and dist/image.tar for nodes th
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
 
-# The release that an upgrade starts from: 0.1.0.
-PREVIOUS := d08642588432fcf9c4dc42639e1acded5ba7626b
+# The release that an upgrade starts from: 0.2.0.
+PREVIOUS := 633ce206cfdfbc98e39f54f7409ef8001ae27d9e
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
+# A shallow clone lacks the commit.
+FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
 
 .PHONY: previous
 previous: $(CACHE)/previous/$(PREVIOUS)
@@ -66,8 +68,7 @@ previous: $(CACHE)/previous/$(PREVIOUS)
 
 # Builds the previous release's sources with this Makefile's flags, so that shared dependencies are compiled once.
 $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
-	@# A shallow clone lacks the commit.
-	@git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
+	@$(FETCH_PREVIOUS)
 	@rm -rf $@.new && mkdir -p $@.new/source
 	git archive $(PREVIOUS) | tar --extract --directory $@.new/source
 	@# Both versions have the same crate names, so cargo would reuse the other version's artifacts.
