@@ -621,6 +621,12 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+              dataChecks:
+                description: Only in v1beta1.
+                type: string
+                enum:
+                - Enabled
+                - Disabled
             required:
             - maxReplicas
             - metrics
@@ -1385,7 +1391,7 @@ spec:
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
                     dataChecks:
                       description: |-
-                        Whether the operator probes the series behind a PromQL query before it scales. Default Enabled.
+                        Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or else Enabled.
 
                         Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
 
@@ -2282,6 +2288,12 @@ spec:
                     minLength: 1
                 required:
                 - query
+              dataChecks:
+                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, of busyPods and of maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the probes. Default Enabled."
+                type: string
+                enum:
+                - Enabled
+                - Disabled
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a

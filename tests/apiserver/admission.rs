@@ -5,6 +5,7 @@ mod fields;
 mod kubectl;
 mod profiles;
 mod quantities;
+mod typed;
 
 use autoscaler_api::{GROUP, KIND, VERSION};
 use kube::Api;

@@ -1,9 +1,9 @@
 //! The project's custom resources, and the conditions and reasons that the operator reports.
 //!
 //! - [`v1beta1`]: the autoscaler version that users write. It also accepts the metrics of a `HorizontalPodAutoscaler`.
-//!   [`v1beta1::Spec`] has all its fields.
+//!   [`v1beta1::Autoscaler`] is its typed resource, and [`v1beta1::Spec`] has all its fields.
 //! - [`MetricAutoscaler`]: the `v1alpha1` autoscaler, which has only PromQL metrics. Its doc comments are the text of
-//!   `kubectl explain`.
+//!   `kubectl explain`. A get and replace with this type deletes the fields that only `v1beta1` has.
 //! - [`annotations`]: the annotations that users can set on an autoscaler.
 //! - [`MembershipProfile`]: the description of how members leave and join one kind of clustered application.
 //! - [`conditions`]: every condition type and reason, with its meaning and the action to take.

@@ -5,6 +5,7 @@
 //! as `v1alpha1` ([`crate::schema`]).
 
 pub(crate) mod crd;
+mod frozen;
 mod metric;
 mod names;
 mod obsolete;
@@ -12,13 +13,16 @@ mod queries;
 mod schedule;
 pub(crate) mod source;
 mod spec;
+mod status;
 
 use autoscaler_core::{Policy, Seconds};
+use kube::ResourceExt;
 use kube::core::DynamicObject;
-use kube::{CustomResource, ResourceExt};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 
+#[expect(deprecated, reason = "the path is released")]
+pub use frozen::MetricAutoscaler;
+pub use frozen::MetricAutoscalerSpec;
 pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use queries::{BusyPods, MaxReplicasFrom};
@@ -27,71 +31,17 @@ pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,
 };
-pub use spec::Spec;
+pub use spec::{Autoscaler, Spec};
+pub use status::Status;
 
-use crate::autoscaler::{fifteen, one};
+use crate::SpecError;
 use crate::parse::{Parsed, parse_as};
-use crate::{Behavior, Cooldown, Fallback, Membership, MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError};
 
 /// The name of this version.
 pub const VERSION: &str = "v1beta1";
 
 /// The annotation in which an HPA exported as `autoscaling/v1` keeps all metrics other than CPU.
 const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
-
-/// The `v1beta1` spec as of release 0.1.0. Newer fields are only in [`Spec`].
-#[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq)]
-#[kube(
-    group = "metricautoscaler.dev",
-    version = "v1beta1",
-    kind = "MetricAutoscaler",
-    plural = "metricautoscalers",
-    singular = "metricautoscaler",
-    shortname = "mas",
-    namespaced,
-    status = "MetricAutoscalerStatus",
-    derive = "PartialEq",
-    schema = "disabled"
-)]
-#[serde(rename_all = "camelCase")]
-pub struct MetricAutoscalerSpec {
-    /// The workload to scale.
-    pub scale_target_ref: ScaleTargetRef,
-    /// The minimum number of replicas. With 0, the target is scaled to zero while there is no work.
-    #[serde(default = "one")]
-    pub min_replicas: i32,
-    /// The maximum number of replicas.
-    pub max_replicas: i32,
-    /// Seconds from one evaluation to the next.
-    #[serde(default = "fifteen")]
-    pub interval_seconds: i32,
-    /// What the operator does with its decisions.
-    #[serde(default)]
-    pub mode: Mode,
-    /// The metrics to scale on. If empty, the autoscaler aims at 80 percent CPU utilization, like a
-    /// `HorizontalPodAutoscaler`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub metrics: Vec<Metric>,
-    /// Limits on how fast the replica count may change.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub behavior: Option<Behavior>,
-    /// How long to wait after each change of the replica count.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cooldown: Option<Cooldown>,
-    /// A minimum replica count that applies when no metric has been readable for some time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fallback: Option<Fallback>,
-    /// Settings for scaling a clustered application by one member at a time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub membership: Option<Membership>,
-}
-
-impl MetricAutoscalerSpec {
-    /// Returns each metric with its name. A metric without a name gets one derived from its source.
-    pub fn named_metrics(&self) -> Vec<(String, Metric)> {
-        named_metrics(&self.metrics)
-    }
-}
 
 fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
     let mut metrics: Vec<Metric> = Vec::new();
@@ -105,35 +55,6 @@ fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
         metrics.push(Metric::default_cpu());
     }
     names::generate(&metrics).into_iter().zip(metrics).collect()
-}
-
-impl From<crate::MetricAutoscalerSpec> for MetricAutoscalerSpec {
-    fn from(older: crate::MetricAutoscalerSpec) -> Self {
-        let crate::MetricAutoscalerSpec {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-        } = older;
-        Self {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics: metrics.into_iter().map(Metric::from).collect(),
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-        }
-    }
 }
 
 /// Parses one object of either version. [`Spec::parse`] also reads the fields that are newer than release 0.1.0.

@@ -111,10 +111,10 @@ reasons! {
         "The forecast is in use. The summary explains it.", "";
     LOADING_HISTORY = "LoadingHistory", ForecastAvailable, Unknown,
         "The operator is fetching the last seven days of a query, after its start or an edit.",
-        "Wait. The operator sends at most two such queries at a time to each source.";
+        "Wait. The operator fetches one day at a time, and each namespace has one such query running at each source.";
     HISTORY_QUERY_FAILED = "HistoryQueryFailed", ForecastAvailable, False,
-        "The range query for the history failed. The operator retries it, at most 15 minutes apart.",
-        "Run the query over seven days in steps of one minute. If it takes more than 60 seconds or loads too many samples, use a recording rule.";
+        "A range query for the history failed. The operator retries it at most 15 minutes apart, or 12 hours apart if the source rejects the query itself.",
+        "Run the query over one day in steps of one minute. If it takes more than 60 seconds or loads too many samples, use a recording rule.";
     NOT_ENOUGH_HISTORY = "NotEnoughHistory", ForecastAvailable, False,
         "Fewer than two of the last seven days have data for this time of day, or the metric has no current value.",
         "Wait for two days of data. Check the retention of the source.";

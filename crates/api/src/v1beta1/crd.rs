@@ -9,7 +9,7 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{BusyPods, Forecast, MaxReplicasFrom, Metric, Schedule, VERSION, obsolete};
+use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Schedule, VERSION, obsolete};
 use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::schema::ONLY_OF_AN_HPA;
 
@@ -85,6 +85,8 @@ fn version(older: &Value) -> Value {
     spec["properties"]["forecast"] = schema_of::<Forecast>();
     spec["properties"]["busyPods"] = schema_of::<BusyPods>();
     spec["properties"]["maxReplicasFrom"] = schema_of::<MaxReplicasFrom>();
+    spec["properties"]["dataChecks"] = schema_of::<DataChecks>();
+    spec["properties"]["dataChecks"]["description"] = json!(DATA_CHECKS);
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
     required.retain(|field| field != "metrics");
     let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));
@@ -139,6 +141,10 @@ const TIME_ZONE: &str = "The IANA time zone, such as Europe/Berlin. Schedules re
 const SCHEDULES: &str = "Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where \
     periods overlap, the largest minimum and the smallest maximum apply.\n\n\
     Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: \"08:00\", until: \"18:00\"}`";
+
+const DATA_CHECKS: &str = "Whether the operator probes the series behind each PromQL query before it scales: those of \
+    the metrics, of busyPods and of maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both \
+    values. Set Disabled if the source rejects the probes. Default Enabled.";
 
 fn metrics() -> Value {
     let mut item = schema_of::<Metric>();

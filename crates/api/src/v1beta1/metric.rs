@@ -151,7 +151,8 @@ pub struct Metric {
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
 
-    /// Whether the operator probes the series behind a PromQL query before it scales. Default Enabled.
+    /// Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or
+    /// else Enabled.
     ///
     /// Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
     ///

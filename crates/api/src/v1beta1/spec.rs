@@ -1,10 +1,14 @@
-//! The complete spec of `v1beta1`, which later releases extend with new fields.
+//! The complete spec of `v1beta1`, which later releases extend with new fields, and its typed resource.
 
 use autoscaler_core::{Policy, Seconds};
+use kube::CustomResource;
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 
-use super::{BusyPods, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Schedule, named_metrics, parse_spec};
+use super::{
+    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Schedule, Status, named_metrics,
+    parse_spec,
+};
 use crate::autoscaler::{fifteen, one};
 use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
 
@@ -12,7 +16,22 @@ use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetR
 ///
 /// It replaces [`MetricAutoscalerSpec`], which cannot gain fields without breaking struct literals in other crates. To
 /// create a `Spec`, parse or deserialize it, or convert a [`MetricAutoscalerSpec`].
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
+#[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq)]
+#[kube(
+    group = "metricautoscaler.dev",
+    version = "v1beta1",
+    kind = "MetricAutoscaler",
+    root = "Autoscaler",
+    plural = "metricautoscalers",
+    singular = "metricautoscaler",
+    shortname = "mas",
+    namespaced,
+    status = "Status",
+    derive = "PartialEq",
+    schema = "disabled",
+    doc = "A `MetricAutoscaler` with every field that this release supports, for use with kube's `Api`.",
+    attr = "non_exhaustive"
+)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Spec {
@@ -60,6 +79,9 @@ pub struct Spec {
     /// A query whose result caps the recommendation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_replicas_from: Option<MaxReplicasFrom>,
+    /// Whether the data checks run for each query that has no such setting of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_checks: Option<DataChecks>,
 }
 
 impl Spec {
@@ -68,9 +90,21 @@ impl Spec {
         parse_spec(object)
     }
 
-    /// Returns the metrics with their names. A metric without a name is named after its source.
+    /// Returns the metrics with their names. A metric without a name is named after its source, and a query without
+    /// `dataChecks` gets that of the spec.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
-        named_metrics(&self.metrics)
+        let mut metrics = named_metrics(&self.metrics);
+        for (_, metric) in &mut metrics {
+            if metric.prometheus.is_some() {
+                metric.data_checks = metric.data_checks.or(self.data_checks);
+            }
+        }
+        metrics
+    }
+
+    /// Returns whether the data checks run for the [queries that are not metrics](Self::limiting_queries).
+    pub fn checks_limiting_queries(&self) -> bool {
+        self.data_checks != Some(DataChecks::Disabled)
     }
 
     /// Returns the queries that are not metrics, each with the name of its field.
@@ -117,6 +151,7 @@ impl From<MetricAutoscalerSpec> for Spec {
             forecast: None,
             busy_pods: None,
             max_replicas_from: None,
+            data_checks: None,
         }
     }
 }

@@ -1,0 +1,21 @@
+//! The complete status of `v1beta1`, which later releases extend with new fields.
+
+use serde::{Deserialize, Serialize};
+
+use crate::MetricAutoscalerStatus;
+
+/// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Status {
+    /// The fields of release 0.2.0. In JSON, they are at the top level of the status.
+    #[serde(flatten)]
+    pub base: MetricAutoscalerStatus,
+}
+
+impl From<MetricAutoscalerStatus> for Status {
+    fn from(base: MetricAutoscalerStatus) -> Self {
+        Self { base }
+    }
+}
