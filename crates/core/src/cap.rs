@@ -3,7 +3,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::{Quantity, Reading, Replicas};
+use crate::{Bounds, Quantity, Reading, Replicas};
 
 /// The time for which the last cap stays after its query has begun to fail.
 const KEPT_FOR: SignedDuration = SignedDuration::from_mins(5);
@@ -42,15 +42,27 @@ impl Cap {
         }
     }
 
+    /// Returns whether a result needs the data checks. It does if it could cause a scale-down from `current`, or if it
+    /// would raise the `last` cap.
+    pub fn needs_probe(last: Option<Self>, result: Quantity, current: Replicas, bounds: Bounds) -> bool {
+        let replicas = whole(result);
+        let may_scale_down = replicas < current && current > bounds.min();
+        may_scale_down || last.is_some_and(|last| replicas > last.replicas)
+    }
+
     /// Returns the cap after a new reading. An empty result means that there is no cap.
     pub fn after(last: Option<Self>, reading: &Reading, now: Timestamp) -> Option<Self> {
         match reading {
             Reading::Missing { .. } => None,
-            Reading::Fresh { value, .. } | Reading::Partial { value, .. } => Some(Self {
-                replicas: Replicas::saturating(value.nanos() / Quantity::from_units(1).nanos()),
-                is_fresh: matches!(reading, Reading::Fresh { .. }) && !reading.is_unprobed(),
-                expires: None,
-            }),
+            Reading::Fresh { value, .. } | Reading::Partial { value, .. } => {
+                // If the result is counted twice, the smaller value limits a scale-up but causes no scale-down (R2a).
+                let least = reading.value_for_scale_up().unwrap_or(*value);
+                Some(Self {
+                    replicas: whole(least),
+                    is_fresh: matches!(reading, Reading::Fresh { .. }) && !reading.is_unprobed() && least == *value,
+                    expires: None,
+                })
+            }
             Reading::Stale { .. } | Reading::NotANumber { .. } | Reading::TooMany { .. } | Reading::Failed(_) => {
                 let last = last?;
                 let expires = last.expires.unwrap_or(now.checked_add(KEPT_FOR).ok()?);
@@ -58,4 +70,8 @@ impl Cap {
             }
         }
     }
+}
+
+fn whole(result: Quantity) -> Replicas {
+    Replicas::saturating(result.nanos() / Quantity::from_units(1).nanos())
 }

@@ -45,7 +45,7 @@ pub fn decide(policy: &Policy, observation: &Observation, history: &History, now
     decide_with(policy, observation, &Details::default(), history, now)
 }
 
-/// Decides like [`decide`], with the extra inputs that utilization targets of several resources or scale to zero need.
+/// Decides like [`decide`], with further inputs. [`Inputs`](crate::Inputs) derives those that follow from the readings.
 pub fn decide_with(
     policy: &Policy,
     observation: &Observation,

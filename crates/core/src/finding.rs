@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::replicas::Rescale;
 use crate::schedule::ScheduledBound;
-use crate::{Failure, Quantity, Replicas};
+use crate::{Failure, PartialCause, Quantity, Replicas};
 
 /// A problem that a check found, with the metric that it concerns and its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,6 +87,26 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
+    /// Exporters have lost the series of a selector, and report in a gauge that their backend is down (R2).
+    BackendDown {
+        /// The selector.
+        selector: String,
+        /// The name of the gauge, such as `redis_up`.
+        gauge: String,
+        /// The labels of one of the exporters' scrape targets.
+        target: String,
+        /// The number of the target's pods without data, or `None` if the exporter is not one of its pods.
+        pods: Option<Replicas>,
+    },
+    /// The query divides or subtracts selectors whose samples arrive with different delays (R2).
+    UnequalDelays {
+        /// The selector with the longest delay.
+        selector: String,
+        /// The result with the newest samples of each selector.
+        result: Quantity,
+        /// The result with all selectors read at the same time.
+        aligned: Quantity,
+    },
     /// Pods that were Ready have become unready, and the query's result leaves out their load (R2).
     UnreadyPods {
         /// The selector.
@@ -156,7 +176,41 @@ impl Cause {
     pub const fn missing_pods(&self) -> Option<Replicas> {
         match self {
             Self::UnscrapedPods { count, .. } | Self::SilentPods { count, .. } => Some(*count),
+            Self::BackendDown { pods, .. } => *pods,
             _ => None,
+        }
+    }
+
+    /// Returns the closest [`PartialCause`], for a reading that this cause makes Partial. That released enum cannot
+    /// express every cause, so messages use the finding instead. `replicas` is the target's replica count.
+    pub fn to_partial(&self, replicas: Replicas) -> PartialCause {
+        match self {
+            Self::TargetDown { count, .. } => PartialCause::TargetsDown { down: *count as u64 },
+            Self::BackendDown { pods: None, .. } => PartialCause::TargetsDown { down: 1 },
+            Self::UnscrapedPods { count, .. }
+            | Self::SilentPods { count, .. }
+            | Self::UnreadyPods { count, .. }
+            | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {
+                covered: replicas.get().saturating_sub(count.get()).into(),
+                ready: replicas,
+            },
+            Self::RangeNotFull { range: look_back, .. }
+            | Self::SourceUnproven { look_back }
+            | Self::NoScrapeTargets { look_back } => PartialCause::YoungSeries { look_back: *look_back },
+            Self::ProbeFailed(failure) => PartialCause::UnknownFill { class: failure.class },
+            // No current series is behind the result, or behind a part of it.
+            Self::StaleSamples { .. }
+            | Self::SamplesStopped { .. }
+            | Self::LateSamples { .. }
+            | Self::DefaultResult
+            | Self::UnknownSender { .. }
+            | Self::NeverSeen { .. }
+            // These causes make no reading Partial.
+            | Self::UnequalDelays { .. }
+            | Self::CountedTwice { .. }
+            | Self::Infinite
+            | Self::CannotWake { .. }
+            | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }
     }
 }

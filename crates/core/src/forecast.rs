@@ -21,6 +21,7 @@ use jiff::{SignedDuration, Span, Timestamp};
 
 pub use self::minutes::Minutes;
 use self::minutes::{minute_of, start_of};
+use crate::coverage::ended::LINGERS;
 use crate::{MetricPolicy, Quantity, Reading, Replicas, Target};
 
 /// The number of earlier days that a forecast uses.
@@ -37,7 +38,7 @@ const WEEK_MINUTES: i64 = (7 * 24 + 1) * 60;
 const LIFETIME_MINUTES: i64 = 14 * 60;
 const LEVEL_MINUTES: i64 = 15;
 const ERROR_MINUTES: i64 = 120;
-/// The longest lead, which keeps the history below the 11,000 points that Prometheus returns for one query.
+/// The longest lead, in minutes.
 const LONGEST_LEAD: i64 = 120;
 
 /// The expected load of one metric.
@@ -90,6 +91,7 @@ pub struct Horizon {
 ///
 /// It takes about 4.5 KiB. The week of history is dropped after learning, because the operator may hold 10,000 of these.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Forecaster {
     lead: i64,
     rises: Minutes,
@@ -97,6 +99,8 @@ pub struct Forecaster {
     /// listed, to save memory.
     days: Box<[(u16, u8)]>,
     recent: Minutes,
+    /// The last minute whose value has passed the data checks.
+    checked_minute: Option<i64>,
 }
 
 impl Forecast {
@@ -178,6 +182,7 @@ impl Forecaster {
             rises: Minutes::from_values(first, rises.iter().copied()),
             days: days.as_slice().into(),
             recent: Minutes::from_values(*recent.start(), recent.map(|minute| history.get(minute))),
+            checked_minute: None,
         }
     }
 
@@ -186,7 +191,13 @@ impl Forecaster {
         self.days.iter().any(|(_, days)| *days >= FEWEST_DAYS)
     }
 
-    /// Records a reading if it is the first with a value in its minute, and returns the forecast at `now`.
+    /// Returns whether the forecaster must learn again before it can forecast at `now`.
+    pub fn is_expired(&self, now: Timestamp) -> bool {
+        self.rises.index(minute_of(now)).is_none()
+    }
+
+    /// Records a reading, and returns the forecast at `now`. A minute takes its first reading that has passed the data
+    /// checks, or else its first reading.
     pub fn forecast(
         &mut self,
         metric: &MetricPolicy,
@@ -198,9 +209,7 @@ impl Forecaster {
         let days = self.days.iter().rfind(|(from, _)| usize::from(*from) <= index);
         let days = days.map_or(0, |(_, days)| *days);
         self.recent.advance_to(now);
-        if let Some(load) = metric.load(reading) {
-            self.recent.set_if_missing(now, load.as_f64());
-        }
+        self.record(metric, reading, now);
         if days < FEWEST_DAYS {
             return Err(NoForecast::TooFewDays);
         }
@@ -217,6 +226,58 @@ impl Forecaster {
         };
         let [level, rise, margin] = rounded([level, rise, margin]);
         Ok(Forecast::new(level, rise, margin, days))
+    }
+
+    fn record(&mut self, metric: &MetricPolicy, reading: &Reading, minute: i64) {
+        let load = reading.value_for_scale_up().or(metric.load(reading));
+        if let (Some(result), Some(corrected)) = (reading.value(), load)
+            && corrected < result
+        {
+            self.remove_double_count(result.as_f64(), corrected.as_f64(), minute);
+        }
+        if self.checked_minute == Some(minute) {
+            return;
+        }
+        let is_stale = matches!(reading, Reading::Stale { .. });
+        if is_stale || load.is_some() && !reading.is_unprobed() {
+            self.recent.remove(minute);
+        }
+        let Some(load) = load.map(Quantity::as_f64) else { return };
+        if matches!(reading, Reading::Partial { .. }) {
+            // An incomplete result does not show that the load has fallen (R2).
+            if let Some(level) = level(&self.recent, minute).map(f64::from)
+                && load < level
+            {
+                return self.remove_loss(load.midpoint(level), minute);
+            }
+        } else if !reading.is_unprobed() {
+            self.checked_minute = Some(minute);
+        }
+        self.recent.set_if_missing(minute, load);
+    }
+
+    /// Removes the minutes just before `minute` that are below `limit` and were never checked. A slowly falling level
+    /// causes no probe at first, so the loss probably began with them.
+    fn remove_loss(&mut self, limit: f64, minute: i64) {
+        for minute in (minute - LEVEL_MINUTES..minute).rev() {
+            let is_low = self.recent.get(minute).is_some_and(|value| f64::from(value) < limit);
+            if !is_low || self.checked_minute == Some(minute) {
+                return;
+            }
+            self.recent.remove(minute);
+        }
+    }
+
+    /// Corrects the last minutes whose values are closer to a `result` that counts load twice than to its correction
+    /// (R2a). They came from the history, or from evaluations that sent no probe.
+    fn remove_double_count(&mut self, result: f64, corrected: f64, minute: i64) {
+        for minute in minute - LINGERS.as_mins()..=minute {
+            let value = self.recent.get(minute);
+            if value.is_some_and(|value| f64::from(value) > result.midpoint(corrected)) {
+                self.recent.remove(minute);
+                self.recent.set_if_missing(minute, corrected);
+            }
+        }
     }
 
     /// Returns the two parts of the expected load. If the newest value already exceeds their sum, returns that value.

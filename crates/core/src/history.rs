@@ -254,16 +254,10 @@ impl History {
 
 /// Returns how long a replica change must stay in the history.
 pub(crate) fn horizon(policy: &Policy) -> SignedDuration {
-    let periods = policy
-        .scale_up
-        .policies
-        .iter()
-        .chain(&policy.scale_down.policies)
-        .map(|rule| rule.period);
     let look_backs = policy.metrics.iter().map(|metric| metric.look_back);
     let settle = look_backs.max().unwrap_or_default().duration() + policy.growth_settle.duration();
-    periods
-        .chain([policy.cooldown.up, policy.cooldown.down])
+    policy
+        .periods()
         .map(Seconds::duration)
         .chain([settle, changes::CONTENTION_SPAN * 3])
         .max()

@@ -3,7 +3,7 @@
 //! The entry point is [`decide()`]: `(policy, observation, history, now) -> Decision`. This crate reads no clock, does
 //! no I/O and uses no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
 //! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`] and [`cap`] compute
-//! further inputs of a decision, and [`removal`] chooses the pods that a scale-down removes.
+//! further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down removes.
 //!
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
@@ -16,6 +16,7 @@ pub mod explain;
 mod finding;
 pub mod forecast;
 pub mod history;
+mod inputs;
 pub mod membership;
 pub mod observation;
 pub mod per_pod;
@@ -33,6 +34,7 @@ pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
 pub use finding::{Cause, Finding};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
+pub use inputs::Inputs;
 pub use observation::{Details, MetricReading, Observation, Standing};
 pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,

@@ -33,6 +33,14 @@ pub struct Policy {
 const BRIEF_GAP: i32 = 2;
 
 impl Policy {
+    /// Returns the times for which a change limits further changes: the periods of the scaling policies, and the
+    /// cooldowns.
+    pub fn periods(&self) -> impl Iterator<Item = Seconds> {
+        let policies = self.scale_up.policies.iter().chain(&self.scale_down.policies);
+        let cooldowns = [self.cooldown.up, self.cooldown.down];
+        policies.map(|policy| policy.period).chain(cooldowns)
+    }
+
     /// Returns the cutoff time for a brief gap: a gap that began at or before this time is not brief.
     pub(crate) fn brief_gap_cutoff(&self, now: Timestamp) -> Timestamp {
         let longer_than_brief = self.interval.duration() * BRIEF_GAP + SignedDuration::from_millis(1);

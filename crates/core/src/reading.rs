@@ -62,9 +62,10 @@ pub enum Evidence {
     Unprobed,
     /// The probe found the samples recent and complete.
     Probed,
-    /// The probe passed, but the value may include series that have ended (R2a).
+    /// The probe passed, but the value may be too high. It may include series that have ended (R2a), or compare
+    /// samples of different times (R2).
     Lingering {
-        /// The value without the ended series.
+        /// The value without that error.
         living: Quantity,
     },
     /// The query cannot be probed, because it cannot be parsed or has no selector. Instead, a gap in its data blocks
@@ -345,6 +346,17 @@ impl Reading {
             Self::TooMany { .. } => ReadingClass::TooMany,
             Self::Partial { .. } => ReadingClass::Partial,
             Self::Failed(_) => ReadingClass::Failed,
+        }
+    }
+
+    /// Returns the value that counts for a scale-up, which leaves out any load that is counted twice (R2a).
+    pub fn value_for_scale_up(&self) -> Option<Quantity> {
+        match self {
+            Self::Fresh {
+                value,
+                evidence: Evidence::Lingering { living },
+            } => Some(*value.min(living)),
+            other => other.value(),
         }
     }
 

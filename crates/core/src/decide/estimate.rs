@@ -35,7 +35,14 @@ impl Pipeline<'_> {
                 continue;
             };
             let missing = finding.cause.missing_pods().unwrap_or_default();
-            let floor = Replicas::saturating(proposal.replicas.as_i128() + missing.as_i128()).min(self.current);
+            // A forecast rests on the same incomplete total.
+            let forecast = self
+                .trail
+                .forecasts
+                .iter()
+                .find(|forecast| forecast.metric == step.metric);
+            let measured = forecast.map_or(proposal.replicas, |forecast| forecast.replicas.max(proposal.replicas));
+            let floor = Replicas::saturating(measured.as_i128() + missing.as_i128()).min(self.current);
             let since = known.get(&step.metric).map_or(self.now, |since| self.now.min(*since));
             self.history.estimated_since.insert(step.metric.clone(), since);
             finding.since = Some(since);

@@ -69,6 +69,31 @@ pub fn cause(cause: &Cause) -> String {
             &format!("{} is missing from {}", short(selector), pods(*count)),
             "when every Ready pod has a series, at the latest 6 hours after the last sample",
         ),
+        Cause::BackendDown {
+            selector,
+            gauge,
+            target,
+            pods: count,
+        } => {
+            let exporter = count.map_or_else(|| format!("scrape target {}", short(target)), pods);
+            hold(
+                &format!(
+                    "{} is missing from {exporter}, where {} is 0",
+                    short(selector),
+                    short(gauge)
+                ),
+                "when the exporter reaches its backend again, at the latest 6 hours after the last sample",
+            )
+        }
+        Cause::UnequalDelays {
+            selector,
+            result,
+            aligned,
+        } => format!(
+            "the samples of {} arrive later than the others, so the result is {result} with the newest samples and \
+             {aligned} with samples of the same time; the replica count changes only as far as both recommend",
+            short(selector)
+        ),
         Cause::UnreadyPods { selector, count, until } => hold(
             &format!(
                 "{} became unready, and the query omits their series of {}",

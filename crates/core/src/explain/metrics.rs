@@ -312,6 +312,7 @@ pub fn why_failed(failure: &Failure) -> String {
 fn partial(cause: &PartialCause) -> String {
     match cause {
         PartialCause::Warning { .. } => "the source warns that the result is incomplete".to_owned(),
+        PartialCause::FewerSeries { now: 0, .. } => "a selector of the query has no recent sample".to_owned(),
         PartialCause::FewerSeries { now, before } => {
             format!("covers only part of the load ({now} series now, {before} one lookback ago)")
         }

@@ -75,6 +75,12 @@ impl Minutes {
         }
     }
 
+    pub(super) fn remove(&mut self, minute: i64) {
+        if let Some(index) = self.index(minute) {
+            self.values[index] = f32::NAN;
+        }
+    }
+
     /// Moves the period forward so that it ends at `minute`. Its length stays the same.
     pub(super) fn advance_to(&mut self, minute: i64) {
         let length = self.values.len();

@@ -5,7 +5,7 @@ use rstest::rstest;
 
 use super::*;
 use crate::per_pod::WarmUp;
-use crate::{Evidence, Seconds, TargetKind, WhenMissing, WhenNan, explain};
+use crate::{Evidence, PartialCause, Seconds, TargetKind, WhenMissing, WhenNan, explain};
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 
@@ -157,11 +157,65 @@ fn r33_forecaster_needs_recent_values_and_expires() {
     assert_eq!(after(LIFETIME + MINUTE, Some(100.0)), Err(NoForecast::Expired));
 }
 
+/// Returns the forecast after each reading. Each group of readings has its own minute, and follows a load of 600.
+fn after_readings(readings: &[&[Reading]]) -> Vec<String> {
+    let start = time("2027-03-10T12:00:00Z");
+    let mut forecaster = learned(&metric(), "UTC", |_| Some(600.0), start);
+    let mut totals = Vec::new();
+    for (minute, readings) in (1..).zip(readings) {
+        for reading in *readings {
+            totals.push(total(forecaster.forecast(&metric(), reading, start + minute * MINUTE)));
+        }
+    }
+    totals
+}
+
+fn fresh(value: i64, evidence: Evidence) -> Reading {
+    let value = Quantity::from_units(value);
+    Reading::Fresh { value, evidence }
+}
+
 #[test]
-fn r33_longest_history_fits_into_one_range_query() {
-    let day = SignedDuration::from_hours(24);
-    let (first, last) = Horizon::new(day, day, TimeZone::UTC).history_period(time("2027-03-10T00:00:00Z"));
-    assert!(last.duration_since(first).as_mins() < 11_000);
+fn r2a_corrected_reading_replaces_the_minutes_that_counted_load_twice() {
+    let living = Quantity::from_units(600);
+    let doubled = || fresh(900, Evidence::Unprobed);
+    let corrected = fresh(900, Evidence::Lingering { living });
+    let totals = after_readings(&[&[doubled()], &[doubled(), corrected, doubled()]]);
+    assert_eq!(totals, ["900", "900", "600", "600"]);
+}
+
+#[test]
+fn r33_minute_takes_its_first_probed_reading() {
+    let readings = [
+        (700, Evidence::Unprobed),
+        (900, Evidence::Probed),
+        (990, Evidence::Probed),
+    ];
+    let readings = readings.map(|(value, evidence)| fresh(value, evidence));
+    assert_eq!(after_readings(&[&readings]), ["700", "900", "900"]);
+}
+
+#[test]
+fn r1_stale_reading_leaves_no_value_in_the_forecast() {
+    let stale = Reading::Stale {
+        age: 9 * MINUTE,
+        limit: MINUTE,
+    };
+    assert_eq!(
+        after_readings(&[&[fresh(900, Evidence::Unprobed), stale]]),
+        ["900", "600"]
+    );
+}
+
+#[test]
+fn r2_partial_reading_raises_the_forecast_but_lowers_it_only_after_15_minutes() {
+    let partial = |value| Reading::Partial {
+        value: Quantity::from_units(value),
+        cause: PartialCause::TargetsDown { down: 1 },
+    };
+    assert_eq!(after_readings(&[&[partial(900)]]), ["900"]);
+    let low = [partial(300)];
+    assert_eq!(after_readings(&[low.as_slice(); 15])[13..], ["600", "300"]);
 }
 
 proptest! {

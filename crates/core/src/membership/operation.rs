@@ -471,9 +471,10 @@ impl Operation {
 }
 
 impl Looks {
-    /// Returns the number of consecutive decisions against the operation. A check without a new decision adds nothing.
+    /// Returns the number of consecutive decisions against the operation. A check without a new decision changes nothing,
+    /// and neither does a decision without a recommendation.
     pub(super) fn count_reversals(self, wish: &Wish, is_reversed: bool) -> u8 {
-        match (wish.is_new, is_reversed) {
+        match (wish.is_new && wish.asked.is_some(), is_reversed) {
             (true, true) => self.turned.saturating_add(1).min(DECISIONS_TO_ABORT),
             (true, false) => 0,
             (false, _) => self.turned,

@@ -162,7 +162,8 @@ pub struct Wish {
     pub desired: Replicas,
     /// The desired replica count before the rate policies apply.
     pub at_any_rate: Replicas,
-    /// The metrics' recommendation before any limit, or `None` unless all metrics are readable.
+    /// The metrics' recommendation before any limit, or `None` if the metrics do not show it. During a leave, an
+    /// incomplete result shows it if it already recommends more replicas than would remain.
     pub asked: Option<Replicas>,
     /// Whether the scaling decision is new since the last membership check. Checks run more often than decisions, and
     /// each decision must count only once.

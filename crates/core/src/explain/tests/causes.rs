@@ -37,6 +37,23 @@ fn each_data_check_has_its_own_message() {
             selector: selector(),
             count,
         },
+        Cause::BackendDown {
+            selector: selector(),
+            gauge: "load_up".to_owned(),
+            target: r#"{job="queue"}"#.to_owned(),
+            pods: None,
+        },
+        Cause::BackendDown {
+            selector: selector(),
+            gauge: "load_up".to_owned(),
+            target: r#"{job="web"}"#.to_owned(),
+            pods: Some(count),
+        },
+        Cause::UnequalDelays {
+            selector: selector(),
+            result,
+            aligned: corrected,
+        },
         Cause::UnreadyPods {
             selector: selector(),
             count,

@@ -196,6 +196,8 @@ fn m5_leave_is_aborted_after_fresh_metrics_recommend_more_replicas_twice() {
         (once.then, once.operation.looks.turned),
         (Then::Wait(Wait::Gate("netsplit".to_owned())), 1)
     );
+    // A decision without a recommendation does not start the count again.
+    assert_eq!(run_check(&once.operation, &stale, 2).operation.looks.turned, 1);
     let twice = run_check(&once.operation, &gate, 2);
     let aborting = Work::Leave(Leave::Aborting {
         left: 2,
