@@ -169,7 +169,7 @@ pub(crate) fn is_query_error(rejection: &Refusal) -> bool {
 }
 
 /// Converts a failed request to an error that advises the user.
-pub(crate) fn to_error(Refusal { failure, words }: Refusal) -> Error {
+pub(crate) fn to_error(Refusal { failure, words, .. }: Refusal) -> Error {
     let status = failure
         .status
         .map(|status| format!(" (HTTP {status})"))

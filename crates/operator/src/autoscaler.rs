@@ -105,7 +105,10 @@ impl Autoscaler {
         if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS {
             membership.record_status_loss(clock.boot());
         }
-        memory.unconfirmed = unfinished(&membership, now);
+        // A leader releases the Lease only after all its writes have ended.
+        if continuity == Continuity::Broken {
+            memory.unconfirmed = unfinished(&membership, now);
+        }
         Self {
             selection: PodSelection::from_status(status, now).map(Box::new),
             spec,

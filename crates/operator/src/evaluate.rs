@@ -1,4 +1,4 @@
-//! Computes a target's desired replicas in four steps: observe, read, decide and probe. Writes nothing to the cluster.
+//! Computes a target's desired replicas from the target and its metrics. Writes nothing to the cluster.
 
 pub(crate) mod busy_pods;
 pub(crate) mod decide;

@@ -16,6 +16,8 @@ const REFRESH: SignedDuration = LIFETIME.saturating_sub(SignedDuration::from_hou
 const REFRESH_IF_SHORT: SignedDuration = SignedDuration::from_hours(1);
 /// The delay before the first retry of a failed range query. It doubles with each failure.
 const FIRST_RETRY_DELAY: SignedDuration = SignedDuration::from_secs(5);
+/// The longest delay, unless the query itself causes the failure. Such a failure lasts, and each attempt can be costly
+/// for the source, so its delay grows up to [`REFRESH`].
 const MAX_RETRY_DELAY: SignedDuration = SignedDuration::from_mins(15);
 
 /// The reason why a metric has no forecast at the moment.
@@ -37,7 +39,6 @@ pub(crate) struct Request<'a> {
     pub query: &'a PlannedQuery,
     pub horizon: Horizon,
     pub client: Result<Arc<Prometheus>, Failure>,
-    pub reading: &'a Reading,
 }
 
 /// The forecasts of one autoscaler.
@@ -61,20 +62,18 @@ struct MetricForecast {
 }
 
 impl Forecasts {
-    /// Returns the forecast of each requested metric by name, and starts the range queries that are due. Drops the
-    /// state of all other metrics.
+    /// Keeps the history of each requested metric up to date. Drops the state of all other metrics.
     pub(crate) fn update<'a>(
         &mut self,
         requests: impl Iterator<Item = Request<'a>>,
         sources: &[String],
         now: Timestamp,
-    ) -> Vec<(String, Result<Forecast, Unavailable>)> {
+    ) {
         let mut known = std::mem::take(&mut self.metrics);
         if self.sources != sources {
             known.clear();
             self.sources = sources.to_vec();
         }
-        let mut results = Vec::new();
         for request in requests {
             let policy = MetricPolicy {
                 target: None,
@@ -91,28 +90,44 @@ impl Forecasts {
                     failure: None,
                 },
             };
-            results.push((request.policy.name.clone(), metric.update(request, now)));
+            metric.update(request, now);
             self.metrics.reserve_exact(1);
             self.metrics.push(metric);
         }
-        results
+    }
+
+    /// Records a metric's reading, and returns its forecast. Returns `None` if no forecast was requested for it.
+    pub(crate) fn forecast(
+        &mut self,
+        policy: &MetricPolicy,
+        reading: &Reading,
+        now: Timestamp,
+    ) -> Option<Result<Forecast, Unavailable>> {
+        let metric = self
+            .metrics
+            .iter_mut()
+            .find(|metric| metric.key.0.name == policy.name)?;
+        Some(metric.forecast(policy, reading, now))
     }
 }
 
 impl MetricForecast {
-    fn update(&mut self, request: Request<'_>, now: Timestamp) -> Result<Forecast, Unavailable> {
+    fn update(&mut self, request: Request<'_>, now: Timestamp) {
         self.collect_fetch(now);
-        let forecaster = self.forecaster.as_mut();
-        let forecast = forecaster.map(|forecaster| forecaster.forecast(request.policy, request.reading, now));
-        let wait = match (&self.failure, forecast) {
+        let wait = match (&self.failure, &self.forecaster) {
             (Some((_, delay)), _) => *delay,
-            (None, Some(Err(NoForecast::Expired))) => SignedDuration::ZERO,
-            (None, _) if self.forecaster.as_ref().is_some_and(Forecaster::has_history) => REFRESH,
+            (None, Some(forecaster)) if forecaster.is_expired(now) => SignedDuration::ZERO,
+            (None, Some(forecaster)) if forecaster.has_history() => REFRESH,
             (None, _) => REFRESH_IF_SHORT,
         };
         if self.fetch.is_none() && self.fetched.is_none_or(|at| now.duration_since(at).abs() >= wait) {
             self.fetch = Some(start_fetch(request, now));
         }
+    }
+
+    fn forecast(&mut self, policy: &MetricPolicy, reading: &Reading, now: Timestamp) -> Result<Forecast, Unavailable> {
+        let forecaster = self.forecaster.as_mut();
+        let forecast = forecaster.map(|forecaster| forecaster.forecast(policy, reading, now));
         match (forecast, &self.failure) {
             (Some(Ok(forecast)), _) => Ok(forecast),
             (Some(Err(NoForecast::NoRecentValue)), _) => Err(Unavailable::NoRecentValue),
@@ -133,9 +148,20 @@ impl MetricForecast {
             Ok(forecaster) => (self.forecaster, self.failure) = (Some(forecaster), None),
             Err(failure) => {
                 let delay = self.failure.as_ref().map_or(FIRST_RETRY_DELAY, |(_, delay)| *delay * 2);
-                self.failure = Some((failure, delay.min(MAX_RETRY_DELAY)));
+                let delay = delay.min(max_retry_delay(failure.class));
+                self.failure = Some((failure, delay));
             }
         }
+    }
+}
+
+fn max_retry_delay(class: FailureClass) -> SignedDuration {
+    use FailureClass::{AnswerTooLarge, BadQuery, Execution, WrongResultType};
+
+    if [AnswerTooLarge, BadQuery, Execution, WrongResultType].contains(&class) {
+        REFRESH
+    } else {
+        MAX_RETRY_DELAY
     }
 }
 
@@ -151,4 +177,47 @@ fn start_fetch(request: Request<'_>, now: Timestamp) -> AbortOnDropHandle<Result
             now,
         ))
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use autoscaler_core::policy::WarmUp;
+    use autoscaler_core::{Seconds, WhenMissing, WhenNan};
+    use jiff::tz::TimeZone;
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case::source_is_down(FailureClass::Unreachable, 90..=96)]
+    #[case::too_many_samples(FailureClass::Execution, 1..=2)]
+    #[tokio::test]
+    async fn r33_failing_history_is_retried_rarely_if_the_query_is_the_cause(
+        #[case] class: FailureClass,
+        #[case] on_second_day: std::ops::RangeInclusive<u32>,
+    ) {
+        let policy = MetricPolicy {
+            name: "load".to_owned(),
+            target: None,
+            when_missing: WhenMissing::Hold,
+            when_nan: WhenNan::Hold,
+            look_back: Seconds::new(300),
+            warm_up: WarmUp::Sample,
+        };
+        let query = PlannedQuery::new("sum(load)", None);
+        let (mut forecasts, mut attempts) = (Forecasts::default(), 0);
+        for step in 0..2 * 5760 {
+            let request = Request {
+                policy: &policy,
+                query: &query,
+                horizon: Horizon::new(SignedDuration::ZERO, SignedDuration::ZERO, TimeZone::UTC),
+                client: Err(Failure::of(class)),
+            };
+            let now = Timestamp::from_second(step * 15).unwrap();
+            forecasts.update([request].into_iter(), &[], now);
+            attempts += u32::from(step >= 5760 && forecasts.metrics[0].fetched == Some(now));
+            tokio::task::yield_now().await;
+        }
+        assert!(on_second_day.contains(&attempts), "{attempts}");
+    }
 }

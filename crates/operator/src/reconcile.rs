@@ -134,15 +134,12 @@ async fn evaluate(
         }
     };
 
-    let (read, resized) = poll_members_while(context, autoscaler, stop, read_all(context, &seen)).await?;
+    let read = read_all(context, &seen, autoscaler.memory.cap);
+    let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
     (seen.observation.readings, seen.details, seen.cap_reading) = read;
-    seen.details.cap = autoscaler.memory.update_cap(seen.cap_reading.as_ref(), seen.now);
-    let mut seen = seen.resized(resized);
-    plan_ahead(
-        &mut seen,
-        &mut autoscaler.forecasts,
-        autoscaler.memory.history.sleep.since,
-    );
+    let seen = seen.resized(resized);
+    plan_ahead(&seen, &mut autoscaler.forecasts);
+
     let found = seen.observation.replicas;
     if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {
         autoscaler.record_change(change);
@@ -159,17 +156,16 @@ async fn decide(
     seen: Box<Seen>,
     stop: &CancellationToken,
 ) -> Option<Decided> {
-    let has_goal = autoscaler.membership.goal().is_some();
-    let mut decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
+    let mut decided = Decided::new(seen, autoscaler);
     if decided.needs_probe() {
         let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
         let seen = decided.probed(probed).resized(resized);
-        decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
+        decided = Decided::new(seen, autoscaler);
     }
     if let Some(spec) = decided.seen.spec.busy_pods.clone() {
         let seen = Box::pin(add_busy_pods(context, autoscaler, decided, &spec));
         let seen = stop.run_until_cancelled(seen).await?;
-        decided = Decided::new(seen, &autoscaler.memory.history, has_goal);
+        decided = Decided::new(seen, autoscaler);
     }
     Some(decided)
 }

@@ -72,7 +72,7 @@ impl ScrapePhases {
     pub(crate) fn time(self: &Arc<Self>, timed: TimedQuery, is_asleep: bool, may_look_up: bool) -> Option<Timestamp> {
         let key = self
             .hasher
-            .hash_one((client_id(&timed), timed.query.text(), timed.interval));
+            .hash_one((timed.client.tenant_id(), timed.query.text(), timed.interval));
         let mut timetable = self.timetable();
         let time = timetable.time(key, timed.interval, is_asleep);
         if may_look_up
@@ -110,7 +110,12 @@ impl ScrapePhases {
         };
         let leaves = timed.query.plan().into_iter().flat_map(|plan| &plan.leaves);
         let metrics: Vec<&str> = leaves.map(|leaf| leaf.selector.name()).collect();
-        let scrape = format!("{} {} {metrics:?}", client_id(&timed), next.as_millisecond() / 100).into();
+        let scrape = format!(
+            "{} {} {metrics:?}",
+            timed.client.tenant_id(),
+            next.as_millisecond() / 100
+        )
+        .into();
         let phase = Phase::new(self.hasher.hash_one(&timed.source), next, readable, timed.interval);
         let sharing = Sharing {
             answered: None,
@@ -129,11 +134,6 @@ impl ScrapePhases {
     fn timetable(&self) -> MutexGuard<'_, Timetable> {
         self.timetable.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Returns a number that identifies the source and the tenant. A reload of the source changes it.
-fn client_id(timed: &TimedQuery) -> usize {
-    Arc::as_ptr(&timed.client).addr()
 }
 
 async fn sample_times(timed: &TimedQuery) -> Result<SampleTimes, Failure> {

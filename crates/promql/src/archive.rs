@@ -11,6 +11,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
+use crate::back_off;
 use crate::observer::NoObserver;
 use crate::response::{self, Labels, is_info};
 use crate::source::{Raw, Source, SourceConfig, SourceError, Transport, When};
@@ -50,11 +51,17 @@ pub struct Refusal {
     pub failure: Failure,
     /// The source's own error text.
     pub words: Option<String>,
+    /// The time to wait before the next request, if the source throttles requests.
+    pub retry_after: Option<Duration>,
 }
 
 impl From<Failure> for Refusal {
     fn from(failure: Failure) -> Self {
-        Self { failure, words: None }
+        Self {
+            failure,
+            words: None,
+            retry_after: None,
+        }
     }
 }
 
@@ -116,13 +123,15 @@ impl Archive {
     }
 }
 
-pub(crate) fn parse(Raw { status, body, .. }: &Raw) -> Result<Matrix, Refusal> {
+pub(crate) fn parse(raw: &Raw) -> Result<Matrix, Refusal> {
+    let Raw { status, body, .. } = raw;
     let envelope: Envelope = serde_json::from_slice(body).unwrap_or_default();
     let Some(series) = envelope.data.filter(|_| *status == 200).and_then(Data::series) else {
         let failure = response::parse(*status, body).err();
         return Err(Refusal {
             failure: failure.unwrap_or(Failure::of(FailureClass::WrongResultType)),
             words: envelope.error,
+            retry_after: raw.retry_after.and_then(|delay| back_off::length(*status, delay)),
         });
     };
     let is_partial = envelope.is_partial == Some(true);
@@ -219,7 +228,7 @@ mod tests {
     #[test]
     fn failed_query_has_its_class_and_the_error_text_of_the_source() {
         let body = json!({"status": "error", "errorType": "execution", "error": "too many samples"});
-        let Refusal { failure, words } = parse_json(422, &body).unwrap_err();
+        let Refusal { failure, words, .. } = parse_json(422, &body).unwrap_err();
         assert_eq!(failure.class, FailureClass::Execution);
         assert_eq!(words.as_deref(), Some("too many samples"));
         let result = json!([{"metric": {}, "histograms": []}]);

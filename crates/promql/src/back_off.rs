@@ -30,14 +30,16 @@ struct Throttled {
     until: Instant,
 }
 
+/// Returns how long to back off after a response, or `None` unless its status is 429 or 503 and the delay is not zero.
+pub(crate) fn length(status: u16, retry_after: Duration) -> Option<Duration> {
+    (matches!(status, 429 | 503) && !retry_after.is_zero()).then(|| retry_after.min(MAX_BACK_OFF))
+}
+
 impl BackOff {
-    /// Starts a back-off for a query, and returns the failure to report. Returns `None` unless the status is 429 or 503
-    /// and the delay is not zero.
+    /// Starts a back-off for a query, and returns the failure to report. Returns `None` if the response does not
+    /// ask for a back-off.
     pub(crate) fn begin(&self, text: &str, status: u16, retry_after: Duration, now: Instant) -> Option<Failure> {
-        if !matches!(status, 429 | 503) || retry_after.is_zero() {
-            return None;
-        }
-        let length = retry_after.min(MAX_BACK_OFF);
+        let length = length(status, retry_after)?;
         let throttled = Throttled {
             status,
             length,
@@ -49,11 +51,20 @@ impl BackOff {
 
     /// Returns the failure to report instead of sending the query, if the query must back off.
     pub(crate) fn failure(&self, text: &str, now: Instant) -> Option<Failure> {
+        self.of(text, now).map(Throttled::failure)
+    }
+
+    /// Returns when the query's back-off ends, if it must back off.
+    pub(crate) fn until(&self, text: &str, now: Instant) -> Option<Instant> {
+        self.of(text, now).map(|throttled| throttled.until)
+    }
+
+    fn of(&self, text: &str, now: Instant) -> Option<Throttled> {
         let queries = self.at(now);
-        let own = queries.get(text);
-        let all = || queries.values().max_by_key(|throttled| throttled.until);
-        own.or_else(|| all().filter(|_| queries.len() >= SOURCE_WIDE_THRESHOLD))
-            .map(|throttled| throttled.failure())
+        if queries.contains_key(text) || queries.len() < SOURCE_WIDE_THRESHOLD {
+            return queries.get(text).copied();
+        }
+        queries.values().max_by_key(|throttled| throttled.until).copied()
     }
 
     /// Removes the expired back-offs, and returns the queries that are still throttled.

@@ -13,7 +13,7 @@ mod selected;
 
 use std::collections::BTreeMap;
 
-use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Replicas};
+use autoscaler_core::{Cause, Evidence, Failure, PartialCause, Quantity, Reading};
 use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
 
@@ -37,6 +37,10 @@ pub trait Store {
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Self::Scope, Current), Failure>;
     /// Probes the samples in a selector's range, as it was `delay` ago.
     async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
+    /// Counts the series that were interrupted when that range began, because their scrape target was down or their
+    /// sender pushed nothing.
+    async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure>;
+
     /// Returns whether any scrape target that supplied the series stayed up for the whole lookback. The lookback ends
     /// `delay` ago.
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;
@@ -98,28 +102,10 @@ impl Checked {
     /// already Partial keeps its `PartialCause`.
     fn hold(&mut self, cause: Cause, context: &ProbeContext) {
         if let Reading::Fresh { value, .. } = self.reading {
-            let cause = partial_cause(&cause, context.workload.replicas);
+            let cause = cause.to_partial(context.workload.replicas);
             self.reading = Reading::Partial { value, cause };
         }
         self.causes.push(cause);
-    }
-}
-
-/// Maps a cause to the closest variant of the older public enum `PartialCause`.
-fn partial_cause(cause: &Cause, replicas: Replicas) -> PartialCause {
-    match cause {
-        Cause::TargetDown { count, .. } => PartialCause::TargetsDown { down: *count as u64 },
-        Cause::UnscrapedPods { count, .. } | Cause::SilentPods { count, .. } | Cause::UnreadyPods { count, .. } => {
-            PartialCause::FewerPods {
-                covered: replicas.get().saturating_sub(count.get()).into(),
-                ready: replicas,
-            }
-        }
-        Cause::RangeNotFull { range, .. } => PartialCause::YoungSeries { look_back: *range },
-        Cause::ProbeFailed(Failure { class, .. }) => PartialCause::UnknownFill { class: *class },
-        _ => PartialCause::UnknownFill {
-            class: FailureClass::Internal,
-        },
     }
 }
 
@@ -202,7 +188,7 @@ pub async fn before_change<S: Store>(
         checked.hold(silent.stale_samples(), context);
         None
     } else {
-        correction::for_delay(store, &selectors, &mut checked, context).await
+        correction::for_delay(store, plan, &selectors, &mut checked, context).await
     };
     let loss = loss::find(store, plan, &selectors, context).await;
     match loss.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure))) {
@@ -211,6 +197,9 @@ pub async fn before_change<S: Store>(
         None => {}
     }
     correction::for_double_count(store, &selectors, &mut checked, at_newest, context).await;
+    if plan.has_inverse {
+        correction::for_unequal_delays(store, &selectors, &mut checked, context).await;
+    }
     checked
 }
 

@@ -10,6 +10,7 @@
 pub mod archive;
 pub mod checks;
 pub mod observer;
+pub mod pieces;
 pub mod plan;
 pub mod probe;
 pub mod response;

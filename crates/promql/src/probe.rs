@@ -20,10 +20,13 @@ mod rows;
 
 pub(crate) use pods::{OwnPods, escaped, matchers, per_pod_matchers, quoted};
 pub use pods::{PodNames, label};
+pub(crate) use rows::{Past, Row, Rows, row};
 use rows::{ROW, SAMPLES, malformed};
-pub(crate) use rows::{Row, Rows, row};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
+/// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group.
+const DOWN: &str = "down";
+
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
 /// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
 const SUPPLIER: [&str; 4] = ["job", "instance", "pod", "id"];
@@ -60,7 +63,7 @@ impl Probe<'_> {
             row("newest", &self.age("max", &[], leaf)),
             row("oldest", &self.age("min", &[], leaf)),
             row("series", &self.by("count", &[], &leaf.instant(NOW))),
-            row("down", &self.down()),
+            row(DOWN, &self.down(NOW)),
             row("suppliers", &suppliers(NOW)),
             row("suppliers_before", &suppliers(self.look_back)),
         ];
@@ -77,12 +80,18 @@ impl Probe<'_> {
                 &leaf.alone().function_over_range("last_over_time", HISTORY, NOW),
             );
             rows.push(row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW))));
-            rows.extend(self.past_pods_text());
+            rows.extend(self.past_pods_text(HISTORY));
         }
         rows.join(" or ")
     }
 
-    /// Reads the result of [`Self::current_text`].
+    /// Returns the labels that select the rows of a shared probe that concern every group.
+    pub(crate) fn ungrouped_rows() -> Pick {
+        Pick([(ROW.to_owned(), DOWN.to_owned())].into())
+    }
+
+    /// Reads the result of [`Self::current_text`]. Its scrape targets that are down may never have had the series, so
+    /// [`Self::keep_suppliers`] must follow.
     pub(crate) fn current(&self, response: &Answer) -> Result<Current, Failure> {
         let rows = Rows::new(response)?;
         let (series, newest) = (rows.count("series")?, rows.age("newest")?);
@@ -93,6 +102,7 @@ impl Probe<'_> {
         let (pods, joined) = (self.pods(&rows, "pods", true)?, self.pods(&rows, "joined_pods", false)?);
         let names = |pods: &[PodSeries]| pods.iter().map(|pod| &pod.pod).collect::<BTreeSet<_>>().len();
         let left_out = names(&pods).saturating_sub(names(&joined));
+        let without_backend = rows.named(DOWN).filter(|row| row.number > 0.0);
         Ok(Current {
             series,
             newest,
@@ -102,20 +112,54 @@ impl Probe<'_> {
             pods,
             pods_left_out: if self.leaf.is_joined() { left_out } else { 0 },
             lacks_up: rows.count("lacks_up")? > 0,
-            down: rows.named("down").map(Row::target).collect(),
+            down: rows.named(DOWN).map(Row::target).collect(),
+            without_backend: without_backend.map(Row::target).collect(),
         })
     }
 
-    /// Returns the probe of the target's pods that had series within [`HISTORY`].
-    pub(crate) fn past_pods_text(&self) -> Option<String> {
+    /// Returns the probe of which of these instances had series within `span`, and which have series now. It names the
+    /// instances, so that the source does not read hours of all other series.
+    pub(crate) fn suppliers_text(&self, instances: &[&str], span: SignedDuration) -> String {
+        let instances: Vec<String> = instances.iter().copied().map(escaped).collect();
+        let leaf = self
+            .leaf
+            .within(&[format!("instance=~{}", quoted(&instances.join("|")))]);
+        let mut had = leaf.function_over_range("last_over_time", span, NOW);
+        // When a scrape target goes down, the series that its series were joined with may end too. So also evaluate the
+        // join in the past, which is possible only at a few points in time.
+        if leaf.is_joined() {
+            had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
+        }
+        let had = row("had", &self.by("count", &SCRAPE_TARGET, &had));
+        let has = row("has", &self.by("count", &SCRAPE_TARGET, &leaf.alone().instant(NOW)));
+        format!("{had} or {has}")
+    }
+
+    /// Reads the results of [`Self::suppliers_text`], and keeps only those scrape targets that are down and had series.
+    pub(crate) fn keep_suppliers(current: &mut Current, responses: &[Past]) -> Result<(), Failure> {
+        let (mut had, mut has) = (BTreeSet::new(), BTreeSet::new());
+        for response in responses {
+            had.extend(response.rows()?.named("had").map(Row::target));
+            has.extend(Rows::new(&response.new)?.named("has").map(Row::target));
+        }
+        let Current {
+            down, without_backend, ..
+        } = current;
+        down.retain(|target| had.contains(target) && !(without_backend.contains(target) && has.contains(target)));
+        without_backend.retain(|target| down.contains(target));
+        Ok(())
+    }
+
+    /// Returns the probe of the target's pods that had series within `span`.
+    pub(crate) fn past_pods_text(&self, span: SignedDuration) -> Option<String> {
         let (own, labels) = self.own_pods_selector()?;
-        let history = own.alone().function_over_range("last_over_time", HISTORY, NOW);
+        let history = own.alone().function_over_range("last_over_time", span, NOW);
         Some(row("past_pods", &self.by("count", &labels, &history)))
     }
 
     /// Reads the result of [`Self::past_pods_text`].
-    pub(crate) fn past_pods(&self, response: &Answer) -> Result<Vec<PodSeries>, Failure> {
-        self.pods(&Rows::new(response)?, "past_pods", false)
+    pub(crate) fn past_pods(&self, rows: &Rows<'_>) -> Result<Vec<PodSeries>, Failure> {
+        self.pods(rows, "past_pods", false)
     }
 
     /// Returns the probe of the sample counts over time.
@@ -160,7 +204,6 @@ impl Probe<'_> {
             for (name, ago) in earlier.into_iter().filter(|_| is_fill_looked_at(range)) {
                 rows.push(row(name, &self.by("max", &[], &samples(range, ago))));
             }
-            rows.extend(self.resumed(range).map(|resumed| row("resumed", &resumed)));
         }
         rows.join(" or ")
     }
@@ -177,7 +220,6 @@ impl Probe<'_> {
             max_samples_before: rows.count("just_before")?.max(rows.count("well_before")?),
             max_samples_5m: rows.count("max_samples_5m")?,
             series_before: rows.count("series_before")?,
-            resumed: rows.count("resumed")?,
         })
     }
 
@@ -203,8 +245,9 @@ impl Probe<'_> {
         ))
     }
 
-    /// Returns the probe of the `up` series of the target's pods. Autoscalers never share this probe.
-    pub(crate) fn scrapes_text(&self) -> Option<String> {
+    /// Returns the probe of the `up` series of the target's pods, now and within `span`. Autoscalers never share this
+    /// probe.
+    pub(crate) fn scrapes_text(&self, span: SignedDuration) -> Option<String> {
         let (own, offset) = (self.own_pods?, offset_text(self.leaf.offset));
         let selectors = BTreeSet::from([own.matchers(), own.with_default_labels().matchers()]);
         let labels = BTreeSet::from(["job", "instance", "pod", &own.labels.pod].map(label));
@@ -215,7 +258,7 @@ impl Probe<'_> {
                 .map(|matchers| series(format!("up{{{}}}", matchers.join(","))));
             format!("count by ({labels}) ({})", series.collect::<Vec<_>>().join(" or "))
         };
-        let history = HISTORY.as_secs();
+        let history = span.as_secs();
         let rows = [
             row("up", &of_pods(&|up| format!("{up}{offset} == 1"))),
             row(
@@ -228,8 +271,8 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::scrapes_text`].
-    pub(crate) fn scrapes(&self, response: &Answer) -> Result<Scrapes, Failure> {
-        let rows = Rows::new(response)?;
+    pub(crate) fn scrapes(&self, response: &Past) -> Result<Scrapes, Failure> {
+        let rows = Rows::new(&response.new)?;
         let pod = |row: &Row<'_>| {
             let named = self.own_pods.map(|own| row.label(&own.labels.pod));
             PodSeries {
@@ -243,22 +286,26 @@ impl Probe<'_> {
         };
         Ok(Scrapes {
             up: rows.named("up").map(pod).collect(),
-            known: rows.named("known").map(pod).collect(),
+            known: response.rows()?.named("known").map(pod).collect(),
             jobs: rows.named("jobs").map(|row| row.label("job").to_owned()).collect(),
         })
     }
 
-    /// Returns the probe of the time of a scrape target's last sample.
-    pub(crate) fn last_sample_text(&self, ScrapeTarget { job, instance }: &ScrapeTarget) -> String {
+    /// Returns the probe of the time of a scrape target's last sample within `span`.
+    pub(crate) fn last_sample_text(
+        &self,
+        ScrapeTarget { job, instance }: &ScrapeTarget,
+        span: SignedDuration,
+    ) -> String {
         let target = [format!("job={}", quoted(job)), format!("instance={}", quoted(instance))];
         let times = self.leaf.alone().within(&target).function_of("timestamp", NOW);
-        let newest = format!("max_over_time({times}[{}s:1m])", HISTORY.as_secs());
+        let newest = format!("max_over_time({times}[{}s:1m])", span.as_secs());
         row("last_sample", &self.by("max", &[], &newest))
     }
 
     /// Reads the result of [`Self::last_sample_text`].
-    pub(crate) fn last_sample(&self, response: &Answer) -> Option<Timestamp> {
-        let since_epoch = Rows::new(response).ok()?.age("last_sample").ok()??;
+    pub(crate) fn last_sample(&self, response: &Past) -> Option<Timestamp> {
+        let since_epoch = response.rows().ok()?.age("last_sample").ok()??;
         Timestamp::from_duration(since_epoch + self.leaf.offset).ok()
     }
 
@@ -319,35 +366,40 @@ impl Probe<'_> {
         rows.named(name).filter(is_own).map(pod).collect()
     }
 
-    /// Returns PromQL for the scrape targets that had series within [`HISTORY`], and are down.
-    fn down(&self) -> String {
-        let mut had = self.leaf.function_over_range("last_over_time", HISTORY, NOW);
-        // When a scrape target goes down, the series that its series were joined with may end too. So also evaluate the
-        // join in the past, which is possible only at a few points in time.
-        if self.leaf.is_joined() {
-            had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
+    /// Returns PromQL for the scrape targets that are down. The value is 0 if no Prometheus behind the source could
+    /// scrape the target, and above 0 if its exporter reports that its backend is down.
+    fn down(&self, ago: SignedDuration) -> String {
+        let unreachable = format!("max by (job, instance) ({}) == 0", self.up(ago));
+        let Some(gauge) = self.leaf.selector.backend_gauge() else {
+            return format!("({unreachable})");
+        };
+        let offset = self.leaf.offset + ago;
+        let mut reporting = format!("{{__name__={}}}{} == 0", quoted(&gauge), offset_text(offset));
+        // For the present, `keep_suppliers` makes this check, because each group of a shared probe has its own series.
+        if !ago.is_zero() {
+            reporting = format!(
+                "{reporting} unless on (job, instance) {}",
+                self.leaf.selector.instant(offset)
+            );
         }
-        let targets = self.by("count", &SCRAPE_TARGET, &had);
-        format!("{targets} and on (job, instance) {}", self.unreachable(NOW))
+        format!("({unreachable} or count by (job, instance) ({reporting}))")
     }
 
-    /// Returns PromQL for the scrape targets that no Prometheus behind the source could scrape.
-    fn unreachable(&self, ago: SignedDuration) -> String {
-        let up = self.up(ago);
-        format!("({up} == 0 unless on (job, instance) {up} == 1)")
-    }
-
-    /// Returns PromQL that counts the series that were interrupted at the start of the range and have since resumed. A
-    /// series is interrupted if its scrape target is down or its sender pushes nothing.
-    fn resumed(&self, range: SignedDuration) -> Option<String> {
+    /// Returns the probe that counts the series that were interrupted at the start of the range and have since resumed.
+    /// A series is interrupted if its scrape target is down or its sender pushes nothing.
+    pub(crate) fn resumed_text(&self) -> Option<String> {
+        let range = self.leaf.range?;
         let earlier = Some(had_series_before_the_range(range)).filter(|times| !times.is_empty())?;
         let samples = |range, ago| self.leaf.function_over_range("count_over_time", range, ago);
         let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
-        let (down, up) = (down_as_it_began(range).map(|ago| self.unreachable(ago)), self.up(range));
-        let silent = format!("{in_range} unless on (job, instance) {at_start} unless on (job, instance) {up} == 1");
-        let (down, had) = (down.join(" and "), self.at_any_of(&earlier));
-        let resumed = format!("{in_range} and on (job, instance) (({down}) or ({silent})) and ({had})");
-        Some(self.by("count", &[], &resumed))
+        let down = down_as_it_began(range).map(|ago| self.down(ago)).join(" and ");
+        let active = format!(
+            "({at_start} or {} == 1) unless on (job, instance) ({down})",
+            self.up(range)
+        );
+        let had = self.at_any_of(&earlier);
+        let resumed = format!("({in_range} unless on (job, instance) ({active})) and ({had})");
+        Some(row("resumed", &self.by("count", &[], &resumed)))
     }
 
     /// Returns PromQL for the series that existed at any of these offsets.

@@ -17,7 +17,7 @@ use crate::observer::{NoObserver, Observer, Outcome, RequestKind};
 use crate::plan::{PlanError, PlannedQuery};
 use crate::response::{self, Answer, Indexed, OwnSeries, QueryResult, Value};
 use crate::single_flight::{Pending, Sent, Sharing, SingleFlight};
-use crate::slots::Slots;
+use crate::slots::{Queue, Slots};
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
 mod history;
@@ -54,8 +54,12 @@ pub struct Prometheus {
     requests: Arc<Requests>,
     responses: Arc<SingleFlight<Fetched>>,
     picked_responses: Arc<SingleFlight<Fetched>>,
-    /// The per-namespace clients of a multi-tenant source, for as long as they are in use.
-    tenants: Mutex<HashMap<String, Weak<Self>>>,
+    /// The responses to the probes that read [`checks::HISTORY`].
+    past_responses: Arc<SingleFlight<Fetched>>,
+    /// The queue in which this client's requests wait for a slot.
+    queue: Arc<Queue>,
+    /// The clients of the namespaces, for as long as they are in use.
+    namespaces: Mutex<HashMap<String, Weak<Self>>>,
 }
 
 /// The state that a request needs. It is shared, because any of the callers that wait for a request may be the one that
@@ -87,7 +91,7 @@ impl Prometheus {
         Self::over(source, Arc::new(slots), observer, NAMESPACE)
     }
 
-    /// Returns the client for the autoscalers of a namespace.
+    /// Returns the client for the autoscalers of a namespace. The namespaces get the source's slots in turn.
     ///
     /// If requests contain the namespace, each namespace has its own response cache, availability record and back-off.
     /// A rejected or throttled tenant then does not affect the others. All namespaces share the connections and the
@@ -99,19 +103,32 @@ impl Prometheus {
             observer,
             ..
         } = &*self.requests;
-        if !source.has_tenants() {
-            return Arc::clone(self);
+        let mut clients = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(client) = clients.get(namespace).and_then(Weak::upgrade) {
+            return client;
         }
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(tenant) = tenants.get(namespace).and_then(Weak::upgrade) {
-            return tenant;
+        if clients.len() == clients.capacity() {
+            clients.retain(|_, client| client.strong_count() > 0);
         }
-        if tenants.len() == tenants.capacity() {
-            tenants.retain(|_, tenant| tenant.strong_count() > 0);
-        }
-        let tenant = Arc::new(Self::over(source.clone(), slots.clone(), observer.clone(), namespace));
-        tenants.insert(namespace.to_owned(), Arc::downgrade(&tenant));
-        tenant
+        let client = Arc::new(if source.has_tenants() {
+            Self::over(source.clone(), slots.clone(), observer.clone(), namespace)
+        } else {
+            Self {
+                requests: self.requests.clone(),
+                responses: self.responses.clone(),
+                picked_responses: self.picked_responses.clone(),
+                past_responses: self.past_responses.clone(),
+                queue: Arc::default(),
+                namespaces: Mutex::default(),
+            }
+        });
+        clients.insert(namespace.to_owned(), Arc::downgrade(&client));
+        client
+    }
+
+    /// Returns a number that is equal for the clients that share responses, for as long as one of them exists.
+    pub fn tenant_id(&self) -> usize {
+        Arc::as_ptr(&self.requests).addr()
     }
 
     fn over(source: Arc<Source>, slots: Arc<Slots>, observer: Arc<dyn Observer>, namespace: &str) -> Self {
@@ -126,7 +143,9 @@ impl Prometheus {
             }),
             responses: SingleFlight::new(),
             picked_responses: SingleFlight::new(),
-            tenants: Mutex::default(),
+            past_responses: SingleFlight::new(),
+            queue: Arc::default(),
+            namespaces: Mutex::default(),
         }
     }
 
@@ -267,7 +286,8 @@ impl Prometheus {
     ) -> impl FnOnce(Sent) -> BoxFuture<'static, Fetched> {
         move |sent| {
             let (requests, text) = (Arc::clone(&self.requests), Arc::clone(text));
-            async move { requests.send(kind, &text, size, &sent).await }.boxed()
+            let queue = Arc::clone(&self.queue);
+            async move { requests.send(&queue, kind, &text, size, &sent).await }.boxed()
         }
     }
 
@@ -350,10 +370,10 @@ fn is_cacheable(outcome: &Fetched) -> bool {
 impl Requests {
     /// Waits until the concurrency limit allows another request, and sends it. Dropping the future cancels the request
     /// and releases its permit.
-    async fn send(self: Arc<Self>, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Fetched {
+    async fn send(self: Arc<Self>, queue: &Queue, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Fetched {
         // Slow queries are tracked per tenant, because a query that hangs for one tenant may be fast for the others.
         let slot_key = format!("{} {text}", self.namespace);
-        let _slot = self.slots.acquire(&slot_key).await;
+        let _slot = self.slots.acquire(queue, &slot_key).await;
         let now = sent.now();
         if let Some(failure) = self.back_off.failure(text, now) {
             return Err(failure);

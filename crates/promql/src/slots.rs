@@ -3,13 +3,15 @@
 //! A query whose last request timed out is called a laggard, until it gets a response or five minutes pass. All
 //! laggards together may use only half of the slots. So even twenty hanging queries can block the others only once,
 //! until their first timeout.
+//!
+//! Namespaces are served in turn. Each has a [`Queue`], and only the first request of a queue waits for a slot.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{self, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
 /// The minimum time that a request must have waited for its query to count as slow. A request that is cancelled sooner
@@ -17,7 +19,7 @@ use tokio::time::Instant;
 const MIN_SLOW_TIME: Duration = Duration::from_millis(500);
 /// How long after a timeout a query is restricted to half of the concurrency permits.
 const LAGGARD_EXPIRY: Duration = Duration::from_mins(5);
-/// The maximum number of concurrent range queries. Each reads a week of samples.
+/// The maximum number of concurrent range queries. Each reads up to a day of samples.
 const MAX_RANGE_QUERIES: usize = 2;
 /// The smallest number of timed-out queries at which expired entries are removed.
 const SMALLEST_SWEEP: usize = 64;
@@ -42,6 +44,17 @@ struct Laggards {
     sweep_at: usize,
 }
 
+/// The waiting requests of one namespace. Tokio's locks and semaphores are granted in order of arrival.
+#[derive(Debug, Default)]
+pub(crate) struct Queue {
+    all: sync::Mutex<()>,
+    laggards: sync::Mutex<()>,
+    ranges: sync::Mutex<()>,
+}
+
+/// A permit to send range queries. It stays at the head of its queue, so that a namespace has at most one.
+pub(crate) type RangeSlot<'a> = (sync::MutexGuard<'a, ()>, SemaphorePermit<'a>);
+
 /// A permit to have one request in flight.
 #[derive(Debug)]
 pub(crate) struct Slot<'a> {
@@ -62,21 +75,21 @@ impl Slots {
     }
 
     /// Waits for a permit to send this query.
-    pub(crate) async fn acquire(&self, text: &str) -> Slot<'_> {
+    pub(crate) async fn acquire(&self, queue: &Queue, text: &str) -> Slot<'_> {
         let among_laggards = if self.lags(text) {
-            Some(acquire(&self.for_laggards).await)
+            Some(in_turn(&queue.laggards, &self.for_laggards).await.1)
         } else {
             None
         };
         Slot {
             _among_laggards: among_laggards,
-            _among_all: acquire(&self.all).await,
+            _among_all: in_turn(&queue.all, &self.all).await.1,
         }
     }
 
     /// Waits for a permit to send a range query.
-    pub(crate) async fn acquire_for_range(&self) -> SemaphorePermit<'_> {
-        acquire(&self.for_ranges).await
+    pub(crate) async fn acquire_for_range<'a>(&'a self, queue: &'a Queue) -> RangeSlot<'a> {
+        in_turn(&queue.ranges, &self.for_ranges).await
     }
 
     /// Records that the source has responded to this query. This lifts the restriction from an earlier timeout.
@@ -118,8 +131,13 @@ impl Laggards {
     }
 }
 
-async fn acquire(slots: &Semaphore) -> SemaphorePermit<'_> {
-    slots.acquire().await.expect("the semaphore is never closed")
+/// Waits to be first in the queue, and then for a permit. The next request moves up when the guard is dropped.
+async fn in_turn<'a, 'b>(
+    queue: &'a sync::Mutex<()>,
+    slots: &'b Semaphore,
+) -> (sync::MutexGuard<'a, ()>, SemaphorePermit<'b>) {
+    let first = queue.lock().await;
+    (first, slots.acquire().await.expect("the semaphore is never closed"))
 }
 
 #[cfg(test)]
@@ -136,12 +154,16 @@ mod tests {
         for text in ["a", "b", "c"] {
             slots.timed_out(text, LONG);
         }
-        let held: Vec<_> = ["a", "b"].map(|text| slots.acquire(text).now_or_never()).into();
+        let held: Vec<_> = ["a", "b"]
+            .map(|text| slots.acquire(&Queue::default(), text).now_or_never())
+            .into();
         assert!(held.iter().all(Option::is_some));
-        assert!(slots.acquire("c").now_or_never().is_none());
-        let others: Vec<_> = ["x", "y"].map(|text| slots.acquire(text).now_or_never()).into();
+        assert!(slots.acquire(&Queue::default(), "c").now_or_never().is_none());
+        let others: Vec<_> = ["x", "y"]
+            .map(|text| slots.acquire(&Queue::default(), text).now_or_never())
+            .into();
         assert!(others.iter().all(Option::is_some));
-        assert!(slots.acquire("z").now_or_never().is_none());
+        assert!(slots.acquire(&Queue::default(), "z").now_or_never().is_none());
     }
 
     #[test]
@@ -150,10 +172,10 @@ mod tests {
         for text in ["a", "b"] {
             slots.timed_out(text, LONG);
         }
-        let _held = slots.acquire("a").now_or_never().unwrap();
-        assert!(slots.acquire("b").now_or_never().is_none());
+        let _held = slots.acquire(&Queue::default(), "a").now_or_never().unwrap();
+        assert!(slots.acquire(&Queue::default(), "b").now_or_never().is_none());
         slots.responded("b");
-        assert!(slots.acquire("b").now_or_never().is_some());
+        assert!(slots.acquire(&Queue::default(), "b").now_or_never().is_some());
     }
 
     #[test]
@@ -187,10 +209,28 @@ mod tests {
         assert!(slots.lock().until.len() <= SMALLEST_SWEEP);
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn r27_namespaces_get_free_slots_in_turn_and_one_alone_gets_all() {
+        let (slots, start) = (Slots::new(4), Instant::now());
+        let [busy, neighbor] = [(); 2].map(|()| Queue::default());
+        let sent_at = async |queue| {
+            let _slot = slots.acquire(queue, "slow").await;
+            let sent = start.elapsed().as_secs();
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            sent
+        };
+        let queues = [&busy; 20].into_iter().chain([&neighbor; 2]);
+        let seconds = futures::future::join_all(queues.map(sent_at)).await;
+        assert_eq!(seconds[..4], [0; 4]);
+        assert_eq!(seconds[20], 3);
+        assert!(seconds[21] <= 6, "{seconds:?}");
+        assert_eq!(start.elapsed().as_secs(), 18, "no slot stays unused");
+    }
+
     #[test]
     fn timed_out_query_can_still_run_if_the_concurrency_limit_is_one() {
         let slots = Slots::new(1);
         slots.timed_out("a", LONG);
-        assert!(slots.acquire("a").now_or_never().is_some());
+        assert!(slots.acquire(&Queue::default(), "a").now_or_never().is_some());
     }
 }

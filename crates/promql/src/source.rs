@@ -27,8 +27,7 @@ use config::Settings;
 use connection::{Connection, Connections};
 
 /// The longest URL that is sent with GET. Longer queries use POST, because proxies reject request lines above 8 KiB
-/// (nginx's `large_client_header_buffers`). GET is preferred, because some gateways look for the tenant only in the
-/// URL.
+/// (nginx's `large_client_header_buffers`). GET is preferred, because some gateways need a further permission for POST.
 const LONGEST_URL: usize = 7 << 10;
 
 /// The placeholder for the autoscaler's namespace in a header or parameter value. A multi-tenant source uses it to
@@ -237,29 +236,24 @@ impl Source {
     /// Sends an instant query at the server's current time. There is no timeout: the caller drops the future at its
     /// deadline.
     pub(crate) async fn send(&self, text: &str, namespace: &str, size: Size) -> Result<Raw, Failure> {
-        if self.transport.is_some() {
-            return self.call("query", vec![("query", text.to_owned())], namespace).await;
+        if self.transport.is_some() || !self.fits_a_url(text) {
+            return self.call("query", self.instant_parameters(text), namespace).await;
         }
         let connection = self.connections.current(&self.settings);
         let mut request = self.request(&connection, text, namespace);
         if size == Size::Small {
             request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         }
-        self.send_instant(request, text).await
+        self.send_instant(request).await
     }
 
     /// Sends a query for the given time or range, without a timeout.
     pub(crate) async fn send_at(&self, text: &str, namespace: &str, when: When) -> Result<Raw, Failure> {
         match when {
-            When::At(time) if self.transport.is_some() => {
-                let parameters = vec![("query", text.to_owned()), ("time", seconds(time))];
-                self.call("query", parameters, namespace).await
-            }
             When::At(time) => {
-                let connection = self.connections.current(&self.settings);
-                // `InstantQueryBuilder::at` accepts only whole seconds, so set the parameter by name.
-                let request = self.request(&connection, text, namespace).query("time", seconds(time));
-                self.send_instant(request, text).await
+                let mut parameters = self.instant_parameters(text);
+                parameters.push(("time", seconds(time)));
+                self.call("query", parameters, namespace).await
             }
             When::Range { start, end, step } => {
                 let timeout = self.settings.query_timeout;
@@ -285,13 +279,15 @@ impl Source {
         request
     }
 
-    /// Sends an instant query with GET, or with POST if `text` is too long for a URL.
-    async fn send_instant(&self, request: InstantQueryBuilder, text: &str) -> Result<Raw, Failure> {
-        let sent = if self.fits_a_url(text) {
-            request.get_raw().await
-        } else {
-            request.post_raw().await
-        };
+    /// Returns the parameters of [`Self::request`], for a request that `prometheus-http-query` cannot send. It supports
+    /// neither a transport, nor milliseconds, nor a POST with parameters in its URL.
+    fn instant_parameters(&self, text: &str) -> Vec<(&'static str, String)> {
+        let timeout = self.settings.query_timeout.as_millis();
+        vec![("query", text.to_owned()), ("timeout", format!("{timeout}ms"))]
+    }
+
+    async fn send_instant(&self, request: InstantQueryBuilder) -> Result<Raw, Failure> {
+        let sent = request.get_raw().await;
         let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
         self.body(response).await
     }
@@ -318,23 +314,24 @@ impl Source {
         self.call("query_range", parameters, namespace).await
     }
 
-    /// Sends a request to an endpoint of the API: with GET, or with POST if its query is too long for a URL.
+    /// Sends a request to an endpoint of the API: with GET, or with POST if its query is too long for a URL. The
+    /// configured parameters are always in the URL, because some gateways look for the tenant only there.
     pub(crate) async fn call(
         &self,
         endpoint: &str,
-        mut parameters: Vec<(&'static str, String)>,
+        parameters: Vec<(&'static str, String)>,
         namespace: &str,
     ) -> Result<Raw, Failure> {
         let connection = &self.connections.current(&self.settings);
         let is_short = parameters
             .iter()
             .all(|(name, text)| *name != "query" || self.fits_a_url(text));
-        parameters.extend(self.parameters(namespace));
+        let configured: Vec<_> = self.parameters(namespace).collect();
         let mut url = self.settings.url.clone();
         url.set_path(&format!("{}/api/v1/{endpoint}", url.path().trim_end_matches('/')));
         let headers = self.headers(connection, namespace).collect();
         if let Some(transport) = &self.transport {
-            url.query_pairs_mut().extend_pairs(parameters);
+            url.query_pairs_mut().extend_pairs(parameters).extend_pairs(configured);
             let target = format!("{}?{}", url.path(), url.query().unwrap_or_default());
             let (status, body) = transport.get(target, headers).await?;
             return Ok(Raw {
@@ -348,7 +345,7 @@ impl Source {
         } else {
             connection.client.inner().post(url).form(&parameters)
         };
-        let sent = request.headers(headers).send().await;
+        let sent = request.query(&configured).headers(headers).send().await;
         self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
     }
 

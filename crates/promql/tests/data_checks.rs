@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use autoscaler_core::{Cause, Evidence, Reading, Replicas, Seconds, WhenMissing, WhenNan};
 use autoscaler_promql::{Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use jiff::Timestamp;
 
@@ -178,6 +179,79 @@ async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     source.both_are("Fresh UnscrapedPods 1", &crash_loop).await;
     crash_loop.can_estimate = false;
     source.both_are("Partial UnscrapedPods 1", &crash_loop).await;
+}
+
+#[tokio::test]
+async fn r2_exporter_counts_as_down_only_if_its_own_gauge_is_zero_and_it_has_lost_the_series() {
+    let (all_along, until_recently) = ((LONG_AGO, NOW), (LONG_AGO, 10));
+    let mut store = Store::default();
+    for (pod, lived, gauge) in [
+        ("lost-0", Some(until_recently), "redis_up"),
+        ("other-0", Some(until_recently), "redis_master_link_up"),
+        ("kept-0", Some(all_along), "redis_up"),
+        ("never-0", None, "redis_up"),
+    ] {
+        store = store
+            .up(pod, all_along, true)
+            .gauge(&of_pod(gauge, pod), all_along, 0.0);
+        if let Some(lived) = lived {
+            store = store.gauge(&of_pod("redis_key_size", pod), lived, 5.0);
+        }
+    }
+    let source = store.start().await;
+    for (query, expected) in [
+        ("sum(redis_key_size)", "Partial BackendDown"),
+        (r#"sum({__name__="redis_key_size"})"#, "Partial BackendDown"),
+        (r#"sum(redis_key_size{job!="lost"})"#, "Fresh"),
+    ] {
+        assert_eq!(
+            outcome(&source.check(query, &context("web", 2)).await),
+            expected,
+            "{query}"
+        );
+    }
+    for (job, is_zero) in [("lost", false), ("other", true), ("never", true)] {
+        let query = format!(r#"sum(redis_key_size{{job="{job}"}})"#);
+        let absent = source.absent(&query, &zero(context("web", 2))).await;
+        assert_eq!(absent.reading, Reading::Missing { source_proven: is_zero }, "{job}");
+    }
+}
+
+#[tokio::test]
+async fn r2_scrape_target_that_had_series_is_found_among_hundreds_that_are_down() {
+    let mut store = two_pods().failed("web-2", (100, 99));
+    for number in 0..250 {
+        store = store.up(&format!("other-{number}"), (1, NOW), false);
+    }
+    let source = store.start().await;
+    // The second query reuses the responses about the last hours.
+    for _ in 0..2 {
+        source.both_are("Partial TargetDown", &context("worker", 2)).await;
+    }
+    let others = source.check(r#"sum(load{pod!="web-2"})"#, &context("worker", 2)).await;
+    assert_eq!(outcome(&others), "Fresh");
+}
+
+#[tokio::test]
+async fn r1_reused_probe_of_the_last_hours_does_not_hide_a_series_that_has_come_and_gone_since() {
+    let server = Server::start(two_pods().0).await.unwrap();
+    let exporter = Exporter::start();
+    exporter.fail(true);
+    server.add_target("late", exporter.address(), &[]).unwrap();
+    let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+    let query = PlannedQuery::new("sum(load)", None);
+    let outcome_when_up_is = async |up: f64| {
+        server
+            .wait_for(r#"up{job="late"}"#, |found| (found - up).abs() < 0.5)
+            .await;
+        outcome(&checked(&client, &query, &context("web", 2)).await)
+    };
+    assert_eq!(outcome_when_up_is(0.0).await, "Fresh");
+    exporter.set("load", 0.0);
+    exporter.fail(false);
+    assert_eq!(outcome_when_up_is(1.0).await, "Fresh");
+    exporter.fail(true);
+    assert_eq!(outcome_when_up_is(0.0).await, "Partial TargetDown");
 }
 
 #[tokio::test]

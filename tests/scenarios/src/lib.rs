@@ -8,6 +8,7 @@
 //! probing, scaling, status writes and restarts. Query results are computed from the series in `series.rs`. The
 //! membership scenarios in `tests/model` share `text.rs`, `suite.rs` and `time.rs`.
 
+pub mod forecast;
 mod operator;
 pub mod parser;
 mod pods;

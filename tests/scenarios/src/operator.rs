@@ -1,13 +1,17 @@
 //! Simulates the operator around the core, in the order of `crates/operator/src/reconcile.rs`: observe, decide, probe,
 //! decide again, act, write the status. The suites that run the real operator cover the rest.
 
+use std::collections::BTreeMap;
+
+use autoscaler_core::cap::Cap;
 use autoscaler_core::decision::Rescale;
+use autoscaler_core::forecast::Forecaster;
 use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::per_pod::{Pod, PodSample};
 use autoscaler_core::{
-    Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, MetricReading,
-    Observation, Reading, Replicas, Standing, decide_with, explain,
+    Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
+    Observation, Reading, Replicas, Standing, explain,
 };
 use autoscaler_promql::{Checked, Workload};
 use jiff::{SignedDuration, Timestamp};
@@ -23,6 +27,8 @@ use crate::world::{Status, World};
 pub(crate) struct Operator {
     form: Form,
     history: History,
+    cap: Option<Cap>,
+    forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
     /// Whether the last status write succeeded or was unnecessary.
     pub(crate) flushed: bool,
@@ -59,9 +65,22 @@ impl Operator {
             history.readiness.interrupted(at);
         }
         history.estimated_since = status.map(|status| status.estimated_since.clone()).unwrap_or_default();
+        history.sleep.since = status.and_then(|status| status.asleep_since);
+        if continuity == Continuity::Unbroken {
+            history.sleep.idle_since = status.and_then(|status| status.idle_since);
+        }
+        let mut forecasters = BTreeMap::new();
+        for metric in &world.object.spec.metrics {
+            let mut forecasts = world.object.spec.forecasts.iter();
+            if let Some(forecast) = forecasts.find(|forecast| forecast.metric == metric.policy.name) {
+                forecasters.insert(forecast.metric.clone(), forecast.learn(metric, &world.series, now));
+            }
+        }
         Self {
             form,
             history,
+            cap: status.and_then(|status| status.cap),
+            forecasters,
             target_uid: status.map(|status| status.target_uid),
             flushed: true,
             clock,
@@ -149,7 +168,8 @@ impl Operator {
             .iter()
             .map(|metric| self.read(metric, world, &pods, now))
             .collect();
-        let decision = self.decide_on(&results, world, now);
+        let cap = self.read_cap(world, now);
+        let decision = self.decide_on(&results, cap.as_ref(), world, now);
         if !decision.needs_probe {
             return decision;
         }
@@ -158,12 +178,41 @@ impl Operator {
             self.probes(metric, world, now)
                 .before_change(result, &metric.context(workload))
         };
-        self.decide_on(&metrics.iter().zip(results).map(probe).collect::<Vec<_>>(), world, now)
+        let results: Vec<_> = metrics.iter().zip(results).map(probe).collect();
+        self.decide_on(&results, cap.as_ref(), world, now)
     }
 
-    fn decide_on(&self, results: &[Checked], world: &World, now: SignedDuration) -> Decision {
+    fn read_cap(&mut self, world: &World, now: SignedDuration) -> Option<Reading> {
+        let spec = &world.object.spec;
+        let query = spec.cap.as_ref()?;
+        let result = self.read(query, world, &[], now);
+        let needs_probe = |value| Cap::needs_probe(self.cap, value, world.target.replicas, spec.bounds);
+        if !result.reading.value().is_some_and(needs_probe) {
+            return Some(result.reading);
+        }
+        let context = query.context(self.workload(query, world, now));
+        Some(self.probes(query, world, now).before_change(result, &context).reading)
+    }
+
+    fn workload(&self, metric: &Metric, world: &World, now: SignedDuration) -> Workload {
+        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
+        Workload::new(replicas, ready, &self.history, metric.look_back(), self.clock(now))
+    }
+
+    fn decide_on(
+        &mut self,
+        results: &[Checked],
+        cap: Option<&Reading>,
+        world: &World,
+        now: SignedDuration,
+    ) -> Decision {
         let (spec, at) = (&world.object.spec, self.clock(now));
-        let (mut readings, mut details) = (Vec::new(), Details::default());
+        let mut readings = Vec::new();
+        let mut details = Details {
+            would_wake: Some(true),
+            cap: self.cap,
+            ..Details::default()
+        };
         for (metric, result) in spec.metrics.iter().zip(results) {
             let name = &metric.policy.name;
             let since = at.saturating_sub(metric.planned.spans()).unwrap_or(at);
@@ -196,7 +245,17 @@ impl Operator {
                 Mode::DryRun | Mode::Paused => Standing::Reports,
             },
         };
-        decide_with(&spec.policy(), &observation, &details, &self.history, at)
+        let policy = spec.policy();
+        let schedules = spec.schedules();
+        let mut inputs = Inputs::new(&policy, &observation, &self.history, at);
+        inputs.schedules = Some(&schedules);
+        inputs.cap_reading = cap;
+        let decision = inputs.decide(&mut details, |metric, reading| {
+            let forecaster = self.forecasters.get_mut(&metric.name)?;
+            forecaster.forecast(metric, reading, at).ok()
+        });
+        self.cap = details.cap;
+        decision
     }
 
     fn probes<'a>(&self, metric: &'a Metric, world: &'a World, now: SignedDuration) -> Probes<'a> {
@@ -223,8 +282,7 @@ impl Operator {
             return Reading::Failed(Failure::of(class)).into();
         }
         self.answering_since.get_or_insert(now);
-        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
-        let workload = Workload::new(replicas, ready, &self.history, metric.look_back(), self.clock(now));
+        let workload = self.workload(metric, world, now);
         let names = pods.iter().map(|pod| pod.name.clone()).collect();
         let probes = self.probes(metric, world, now);
         probes.measure(&names, answers == Answers::WithWarning, &metric.context(workload))
@@ -235,6 +293,9 @@ impl Operator {
             history: self.history.encode(),
             readiness: self.history.readiness.encode(),
             estimated_since: self.history.estimated_since.clone(),
+            asleep_since: self.history.sleep.since,
+            idle_since: self.history.sleep.idle_since,
+            cap: self.cap.map(|cap| Cap::from_stored(cap.replicas, cap.expires)),
             last_replicas: self.history.last_replicas,
             target_uid: world.target.uid,
         });
@@ -261,6 +322,7 @@ fn through_text(history: &History) -> History {
     back.growth = until(&history.growth).growth;
     back.readiness = Readiness::decode(&history.readiness.encode());
     back.estimated_since.clone_from(&history.estimated_since);
+    back.sleep = history.sleep.clone();
     back.has_late_samples = history.has_late_samples;
     back
 }

@@ -6,13 +6,16 @@
 //!
 //! ```text
 //! policy                                          # omitted settings have the defaults of the CRD
-//!     bounds MIN MAX                              # required, as is one metric
+//!     bounds MIN MAX [idle TIME]                  # required, as is one metric; `idle` is required with a MIN of 0
 //!     interval TIME
 //!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME]
 //!         [perPod] [dataChecks ?]                 # on the same line
 //!     scaleUp|scaleDown [window TIME] [tolerance N] [select ?] [pods|percent N per TIME]...
 //!     cooldown [up TIME] [down TIME]
 //!     fallback after TIME minReplicas N
+//!     schedule NAME min|max N from TIME until TIME
+//!     forecast NAME readyAfter TIME usually N [then N at TIME]...   # for one metric, with the load of every earlier day
+//!     cap QUERY                                   # maxReplicasFrom; `source ... for cap` sets how it responds
 //! load TIME                                       # the time between two samples
 //!     NAME{LABEL="VALUE"} SAMPLE...               # as promtool writes them: 5  5x3  0+10x3  _  _x3  stale
 //! event TIME replicas N                           # the user sets spec.replicas
@@ -25,14 +28,15 @@
 //! event TIME skew [-]TIME                         # between the clocks of the operator and the API server
 //! event TIME clock [-]TIME                        # how far ahead the clock of the next operator is
 //! event TIME mode|status ?                        # the mode; whether the API server accepts a status
-//! event TIME policy SETTING                       # replaces a setting; all but interval
+//! event TIME policy SETTING                       # replaces a setting; all but interval and forecast
 //! event TIME restart graceful|crash for TIME      # how the operator ends, and how long no other one runs
 //! at TIME N [-> N] [wants N] because WORD... [next TIME|never]
 //!     summary [not] "TEXT"                        # the summary contains TEXT; " ... " in it matches any text
 //! ```
 //!
 //! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy` and `mode`, and at the end
-//!   of a `restart`. An `at` at another time is an error.
+//!   of a `restart`. An `at` at another time is an error. So let schedules start and end at such times.
+//! - **The wake check** of R25 always passes.
 //! - **Queries** are a selector, its `rate`, or the `sum` of either.
 //! - **The target** is the StatefulSet `web` in the namespace `default`, with one pod for each replica. A metric with
 //!   `perPod` reads series such as `load{namespace="default",pod="web-0"}`. Pods that exist at 0s are a day old.
@@ -120,7 +124,12 @@ fn check_metric_names(scenario: &Scenario) -> Result<(), ParseError> {
             TimelineEvent::Policy(setting) => spec.set(setting.clone()),
             TimelineEvent::Source {
                 metric: Some(metric), ..
-            } if spec.metrics.iter().all(|known| known.policy.name != *metric) => {
+            } if spec
+                .metrics
+                .iter()
+                .chain(&spec.cap)
+                .all(|known| known.policy.name != *metric) =>
+            {
                 return Err(ParseError::new(
                     *line,
                     "a metric of the policy",

@@ -92,6 +92,19 @@ impl<'a> Probes<'a> {
         &self.targets(false, at) - &self.targets(true, at)
     }
 
+    /// Returns the scraped targets that had no series in `scope` at a time, and reported that their backend was down.
+    fn without_backend(&self, scope: &[&Series], at: SignedDuration) -> BTreeSet<ScrapeTarget> {
+        let Some(gauge) = self.leaf().selector.backend_gauge() else {
+            return BTreeSet::new();
+        };
+        let gauge = Selector::for_metric(&gauge);
+        let reports = gauge.instant(self.series, at).filter(|sample| sample.value == 0.0);
+        let reporting: BTreeSet<_> = reports.map(|sample| target(sample.labels)).collect();
+        let samples = scope.iter().filter_map(|series| series.instant(at));
+        let with_series = samples.map(|sample| target(sample.labels)).collect();
+        &(&reporting - &with_series) - &self.down(at)
+    }
+
     /// Returns the scrape targets whose `up` had this value at a time.
     fn targets(&self, is_up: bool, at: SignedDuration) -> BTreeSet<ScrapeTarget> {
         let samples = self.up().into_iter().filter_map(|up| up.instant(at));
@@ -109,6 +122,7 @@ impl<'a> Probes<'a> {
         };
         let had = scope.iter().filter(|series| series.has_sample(at, HISTORY));
         let had: BTreeSet<_> = had.map(|series| target(&series.labels)).collect();
+        let without_backend = &had & &self.without_backend(scope, at);
         Current {
             series: count(samples()),
             newest: samples().map(|sample| at - sample.at).min(),
@@ -119,13 +133,15 @@ impl<'a> Probes<'a> {
             pods_left_out: 0,
             // Only a status message uses this field.
             lacks_up: false,
-            down: &had & &self.down(at),
+            down: &(&had & &self.down(at)) | &without_backend,
+            without_backend,
         }
     }
 
     /// Counts the series that are back in the range after their supplier was down or silent when it began.
-    fn resumed(&self, scope: &[&Series], at: SignedDuration, range: SignedDuration) -> u64 {
-        let [first, second] = down_as_it_began(range).map(|ago| self.down(at - ago));
+    fn resumed_at(&self, scope: &[&Series], at: SignedDuration, range: SignedDuration) -> u64 {
+        let [first, second] =
+            down_as_it_began(range).map(|ago| &self.down(at - ago) | &self.without_backend(scope, at - ago));
         let (down, earlier) = (&first & &second, had_series_before_the_range(range));
         let at_start = scope
             .iter()
@@ -191,9 +207,13 @@ impl<'a> Store for Probes<'a> {
             if is_fill_looked_at(range) {
                 found.max_samples_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
             }
-            found.resumed = self.resumed(scope, at, range);
         }
         Ok(found)
+    }
+
+    async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure> {
+        let range = self.leaf().range;
+        Ok(range.map_or(0, |range| self.resumed_at(scope, self.at - delay, range)))
     }
 
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure> {

@@ -1,6 +1,8 @@
 //! The vocabulary of `because`, which is the trail of a decision without its numbers.
 
 use autoscaler_core::decision::{Asked, Basis, MetricStep, Part};
+use autoscaler_core::history::LastReplica;
+use autoscaler_core::schedule::BoundKind;
 use autoscaler_core::{Cause, Decision, Direction, FailureClass, LimitCause, PartialCause, Reading, Rollout, Trail};
 
 /// The autoscaler is paused.
@@ -13,7 +15,7 @@ pub const CORRECTED: &str = "corrected";
 const NOTHING_ASKED: &str = "nothing-asked";
 
 /// All reasons with their explanations. Related reasons share a row.
-pub const WORDS: [(&[&str], &str); 32] = [
+pub const WORDS: [(&[&str], &str); 38] = [
     (&[PAUSED], "the mode is Paused: nothing is measured"),
     (
         &[CONTENDED],
@@ -40,7 +42,25 @@ pub const WORDS: [(&[&str], &str); 32] = [
         &["estimate"],
         "those pods count as fully loaded, which limits the scale-down (R2)",
     ),
+    (&["backend-down"], "an exporter reports that its backend is down (R2)"),
     (&["late-samples"], "the result at the newest sample counts (R2)"),
+    (&["forecast"], "the forecast recommends more than its metric (R33)"),
+    (
+        &["cap"],
+        "the result of maxReplicasFrom lowers the recommendation (R35)",
+    ),
+    (
+        &["scheduled-min", "scheduled-max"],
+        "this bound of a schedule applies (R32)",
+    ),
+    (
+        &["idle"],
+        "there has been no work for the idle time, so the last replica goes (R25)",
+    ),
+    (
+        &["idle-time"],
+        "there is no work, and the last replica stays for the idle time (R25)",
+    ),
     (
         &[
             "source-not-configured",
@@ -140,8 +160,8 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         corrected,
         limits,
         findings,
-        forecasts: _,
-        cap: _,
+        forecasts,
+        cap,
         removal: _,
     } = &decision.trail;
     let mut words: Vec<String> = foreign_change.iter().map(|_| "foreign-change".to_owned()).collect();
@@ -157,6 +177,7 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         );
     }
     match asked {
+        Asked::Nothing if metrics.is_empty() => {}
         Asked::Nothing => words.push(NOTHING_ASKED.to_owned()),
         Asked::Disabled => words.push("disabled".to_owned()),
         Asked::Merged { winner, proposal: _ } => {
@@ -172,8 +193,27 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
             words.extend(decision.floor().map(|_| "fallback".to_owned()));
         }
     }
+    for forecast in forecasts {
+        let step = metrics.iter().find(|step| step.metric == forecast.metric);
+        if step
+            .and_then(|step| step.proposal)
+            .is_some_and(|own| own.replicas < forecast.replicas)
+        {
+            words.push(named(&forecast.metric, "forecast"));
+        }
+    }
+    words.extend(cap.map(|_| "cap".to_owned()));
     let estimates = findings.iter().filter(|finding| finding.limit.is_some());
     words.extend(estimates.filter_map(|finding| Some(named(finding.metric.as_ref()?, "estimate"))));
+    words.extend(decision.schedule().map(|bound| match bound.kind {
+        BoundKind::Minimum => "scheduled-min".to_owned(),
+        BoundKind::Maximum => "scheduled-max".to_owned(),
+    }));
+    match decision.history.sleep.last_replica {
+        Some(LastReplica::Goes) => words.push("idle".to_owned()),
+        Some(LastReplica::StaysUntil(_)) => words.push("idle-time".to_owned()),
+        Some(LastReplica::MayBeAbsent(_) | LastReplica::NothingWakes) | None => {}
+    }
     words.extend(corrected.map(|_| CORRECTED.to_owned()));
     words.extend(limits.iter().map(|limit| match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. }
@@ -210,6 +250,7 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::TargetDown { .. } => Some("targets-down"),
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
         Cause::SilentPods { .. } => Some("silent-pods"),
+        Cause::BackendDown { .. } => Some("backend-down"),
         Cause::RangeNotFull { .. } => Some("young-series"),
         Cause::SamplesStopped { .. } => Some("samples-stopped"),
         Cause::LateSamples { .. } => Some("late-samples"),

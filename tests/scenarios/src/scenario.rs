@@ -1,12 +1,17 @@
 //! The parsed and validated form of a scenario.
 
+use std::collections::BTreeMap;
+
+use autoscaler_core::schedule::{Schedule, Schedules};
 use autoscaler_core::{
-    Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Replicas, ScalingRules, Seconds, Target,
+    Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Quantity, Replicas, ScalingRules, Seconds, Target,
     TargetKind, policy,
 };
 use autoscaler_promql::{PlannedQuery, PodLabels, PodNames, ProbeContext, Workload};
 use jiff::SignedDuration;
+use jiff::tz::TimeZone;
 
+use crate::forecast::Forecast;
 use crate::probe::{NAMESPACE, STATEFUL_SET};
 use crate::query::Query;
 use crate::series::Series;
@@ -43,6 +48,12 @@ pub struct Spec {
     pub cooldown: Cooldown,
     /// The minimum replicas during a metric outage.
     pub fallback: Option<Fallback>,
+    /// The schedules, by name.
+    pub schedules: BTreeMap<String, Schedule>,
+    /// The forecasts of the metrics that have one.
+    pub forecasts: Vec<Forecast>,
+    /// The query of `maxReplicasFrom`, as a metric named `cap`.
+    pub cap: Option<Metric>,
 }
 
 /// One metric.
@@ -81,6 +92,12 @@ pub enum Setting {
     Cooldown(Cooldown),
     /// `fallback`.
     Fallback(Fallback),
+    /// `schedule`, which replaces the schedule of the same name or adds a new one.
+    Schedule(String, Schedule),
+    /// `forecast`.
+    Forecast(Forecast),
+    /// `cap`.
+    Cap(Box<Metric>),
 }
 
 /// One statement of the timeline.
@@ -298,14 +315,31 @@ impl Spec {
             Setting::ScaleDown(rules) => self.scale_down = rules,
             Setting::Cooldown(cooldown) => self.cooldown = cooldown,
             Setting::Fallback(fallback) => self.fallback = Some(fallback),
+            Setting::Schedule(name, schedule) => drop(self.schedules.insert(name, schedule)),
+            Setting::Forecast(forecast) => self.forecasts.push(forecast),
+            Setting::Cap(query) => self.cap = Some(*query),
         }
+    }
+
+    /// Returns the schedules for the core. With a forecast, their minimums start early.
+    pub(crate) fn schedules(&self) -> Schedules {
+        let lead = self.forecasts.iter().map(|forecast| forecast.ready_after).max();
+        let list = self.schedules.values().cloned().collect();
+        Schedules::new(TimeZone::UTC, list, lead.unwrap_or_default())
     }
 
     /// Returns the policy for the core.
     pub(crate) fn policy(&self) -> Policy {
+        let with_activation = |metric: &Metric| {
+            let mut policy = metric.policy.clone();
+            if self.bounds.sleeps_after().is_some() && !metric.per_pod {
+                policy.target = policy.target.map(|target| target.with_activation(Quantity::ZERO));
+            }
+            policy
+        };
         Policy {
             bounds: self.bounds,
-            metrics: self.metrics.iter().map(|metric| metric.policy.clone()).collect(),
+            metrics: self.metrics.iter().map(with_activation).collect(),
             scale_up: self.scale_up.clone(),
             scale_down: self.scale_down.clone(),
             cooldown: self.cooldown,

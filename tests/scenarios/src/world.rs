@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use autoscaler_core::cap::Cap;
 use autoscaler_core::{Replicas, Rollout};
 use jiff::{SignedDuration, Timestamp};
 
@@ -40,6 +41,9 @@ pub(crate) struct Status {
     pub(crate) history: String,
     pub(crate) readiness: String,
     pub(crate) estimated_since: BTreeMap<String, Timestamp>,
+    pub(crate) asleep_since: Option<Timestamp>,
+    pub(crate) idle_since: Option<Timestamp>,
+    pub(crate) cap: Option<Cap>,
     pub(crate) last_replicas: Option<Replicas>,
     pub(crate) target_uid: u32,
 }

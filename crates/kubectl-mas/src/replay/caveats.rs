@@ -31,8 +31,10 @@ pub(super) fn list(choice: &Choice, real: &Score, suggests: bool) -> Vec<String>
         caveats.push("Whether a suggestion holds on other days: the search has seen less than a week.".to_owned());
     }
     caveats.extend(ALWAYS.map(str::to_owned));
-    let short = figure(real.short_minutes);
-    caveats.push(format!("How much load saturated pods did not serve. In the {short} overloaded minutes, the load may have been higher than was measured."));
+    if real.short_minutes > 0.0 {
+        let short = figure(real.short_minutes);
+        caveats.push(format!("How much load saturated pods did not serve. In the {short} overloaded minutes, the load may have been higher than was measured."));
+    }
     caveats
 }
 

@@ -1,12 +1,13 @@
-//! Runs a range query over the whole grid. Sends it in sequential chunks, to limit the load on a shared Prometheus.
+//! Runs a range query over the whole grid. Sends it in pieces, to limit the load on a shared Prometheus.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anyhow::Result;
-use autoscaler_core::{FailureClass, Quantity};
+use autoscaler_core::Quantity;
 use autoscaler_promql::When;
-use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
+use autoscaler_promql::archive::{Archive, Matrix, Points};
+use autoscaler_promql::pieces::Pieces;
 
 use jiff::SignedDuration;
 
@@ -14,11 +15,6 @@ use super::grid::Grid;
 use super::progress::progress;
 use super::timeline::Sample;
 use crate::prometheus::{scrape_interval, to_error};
-
-/// The maximum number of steps in one request: a day at 15 s. Prometheus rejects more than 11,000.
-const MAX_CHUNK: usize = 5760;
-/// If Prometheus cannot handle a chunk, the chunk is halved, unless it has at most this many steps.
-const MIN_CHUNK: usize = 90;
 
 #[derive(Debug)]
 pub(super) struct Ranges<'a> {
@@ -48,35 +44,26 @@ impl<'a> Ranges<'a> {
     /// Runs the query, and returns one sample for each step.
     pub(super) async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
         let (grid, bar) = (self.grid, progress(&format!("reading {about}"), self.grid.steps));
-        let (mut samples, mut first, mut length) = (vec![Sample::Missing; grid.steps], 0, MAX_CHUNK);
-        while first < grid.steps {
-            bar.set_position(first as u64);
-            let part = first..grid.steps.min(first + length);
+        let mut samples = vec![Sample::Missing; grid.steps];
+        let mut pieces = Pieces::new(grid.steps, grid.step);
+        while let Some(part) = pieces.current() {
+            bar.set_position(part.start as u64);
             // If the grid is shifted by a phase, request one extra step, because some servers round the times down to
             // multiples of the step length.
-            let (start, end) = (
-                grid.time(part.start),
-                grid.time(part.end - usize::from(grid.phase.is_zero())),
-            );
-            match self
-                .archive
-                .ask(
-                    query,
-                    self.namespace,
-                    When::Range {
-                        start,
-                        end,
-                        step: grid.step,
-                    },
-                )
-                .await
-            {
+            let when = When::Range {
+                start: grid.time(part.start),
+                end: grid.time(part.end - usize::from(grid.phase.is_zero())),
+                step: grid.step,
+            };
+            match self.archive.ask(query, self.namespace, when).await {
                 Ok(response) => {
-                    first = part.end;
                     self.keep(response, &part, &mut samples);
+                    pieces.advance();
                 }
-                Err(rejection) if is_overload(&rejection) && part.len() > MIN_CHUNK => length = part.len() / 2,
-                Err(rejection) => return Err(to_error(rejection).context(format!("failed to read {about}"))),
+                Err(refusal) => {
+                    let retry = pieces.retry(refusal).await;
+                    retry.map_err(|refusal| to_error(refusal).context(format!("failed to read {about}")))?;
+                }
             }
         }
         Ok(samples)
@@ -121,9 +108,4 @@ impl<'a> Ranges<'a> {
             self.warnings.extend(warning);
         }
     }
-}
-
-fn is_overload(rejection: &Refusal) -> bool {
-    use FailureClass::{AnswerTooLarge, Execution, Timeout, Unavailable};
-    [AnswerTooLarge, Execution, Timeout, Unavailable].contains(&rejection.failure.class)
 }

@@ -2,13 +2,12 @@
 
 use anyhow::{Result, ensure};
 use autoscaler_api::convert::Calendar;
-use autoscaler_core::cap::Cap;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::policy::Source;
 use autoscaler_core::schedule::Schedules;
 use autoscaler_core::{
-    Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, MetricPolicy, MetricReading, Observation,
-    PartialCause, Quantity, Reading, Replicas, Standing, decide_with,
+    Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, Inputs, MetricPolicy, MetricReading,
+    Observation, PartialCause, Quantity, Reading, Replicas, Standing,
 };
 use jiff::Timestamp;
 
@@ -55,10 +54,14 @@ pub(super) fn simulate(
     for (step, size) in replica_counts.iter_mut().enumerate().skip(timeline.first) {
         let (now, from) = (grid.time(step), world.observation.replicas);
         let mut to = from;
-        if world.update_schedules(now, history.sleep.since) || (step - timeline.first).is_multiple_of(every) {
+        // The operator also decides when a schedule starts or ends.
+        let has_schedule_changed = world.details.scheduled.changes_at().is_some_and(|at| at <= now);
+        if has_schedule_changed || (step - timeline.first).is_multiple_of(every) {
             world.observe(step, now);
-            world.set_forecasts(forecasts, step);
-            let decision = decide_with(policy, &world.observation, &world.details, &history, now);
+            let mut inputs = Inputs::new(policy, &world.observation, &history, now);
+            inputs.schedules = Some(&world.schedules);
+            inputs.cap_reading = world.cap_reading.as_ref();
+            let decision = inputs.decide(&mut world.details, |metric, _| forecasts.get(&metric.name)?[step]);
             (to, history) = (decision.desired, decision.history);
         }
         let to = recorded(step).filter(|_| step < timeline.counted.start).unwrap_or(to);
@@ -92,8 +95,7 @@ struct World<'a> {
     observation: Observation,
     details: Details,
     schedules: Schedules,
-    /// The next time at which a schedule starts or ends.
-    schedules_change: Option<Timestamp>,
+    cap_reading: Option<Reading>,
     /// The number of Ready pods. They are the oldest, and come first in the list.
     ready: usize,
 }
@@ -129,7 +131,7 @@ impl<'a> World<'a> {
             observation,
             details,
             schedules: Calendar::new(spec).schedules,
-            schedules_change: Some(Timestamp::MIN),
+            cap_reading: None,
             ready: 0,
         }
     }
@@ -203,37 +205,13 @@ impl<'a> World<'a> {
         Replicas::saturating(self.ready as i128)
     }
 
-    /// Returns whether a schedule has started or ended. The operator then decides at once.
-    fn update_schedules(&mut self, now: Timestamp, asleep_since: Option<Timestamp>) -> bool {
-        let has_changed = self.schedules_change.is_some_and(|at| at <= now);
-        self.details.was_switched_off = has_changed && asleep_since.is_some_and(|at| self.schedules.at(at).is_off());
-        if has_changed {
-            self.details.scheduled = self.schedules.at(now);
-            self.schedules_change = self.details.scheduled.changes_at();
-        }
-        has_changed
-    }
-
-    fn set_forecasts(&mut self, forecasts: &Forecasts, step: usize) {
-        for (metric, steps) in forecasts {
-            match (steps[step], self.details.forecasts.get_mut(metric)) {
-                (Some(forecast), Some(known)) => *known = forecast,
-                (Some(forecast), None) => drop(self.details.forecasts.insert(metric.clone(), forecast)),
-                (None, _) => drop(self.details.forecasts.remove(metric)),
-            }
-        }
-    }
-
     fn observe(&mut self, step: usize, now: Timestamp) {
         let ready = self.start_pods(now);
         self.observation.ready = Some(ready);
-        if let Some(caps) = self.caps {
-            let result = match caps[step] {
-                Sample::Infinite => Reading::Missing { source_proven: false },
-                sample => reading(sample, false, || false),
-            };
-            self.details.cap = Cap::after(self.details.cap, &result, now);
-        }
+        self.cap_reading = self.caps.map(|caps| match caps[step] {
+            Sample::Infinite => Reading::Missing { source_proven: false },
+            sample => reading(sample, false, || false),
+        });
         self.details.infinite.clear();
         for ((metric, load), read) in self.metrics.iter().zip(&mut self.observation.readings) {
             let total = load.totals[step];

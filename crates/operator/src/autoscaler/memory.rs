@@ -4,7 +4,7 @@ use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, Stored};
 use autoscaler_core::reading::ReadingClass;
-use autoscaler_core::{Change, Continuity, History, Reading, Replicas};
+use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
 use super::scale_attempt::ScaleAttempt;
@@ -89,10 +89,11 @@ impl Memory {
         self.history.sleep.since = asleep_since;
     }
 
-    /// Updates and returns the cap. There is no reading if the spec has no `maxReplicasFrom`.
-    pub(crate) fn update_cap(&mut self, reading: Option<&Reading>, now: Timestamp) -> Option<Cap> {
-        self.cap = reading.and_then(|reading| Cap::after(self.cap, reading, now));
-        self.cap
+    /// Returns whether the API server may still apply a scale write that got no response. It cannot once the target
+    /// has that replica count, because the write requires the previous count (R20).
+    pub(crate) fn has_write_in_flight(&self, now: Timestamp) -> bool {
+        let attempt = self.unconfirmed.as_ref();
+        attempt.is_some_and(|attempt| !attempt.is_over(now) && self.history.last_replicas != Some(attempt.to))
     }
 
     /// Sets the target's UID. Resets the history if the target was recreated under the same name.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use autoscaler_api::convert::Calendar;
 use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
 use autoscaler_api::{Mode, SpecError};
-use autoscaler_core::schedule::Scheduled;
+use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
@@ -153,11 +153,11 @@ impl CompiledSpec {
         });
         let source = queries().next().map_or(DEFAULT, |first| &first.source);
         let busy_pods = spec.busy_pods.as_ref().map(|busy| BusyPodsSpec {
-            query: QueryMetric::limiting("busyPods", &busy.query, source, Some(PodLabels::default())),
+            query: QueryMetric::limiting(spec, "busyPods", &busy.query, source, Some(PodLabels::default())),
             max_wait: Seconds::new(busy.max_wait_seconds.unsigned_abs()),
         });
         let cap = spec.max_replicas_from.as_ref();
-        let cap = cap.map(|cap| QueryMetric::limiting("maxReplicasFrom", &cap.query, source, None));
+        let cap = cap.map(|cap| QueryMetric::limiting(spec, "maxReplicasFrom", &cap.query, source, None));
         Ok(Self {
             busy_pods: busy_pods.map(Arc::new),
             cap: cap.map(Arc::new),
@@ -170,10 +170,14 @@ impl CompiledSpec {
         })
     }
 
+    /// Returns the schedules, if the spec has a time zone, schedules or a forecast.
+    pub(crate) fn schedules(&self) -> Option<&Schedules> {
+        Some(&self.planning.as_ref()?.calendar.schedules)
+    }
+
     /// Returns the state of the schedules at `now`.
     pub(crate) fn scheduled(&self, now: Timestamp) -> Scheduled {
-        let planning = self.planning.as_ref();
-        planning.map(|it| it.calendar.schedules.at(now)).unwrap_or_default()
+        self.schedules().map(|schedules| schedules.at(now)).unwrap_or_default()
     }
 
     /// Returns the metrics that are PromQL queries.
@@ -289,13 +293,14 @@ impl CompiledMetric {
 }
 
 impl QueryMetric {
-    /// Compiles the query of `busyPods` or `maxReplicasFrom`, which has the default data checks.
-    fn limiting(field: &str, text: &str, source: &str, per_pod: Option<PodLabels>) -> Self {
+    /// Compiles the query of `busyPods` or `maxReplicasFrom`.
+    fn limiting(spec: &Spec, field: &str, text: &str, source: &str, per_pod: Option<PodLabels>) -> Self {
         let query = PlannedQuery::new(text, None);
         Self {
             name: field.to_owned(),
             source: source.to_owned(),
             checks: ProbeContext {
+                is_checked: spec.checks_limiting_queries(),
                 per_pod,
                 ..ProbeContext::new(query.look_back())
             },

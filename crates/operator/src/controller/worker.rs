@@ -132,6 +132,7 @@ impl<'a> Worker<'a> {
             metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
             self.after_scrape = self.time_after_scrape(outcome);
             due = self.next_evaluation();
+            due = due.plus(self.delay_for_limits(due));
             due = self
                 .next_deadline(began_at)
                 .map_or(due, |change| due.min(change.max(earliest)));
@@ -170,7 +171,7 @@ impl<'a> Worker<'a> {
         flush(self.context, self.autoscaler).await;
         let now = self.autoscaler.now(&self.context.clock);
         let Autoscaler { memory, status, .. } = &*self.autoscaler;
-        memory.unconfirmed.as_ref().is_none_or(|attempt| attempt.is_over(now)) && status.is_flushed()
+        !memory.has_write_in_flight(now) && status.is_flushed()
     }
 
     fn next_membership_check(&self) -> Option<BootTime> {
@@ -197,6 +198,26 @@ impl<'a> Worker<'a> {
                 .and(queue_entry.until)
                 .unwrap_or_else(|| self.next_tick(queue_entry.waited))
         }
+    }
+
+    /// Returns how long to postpone the evaluation at `due`, so that it does not come just before the end of a policy's
+    /// period or of a cooldown (R19). These are often multiples of the interval, so jitter would cost a whole interval.
+    fn delay_for_limits(&mut self, due: BootTime) -> Duration {
+        let clock = &self.context.clock;
+        let at = self.autoscaler.now(clock) + due.since(clock.boot());
+        let Ok(spec) = &self.autoscaler.spec else {
+            return Duration::ZERO;
+        };
+        let changes = &self.autoscaler.memory.history.changes;
+        let ends = spec
+            .policy
+            .periods()
+            .filter_map(|period| changes.next_to_leave(at, period));
+        let delays = ends.map(|end| end.duration_since(at).unsigned_abs() + Duration::from_millis(1));
+        delays
+            .filter(|delay| *delay <= spec.interval / 2)
+            .max()
+            .unwrap_or_default()
     }
 
     /// Returns when a schedule first starts or ends after `since`, or a wait for pods ends. The autoscaler is then

@@ -1,9 +1,10 @@
 //! Step 3 of an evaluation: calls the core to compute the desired replicas. Does no I/O.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, History, MetricReading, Policy, decide_with};
+use autoscaler_core::{Decision, Finding, Inputs, MetricReading, decide_with};
 
 use super::observe::{Blocked, Seen, contended};
+use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
 
@@ -40,11 +41,26 @@ pub(crate) struct Probed {
 }
 
 impl Decided {
-    /// Makes a decision. `has_goal` is true while a cluster is moving to a member count that was decided earlier.
-    pub(crate) fn new(seen: Box<Seen>, history: &History, has_goal: bool) -> Self {
-        let by = |policy: &Policy| decide_with(policy, &seen.observation, &seen.details, history, seen.now);
-        let policy = &seen.spec.policy;
-        let (decision, free) = (by(policy), has_goal.then(|| Box::new(by(&policy.at_any_pace()))));
+    /// Makes a decision, and updates the autoscaler's forecasts and cap from the readings in `seen`.
+    pub(crate) fn new(mut seen: Box<Seen>, autoscaler: &mut Autoscaler) -> Self {
+        let (policy, history, now) = (&seen.spec.policy, &autoscaler.memory.history, seen.now);
+        let mut inputs = Inputs::new(policy, &seen.observation, history, now);
+        inputs.schedules = seen.spec.schedules();
+        inputs.cap_reading = seen.cap_reading.as_ref();
+        seen.details.cap = autoscaler.memory.cap;
+        seen.missing_forecasts.clear();
+        let decision = inputs.decide(&mut seen.details, |metric, reading| {
+            let forecast = autoscaler.forecasts.forecast(metric, reading, now)?;
+            if let Err(why) = &forecast {
+                seen.missing_forecasts.push((metric.name.clone(), why.clone()));
+            }
+            forecast.ok()
+        });
+        autoscaler.memory.cap = seen.details.cap;
+        let free = autoscaler.membership.goal().map(|_| {
+            let policy = policy.at_any_pace();
+            Box::new(decide_with(&policy, &seen.observation, &seen.details, history, now))
+        });
         Self { decision, free, seen }
     }
 

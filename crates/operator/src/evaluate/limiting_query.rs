@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use autoscaler_core::cap::Cap;
 use autoscaler_core::{Quantity, Reading};
 use autoscaler_promql::{Measured, QueryResult};
 
@@ -11,14 +12,12 @@ use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::QueryMetric;
 use crate::context::Context;
 
-/// Returns the reading of the `maxReplicasFrom` query, if the spec has one. The data checks run only if the result
-/// could cause a scale-down.
-pub(super) async fn read_cap(context: &Context, seen: &Seen) -> Option<Reading> {
-    let (query, current) = (seen.spec.cap.as_ref()?, seen.observation.replicas);
-    let is_above_minimum = current > seen.spec.policy.bounds.min();
-    let may_lower = |cap: Quantity| is_above_minimum && cap < Quantity::from_units(current.get().into());
+/// Returns the reading of the `maxReplicasFrom` query, if the spec has one. `last` is the previous evaluation's cap.
+pub(super) async fn read_cap(context: &Context, seen: &Seen, last: Option<Cap>) -> Option<Reading> {
+    let query = seen.spec.cap.as_ref()?;
+    let needs_probe = |result| Cap::needs_probe(last, result, seen.observation.replicas, seen.spec.policy.bounds);
     let timeout = QueryDeadline::begin(context, seen.spec.interval);
-    let (result, is_infinite) = Box::pin(read(seen, query, timeout, may_lower)).await;
+    let (result, is_infinite) = Box::pin(read(seen, query, timeout, needs_probe)).await;
     Some(if is_infinite {
         Reading::Missing { source_proven: false }
     } else {

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use autoscaler_core::cap::Cap;
 use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind};
 use futures::future::{join, join_all};
 
@@ -16,8 +17,12 @@ use crate::metrics_api::{ApiMetric, Scope, When};
 use crate::workload::pods::TargetPod;
 
 /// Reads all metrics and the query of `maxReplicasFrom` concurrently.
-pub(crate) async fn read_all(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details, Option<Reading>) {
-    let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen)).await;
+pub(crate) async fn read_all(
+    context: &Context,
+    seen: &Seen,
+    last_cap: Option<Cap>,
+) -> (Vec<MetricReading>, Details, Option<Reading>) {
+    let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen, last_cap)).await;
     (readings, details, cap)
 }
 

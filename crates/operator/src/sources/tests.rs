@@ -62,13 +62,11 @@ fn r27_namespace_can_use_only_the_sources_that_list_it() {
 }
 
 #[test]
-fn r27_namespaces_share_a_prometheus_client_only_if_their_requests_are_identical() {
+fn r27_namespaces_share_responses_only_if_their_requests_are_identical() {
     let (sources, _) = open(FILE).unwrap();
     let share = |name, other| {
-        Arc::ptr_eq(
-            &sources.client(name, "shop").unwrap(),
-            &sources.client(name, other).unwrap(),
-        )
+        let [one, other] = ["shop", other].map(|namespace| sources.client(name, namespace).unwrap());
+        one.tenant_id() == other.tenant_id()
     };
     assert!(share("team-a", "blog") && share("mimir", "shop") && !share("mimir", "blog"));
 }

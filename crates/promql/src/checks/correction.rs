@@ -1,19 +1,25 @@
 //! Runs a corrected query when a probe has found that the result is too low (R2) or too high (R2a).
 
+use std::collections::BTreeSet;
+
 use autoscaler_core::coverage::ended::without_ended;
 use autoscaler_core::{Cause, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
+use super::facts::Current;
 use super::selected::Selected;
 use super::{Checked, ProbeContext, Store};
-use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA};
+use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
 use crate::response::QueryResult;
 
 /// Corrects a result that is too low because samples arrive late. Evaluates the query at the time of the newest
 /// samples, raises the reading to that value, and returns the value. Blocks scaling down if the value is unknown.
+///
+/// If the query divides or subtracts, late samples can also make the result too high, so the reading may be lowered.
 pub(super) async fn for_delay<S: Store>(
     store: &S,
+    plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
     checked: &mut Checked,
     context: &ProbeContext,
@@ -41,14 +47,74 @@ pub(super) async fn for_delay<S: Store>(
     let (Reading::Fresh { value, .. } | Reading::Partial { value, .. }) = &mut checked.reading else {
         return None;
     };
+    let may_lower = plan.has_inverse && corrected.reading.value().is_some();
     for (pod, amount) in corrected.amounts {
-        checked.amounts.entry(pod).and_modify(|own| *own = amount.max(*own));
+        if let Some(own) = checked.amounts.get_mut(&pod)
+            && (may_lower || amount > *own)
+        {
+            *own = amount;
+        }
     }
-    if at_newest > *value && differ(at_newest, *value) {
+    if (may_lower || at_newest > *value) && differ(at_newest, *value) {
         let result = Some(std::mem::replace(value, at_newest));
         checked.causes.push(Cause::LateSamples { selector, age, result });
     }
     Some(at_newest)
+}
+
+/// Corrects a ratio or a difference whose selectors arrive with different delays, and so compare different times.
+/// Evaluates the query with all selectors shifted by the longest delay.
+///
+/// That result can be outdated, for example if the query divides by a replica count that has just changed. So the
+/// smaller of the two results counts for scaling up, and the larger for scaling down.
+pub(super) async fn for_unequal_delays<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    checked: &mut Checked,
+    context: &ProbeContext,
+) {
+    let lateness = |selected: &Selected<'_, S::Scope>| selected.lateness().unwrap_or_default();
+    let Some(latest) = selectors.iter().max_by_key(|selected| lateness(selected)) else {
+        return;
+    };
+    let delay = lateness(latest);
+    // A selector without series has no delay to compare.
+    let is_earlier = |selected: &Selected<'_, S::Scope>| selected.age().is_some() && lateness(selected) < delay;
+    if !selectors.iter().any(is_earlier) {
+        return;
+    }
+    let shifted = |selected| Adjustment {
+        delay,
+        ..adjustment(selected, None)
+    };
+    let correction = Correction {
+        selectors: selectors.iter().map(shifted).collect(),
+        ago: SignedDuration::ZERO,
+        fades_rates: false,
+    };
+    let corrected = match store.corrected(&correction).await {
+        Ok(corrected) => corrected,
+        Err(failure) => return checked.hold(Cause::ProbeFailed(failure), context),
+    };
+    let (Some(result), Some(aligned)) = (checked.reading.value(), corrected.reading.value()) else {
+        return;
+    };
+    // A pod has only one value.
+    for (pod, amount) in corrected.amounts {
+        checked.amounts.entry(pod).and_modify(|own| *own = amount);
+    }
+    if differ(result, aligned) {
+        let least = checked.reading.value_for_scale_up().unwrap_or(result).min(aligned);
+        if let Reading::Fresh { value, .. } = &mut checked.reading {
+            *value = result.max(aligned);
+        }
+        checked.reading = without_ended(checked.reading.clone(), least, None);
+        checked.causes.push(Cause::UnequalDelays {
+            selector: latest.leaf.name(),
+            result,
+            aligned,
+        });
+    }
 }
 
 /// Corrects for load that is counted twice, and adds the corrected value to the reading.
@@ -91,6 +157,7 @@ pub(super) async fn for_double_count<S: Store>(
     if lingering.is_none() && !differ(corrected, at_newest.unwrap_or(result)) {
         return;
     }
+    let lacks_series = differ(corrected, result);
     // A series that has only just ended still looks alive, so the corrected total is capped by an earlier total. Two
     // earlier times are read, because one of them may fall between the end of a replaced pod and the start of its
     // successor.
@@ -105,7 +172,7 @@ pub(super) async fn for_double_count<S: Store>(
     }
     // Series that arrive later than the others look as if they had ended, so the correction may remove too much. The
     // total of five minutes ago includes them, and serves as a lower limit.
-    if corrected < result && differ(corrected, result) && !context.workload.has_scaled_down {
+    if lacks_series && corrected < result && !context.workload.has_scaled_down {
         let complete = evaluate(LOOKBACK_DELTA).await;
         corrected = complete.map_or(corrected, |complete| corrected.max(complete.min(result)));
     }
@@ -154,9 +221,21 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
     let are_replicas = current.suppliers == current.pods.len() as u64 && current.suppliers <= replicas;
     let has_surplus = current.suppliers_before > 0
         && current.suppliers > explained.max(1)
-        && !workload.has_scaled_up
+        && !are_new_replicas(current, context)
         && !are_replicas;
     living_window(selected).is_some() && (is_silent || is_only_in_range || has_surplus)
+}
+
+/// Returns whether a recent scale-up explains why the series have more suppliers than before. It explains neither a
+/// second exporter, nor more pods than replicas.
+fn are_new_replicas(current: &Current, context: &ProbeContext) -> bool {
+    let replicas = context.workload.replicas.get() as usize;
+    let pods: BTreeSet<&str> = current.pods.iter().map(|pod| pod.pod.as_str()).collect();
+    let may_be_replicas = match context.pod_names {
+        Some(_) => (1..=replicas).contains(&pods.len()),
+        None => current.suppliers >= replicas as u64,
+    };
+    context.workload.has_scaled_up && may_be_replicas
 }
 
 /// Returns whether some series in a `rate` cover only a part of its range. `VictoriaMetrics` counts such a series as if

@@ -1,6 +1,7 @@
 //! The facts that the probes return about one selector. All times are shifted by the selector's `offset`.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use jiff::SignedDuration;
 
@@ -23,6 +24,8 @@ pub struct Current {
     pub pods_left_out: usize,
     /// The scrape targets that had series within [`HISTORY`](super::HISTORY), and are down.
     pub down: BTreeSet<ScrapeTarget>,
+    /// Those of `down` that are scraped, but have no series now and report that their backend is down.
+    pub without_backend: BTreeSet<ScrapeTarget>,
     /// Whether past series had a `job` label that no `up` series has, which can happen with `honor_labels`. Their
     /// scrapes then cannot be checked. Set only for a Missing reading.
     pub lacks_up: bool,
@@ -53,6 +56,12 @@ impl ScrapeTarget {
     }
 }
 
+impl fmt::Display for ScrapeTarget {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{{job={:?}, instance={:?}}}", self.job, self.instance)
+    }
+}
+
 /// The series of one pod from one scrape target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodSeries {
@@ -79,9 +88,6 @@ pub struct Range {
     pub max_samples_5m: u64,
     /// The number of series one lookback ago.
     pub series_before: u64,
-    /// The number of series that were interrupted when the range began, because their scrape target was down or their
-    /// sender pushed nothing.
-    pub resumed: u64,
 }
 
 impl Range {

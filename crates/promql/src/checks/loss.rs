@@ -1,5 +1,5 @@
 //! Finds evidence that a result lacks part of the load (R2). A drop in the number of series does not count as evidence,
-//! and neither does a scraped pod without series.
+//! and neither does a scraped pod without series, unless its exporter reports that its backend is down.
 
 use std::collections::BTreeSet;
 
@@ -73,14 +73,16 @@ async fn find_selector_loss<S: Store>(
     let own: BTreeSet<_> = scrapes.known.iter().map(|pod| &pod.target).collect();
     let foreign: Vec<_> = current.down.iter().filter(|target| !own.contains(target)).collect();
     if let Some(target) = foreign.first() {
-        let ScrapeTarget { job, instance } = target;
+        if let Some(cause) = backend_down(selected, target, None) {
+            return Ok(Some(cause));
+        }
         let last_sample = match foreign.as_slice() {
             [only] => store.last_sample(scope, only).await,
             _ => None,
         };
         return Ok(Some(Cause::TargetDown {
             selector: selected.leaf.name(),
-            target: format!("{{job={job:?}, instance={instance:?}}}"),
+            target: target.to_string(),
             count: foreign.len(),
             until: last_sample.and_then(|at| at.checked_add(HISTORY).ok()),
         }));
@@ -90,12 +92,28 @@ async fn find_selector_loss<S: Store>(
     }
     match unscraped(selected, &suppliers, &scrapes, context) {
         Some(0) => Ok(None),
-        Some(count) => Ok(Some(Cause::UnscrapedPods {
-            selector: selected.leaf.name(),
-            count: as_replicas(count),
-        })),
+        Some(count) => {
+            let count = as_replicas(count);
+            let exporter = current.without_backend.first();
+            let reported = exporter.and_then(|target| backend_down(selected, target, Some(count)));
+            Ok(reported.or(Some(Cause::UnscrapedPods {
+                selector: selected.leaf.name(),
+                count,
+            })))
+        }
         None => silent(store, selected, &suppliers, &scrapes, context).await,
     }
+}
+
+/// Returns the cause for a scrape target that counts as down because its exporter has lost its backend, if it is one.
+fn backend_down<Scope>(selected: &Selected<'_, Scope>, target: &ScrapeTarget, pods: Option<Replicas>) -> Option<Cause> {
+    let target = selected.current.without_backend.get(target)?;
+    Some(Cause::BackendDown {
+        selector: selected.leaf.name(),
+        gauge: selected.leaf.selector.backend_gauge()?,
+        target: target.to_string(),
+        pods,
+    })
 }
 
 /// Counts the Ready or crash-looping pods that are not scraped. Returns `None` if no job scrapes the series from the
@@ -177,7 +195,11 @@ pub(super) async fn find_short_range<S: Store>(
     let have_all_stopped = !selectors.iter().any(has_series);
     for selected in selectors {
         let Selected { leaf, scope, delay, .. } = selected;
-        let is_short = leaf.over_time && is_short(&selected.range.clone()?) && has_series(selected);
+        let mut is_short = false;
+        if leaf.over_time {
+            let range = selected.range.clone()?;
+            is_short = has_series(selected) && (lacks_samples(&range) || has_resumed(store, selected, &range).await?);
+        }
         if !is_short && !have_all_stopped {
             continue;
         }
@@ -207,11 +229,18 @@ pub(super) async fn find_short_range<S: Store>(
 /// |---|---|---|---|---|---|---|---|
 /// | accepted from | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
 /// | reads at least | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
-fn is_short(range: &Range) -> bool {
+fn lacks_samples(range: &Range) -> bool {
     let (now, before) = (range.max_samples, range.max_samples_before);
-    let lacks_samples = now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9);
-    let has_resumed = range.resumed.saturating_mul(10) > range.series && range.is_uneven();
-    range.series_before == 0 || lacks_samples || has_resumed
+    range.series_before == 0 || now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9)
+}
+
+/// Returns whether more than a tenth of the series lack samples because they were interrupted.
+async fn has_resumed<S: Store>(store: &S, selected: &Selected<'_, S::Scope>, range: &Range) -> Result<bool, Failure> {
+    if !range.is_uneven() {
+        return Ok(false);
+    }
+    let resumed = store.resumed(&selected.scope, selected.delay).await?;
+    Ok(resumed.saturating_mul(10) > range.series)
 }
 
 fn names<'a>(pods: impl Iterator<Item = &'a PodSeries>) -> BTreeSet<&'a str> {

@@ -89,7 +89,12 @@ impl<'a, Scope> Selected<'a, Scope> {
     /// Returns the delay to correct for, if samples are late. A range function stops extrapolating once a series' last
     /// sample is 1.1 scrape intervals old, and its result is then too low.
     fn measured_delay(&self) -> Option<SignedDuration> {
-        let (age, interval) = (self.leaf.range.and(self.current.newest)?, self.interval?);
+        self.leaf.range.and(self.lateness())
+    }
+
+    /// Returns the age of the newest sample, rounded down, if samples are late.
+    pub(super) fn lateness(&self) -> Option<SignedDuration> {
+        let (age, interval) = (self.current.newest?, self.interval?);
         let step = self.step();
         let rounded_down = step * i32::try_from(age.as_millis() / step.as_millis()).ok()?;
         (self.current.oldest? > interval * 11 / 10).then_some(rounded_down.max(SignedDuration::ZERO))

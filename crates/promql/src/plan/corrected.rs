@@ -96,15 +96,19 @@ impl Correction<'_> {
         Some(format!("({part} and last_over_time({recent}{since}))"))
     }
 
-    /// Shifts a range selector by its delay. An instant selector needs no shift, because it finds a late sample anyway.
+    /// Shifts a selector by its delay.
     fn delayed(&self, part: &Expr, query: &MaskedQuery<'_>) -> Option<String> {
-        let Expr::MatrixSelector(matrix) = part else {
-            return None;
+        let mut part = part.clone();
+        let (selector, has_range) = match &mut part {
+            Expr::MatrixSelector(matrix) => (&mut matrix.vs, true),
+            Expr::VectorSelector(selector) => (selector, false),
+            _ => return None,
         };
-        let delay = self.adjustments(&matrix.vs, query).iter().map(|it| it.delay).max()?;
-        let mut matrix = matrix.clone();
-        let offset = offset_of(matrix.vs.offset.take().as_ref()).ok()?;
-        Some(format!("{matrix}{}", offset_text(offset + delay)))
+        let adjustments = self.adjustments(selector, query).into_iter();
+        let same_kind = adjustments.filter(|adjustment| adjustment.leaf.range.is_some() == has_range);
+        let delay = same_kind.map(|adjustment| adjustment.delay).max()?;
+        let offset = offset_of(selector.offset.take().as_ref()).ok()?;
+        Some(format!("{part}{}", offset_text(offset + delay)))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The rows of a probe: several results in one response, distinguished by a label.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use autoscaler_core::{Failure, FailureClass};
 use jiff::SignedDuration;
@@ -25,6 +26,25 @@ pub(crate) struct Row<'a> {
     name: &'a str,
     pub labels: &'a Labels,
     pub number: f64,
+}
+
+/// The responses to a probe that reads the last hours.
+pub(crate) struct Past {
+    /// The response to a request that was just sent.
+    pub new: Arc<Answer>,
+    /// A reused response, if the new one covers only the last minutes.
+    pub reused: Option<Arc<Answer>>,
+}
+
+impl Past {
+    /// Returns the rows of both responses, the newer first.
+    pub(crate) fn rows(&self) -> Result<Rows<'_>, Failure> {
+        let mut rows = Rows::new(&self.new)?;
+        if let Some(reused) = &self.reused {
+            rows.0.extend(Rows::new(reused)?.0);
+        }
+        Ok(rows)
+    }
 }
 
 impl<'a> Rows<'a> {

@@ -34,7 +34,7 @@ fn r2_probe_selects_the_target_pods_by_name_and_namespace() {
     let own = r#"{namespace=~"(shop|)",pod=~"my\\.db-[0-9]+"}"#;
     with_probe("sum(m)", |probe| {
         assert!(probe.current_text(false).contains(&format!("timestamp(m{own})")));
-        assert!(probe.scrapes_text().unwrap().contains(&format!("up{own} == 1")));
+        assert!(probe.scrapes_text(HISTORY).unwrap().contains(&format!("up{own} == 1")));
     });
 }
 
@@ -54,7 +54,15 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
         "x".repeat(290)
     );
     with_probe(&query, |probe| {
-        for text in [probe.current_text(true), probe.range_text(), probe.steady_text()] {
+        let instances = ["10.244.100.100:15020"; 100];
+        let (resumed, suppliers) = (probe.resumed_text().unwrap(), probe.suppliers_text(&instances, HISTORY));
+        for text in [
+            probe.current_text(true),
+            probe.range_text(),
+            probe.steady_text(),
+            resumed,
+            suppliers,
+        ] {
             assert!(text.len() < 16 << 10, "{} bytes", text.len());
         }
     });

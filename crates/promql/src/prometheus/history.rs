@@ -3,13 +3,20 @@
 use std::time::Duration;
 
 use autoscaler_core::{Failure, FailureClass};
-use jiff::Timestamp;
-use tokio::time::{Instant, timeout};
+use jiff::{SignedDuration, Timestamp};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::{Prometheus, evidence};
-use crate::archive::{self, Matrix};
+use crate::archive::{self, Matrix, Refusal};
 use crate::observer::{Outcome, RequestKind};
+use crate::pieces::Pieces;
 use crate::plan::PlannedQuery;
+use crate::slots::RangeSlot;
+
+const STEP_SECONDS: u32 = 60;
+
+/// The key under which all range queries back off together, because a quota for them does not depend on the query.
+const RANGE_QUERIES: &str = "query_range";
 
 /// The timeout of a range query. It begins when the query is sent, not while it waits for its turn.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -18,30 +25,75 @@ impl Prometheus {
     /// Returns the query's result at each minute from `start` to `end`. A minute with several series gets +Inf,
     /// which is neither a load nor a missing sample.
     ///
-    /// The request has the same tenant as this client's other queries. Its outcome does not affect them, and a failure
-    /// never contains the source's error text.
+    /// The requests have the same tenant as this client's other queries. A failure never contains the source's error
+    /// text.
     pub async fn history(
         &self,
         query: &PlannedQuery,
         (start, end): (Timestamp, Timestamp),
     ) -> Result<Vec<(Timestamp, f64)>, Failure> {
         evidence(query).map_err(|_| Failure::of(FailureClass::BadQuery))?;
+        let time = |step: usize| start + SignedDuration::from_mins(i64::try_from(step).unwrap_or_default());
+        let steps = usize::try_from(end.duration_since(start).as_mins() + 1).unwrap_or_default();
+        let mut pieces = Pieces::new(steps, STEP_SECONDS);
+        let mut history = Vec::new();
+        // The slot is kept from one piece to the next. Otherwise thousands of half-read histories would fill the memory.
+        let mut slot = None;
+        while let Some(piece) = pieces.current() {
+            self.wait_for_range_slot(&mut slot).await;
+            // Boxed, because thousands of histories may be waiting for a slot.
+            match Box::pin(self.piece(query, time(piece.start), time(piece.end - 1))).await {
+                Ok(matrix) => {
+                    history.extend(points(matrix)?);
+                    pieces.advance();
+                }
+                Err(refusal) => {
+                    if let Some((status, delay)) = refusal.failure.status.zip(refusal.retry_after) {
+                        let back_off = &self.requests.back_off;
+                        back_off.begin(RANGE_QUERIES, status, delay, Instant::now());
+                        slot = None;
+                    }
+                    let retry = Box::pin(pieces.retry(refusal));
+                    retry.await.map_err(|refusal| refusal.failure)?;
+                }
+            }
+        }
+        Ok(history)
+    }
+
+    /// Waits until `slot` is filled and the source does not throttle range queries. Holds no slot during a back-off,
+    /// which may concern only this tenant.
+    async fn wait_for_range_slot<'a>(&'a self, slot: &mut Option<RangeSlot<'a>>) {
+        loop {
+            if let Some(until) = self.requests.back_off.until(RANGE_QUERIES, Instant::now()) {
+                *slot = None;
+                sleep_until(until).await;
+            } else if slot.is_none() {
+                *slot = Some(self.requests.slots.acquire_for_range(&self.queue).await);
+            } else {
+                return;
+            }
+        }
+    }
+
+    async fn piece(&self, query: &PlannedQuery, start: Timestamp, end: Timestamp) -> Result<Matrix, Refusal> {
         let requests = &self.requests;
-        let _permit = requests.slots.acquire_for_range().await;
         let sent = Instant::now();
-        let (source, period) = (&requests.source, (start, end, 60));
-        // Boxed, because thousands of range queries may be waiting for a permit.
-        let request = Box::pin(source.send_range(query.text(), &requests.namespace, period, TIMEOUT));
+        let period = (start, end, STEP_SECONDS);
+        let request = requests
+            .source
+            .send_range(query.text(), &requests.namespace, period, TIMEOUT);
         let raw = timeout(TIMEOUT, request).await;
         let raw = raw.unwrap_or(Err(Failure::of(FailureClass::Timeout)));
-        let result = raw.and_then(|raw| archive::parse(&raw).map_err(|refusal| refusal.failure));
-        let outcome = result
-            .as_ref()
-            .map_or_else(|failure| Outcome::Failed(failure.class), |_| Outcome::Answered);
+        let result = raw.map_err(Refusal::from).and_then(|raw| archive::parse(&raw));
+        let outcome = match &result {
+            Ok(_) => Outcome::Answered,
+            Err(refusal) => Outcome::Failed(refusal.failure.class),
+        };
         requests
             .observer
             .finished(RequestKind::History, outcome, sent.elapsed());
-        points(result?)
+        result
     }
 }
 

@@ -1,20 +1,36 @@
 //! Sends the probes that the data checks need for one query. Autoscalers that select their series from the same query
 //! result share these probes (R30).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
+use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::Prometheus;
+use super::{Fetched, Prometheus, SHARED_AGE};
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
-use crate::checks::{Checked, ProbeContext, Store};
+use crate::checks::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
-use crate::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
+use crate::probe::{OwnPods, Past, Probe, Rows, matchers, per_pod_matchers};
 use crate::response::{Answer, OwnSeries, Pick, QueryResult, Value};
+
+use crate::single_flight::Sharing;
+use crate::source::Size;
+
+/// The time for which the response to a probe that reads [`HISTORY`] is reused. Such a probe reads 72 times the samples
+/// of a range of five minutes.
+const PAST_AGE: Duration = Duration::from_mins(5);
+
+/// The period that a new probe reads to complete a reused response: [`PAST_AGE`], plus five minutes for late samples.
+const RECENT: SignedDuration = SignedDuration::from_mins(10);
+
+/// The maximum number of instances that one probe names. It names them twice, within 16 KiB.
+const MAX_INSTANCES: usize = 100;
 
 /// The probes of one query at one evaluation.
 pub(super) struct Probes<'a> {
@@ -104,7 +120,7 @@ impl<'a> Probes<'a> {
             .prometheus
             .fetch_shared(RequestKind::Probe, self.query, &shared, self.deadline);
         match pending.await {
-            Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked(group)))),
+            Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked_with(group, &Probe::ungrouped_rows())))),
             // A shared probe has several results for each series, so its response can exceed the size limit. Then probe
             // only this autoscaler's series.
             Err(failure) if failure.class == FailureClass::AnswerTooLarge => {
@@ -113,6 +129,56 @@ impl<'a> Probes<'a> {
             }
             Err(failure) => Err(failure),
         }
+    }
+
+    /// Sends a probe that reads [`HISTORY`], or reuses a response to it. A reused response is completed by the same
+    /// probe over [`RECENT`], so that no change rests on old facts (R1).
+    async fn fetch_past(
+        &self,
+        scope: &Scope,
+        text: impl Fn(Probe<'_>, SignedDuration) -> Option<String>,
+    ) -> Result<Past, Failure> {
+        let unshared = text(self.probe(&scope.leaf, None), HISTORY).filter(|_| scope.group.is_none());
+        let Some(whole) = unshared.map(Arc::from) else {
+            let new = self.fetch(scope, |probe| text(probe, HISTORY)).await?;
+            return Ok(Past { new, reused: None });
+        };
+        let sharing = Sharing {
+            answered: Some(PAST_AGE),
+            under_way: SHARED_AGE,
+            not_before: None,
+        };
+        let is_complete = |response: &Fetched| response.as_ref().is_ok_and(|response| !response.whole.warned);
+        let request = self.prometheus.request(RequestKind::Probe, &whole, Size::Small);
+        let pending = self
+            .prometheus
+            .past_responses
+            .ask(&whole, sharing, is_complete, request);
+        let is_reused = pending.joined;
+        let response = self.prometheus.wait(RequestKind::Probe, pending, self.deadline).await?;
+        let response = self.noting_warnings(Arc::clone(&response.whole));
+        if !is_reused {
+            return Ok(Past {
+                new: response,
+                reused: None,
+            });
+        }
+        Ok(Past {
+            new: self.fetch(scope, |probe| text(probe, RECENT)).await?,
+            reused: Some(response),
+        })
+    }
+
+    /// Keeps only those scrape targets in `current` that are down and had series in `scope`.
+    async fn keep_suppliers(&self, scope: &Scope, current: &mut Current) -> Result<(), Failure> {
+        let instances: BTreeSet<&str> = current.down.iter().map(|target| target.instance.as_str()).collect();
+        let instances = Vec::from_iter(instances);
+        let mut probes = Vec::new();
+        for instances in instances.chunks(MAX_INSTANCES) {
+            probes.push(self.fetch_past(scope, move |probe, span| Some(probe.suppliers_text(instances, span))));
+        }
+        let responses = try_join_all(probes).await?;
+        Probe::keep_suppliers(current, &responses)
     }
 
     async fn send(&self, kind: RequestKind, text: &Arc<str>) -> Result<Arc<Answer>, Failure> {
@@ -142,12 +208,15 @@ impl Store for Probes<'_> {
             };
             let response = self.fetch(&scope, |probe| Some(probe.current_text(is_missing))).await?;
             let probe = self.probe(&scope.leaf, scope.group.as_ref());
-            let current = probe.current(&response)?;
+            let mut current = probe.current(&response)?;
+            self.keep_suppliers(&scope, &mut current).await?;
             // If the reading has no value, do not try a wider selector: it would only find the series of other
             // autoscalers.
             let is_final = reading.value().is_none() && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
-                scope.past_pods = is_missing.then(|| probe.past_pods(&response)).transpose()?;
+                if is_missing {
+                    scope.past_pods = Some(probe.past_pods(&Rows::new(&response)?)?);
+                }
                 return Ok((scope, current));
             }
         }
@@ -158,6 +227,14 @@ impl Store for Probes<'_> {
             .fetch(&scope.delayed(delay), |probe| Some(probe.range_text()))
             .await?;
         Probe::range(&response)
+    }
+
+    async fn resumed(&self, scope: &Scope, delay: SignedDuration) -> Result<u64, Failure> {
+        if self.probe(&scope.leaf, None).resumed_text().is_none() {
+            return Ok(0);
+        }
+        let response = self.fetch(&scope.delayed(delay), |probe| probe.resumed_text()).await?;
+        Rows::new(&response)?.count("resumed")
     }
 
     async fn is_steady(&self, scope: &Scope, delay: SignedDuration) -> Result<bool, Failure> {
@@ -175,21 +252,28 @@ impl Store for Probes<'_> {
         if let Some(known) = &scope.past_pods {
             return Ok(known.clone());
         }
-        let response = self.fetch(scope, |probe| probe.past_pods_text()).await?;
-        self.probe(&scope.leaf, scope.group.as_ref()).past_pods(&response)
+        let response = self.fetch_past(scope, |probe, span| probe.past_pods_text(span)).await?;
+        self.probe(&scope.leaf, scope.group.as_ref())
+            .past_pods(&response.rows()?)
     }
 
     async fn scrapes(&self, scope: &Scope) -> Result<Scrapes, Failure> {
-        let probe = self.probe(&scope.leaf, None);
-        match probe.scrapes_text() {
-            Some(text) => probe.scrapes(&*self.send(RequestKind::Probe, &text.into()).await?),
-            None => Ok(Scrapes::default()),
+        if self.own_pods.is_none() {
+            return Ok(Scrapes::default());
         }
+        let unshared = Scope {
+            group: None,
+            ..scope.delayed(SignedDuration::ZERO)
+        };
+        let response = self
+            .fetch_past(&unshared, |probe, span| probe.scrapes_text(span))
+            .await?;
+        self.probe(&scope.leaf, None).scrapes(&response)
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {
-        let response = self.fetch(scope, |probe| Some(probe.last_sample_text(target))).await;
-        self.probe(&scope.leaf, None).last_sample(&*response.ok()?)
+        let response = self.fetch_past(scope, |probe, span| Some(probe.last_sample_text(target, span)));
+        self.probe(&scope.leaf, None).last_sample(&response.await.ok()?)
     }
 
     async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {

@@ -58,6 +58,15 @@ impl Indexed {
         }
     }
 
+    /// Returns the response with the series that match `pick`, followed by those that match `further`.
+    pub(crate) fn picked_with(&self, pick: &Pick, further: &Pick) -> Answer {
+        let mut response = self.picked(pick);
+        if let (Value::Vector(series), Value::Vector(further)) = (&mut response.value, self.picked(further).value) {
+            series.extend(further);
+        }
+        response
+    }
+
     /// Returns the series of a user's query that match `pick`. Fails if the query's result lacks one of the labels in
     /// `pick`, because that mistake would otherwise look like no load.
     pub(crate) fn picked_for_query(&self, pick: &Pick) -> Result<Answer, Failure> {

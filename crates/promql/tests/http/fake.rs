@@ -20,6 +20,7 @@ pub(crate) struct Seen {
     pub(crate) path: String,
     /// The parameters from both the URL and the form body.
     pub(crate) parameters: BTreeMap<String, String>,
+    pub(crate) in_url: BTreeMap<String, String>,
     pub(crate) headers: HeaderMap,
     pub(crate) peer: SocketAddr,
 }
@@ -89,7 +90,8 @@ impl Drop for Fake {
 async fn serve(State(shared): State<Shared>, ConnectInfo(peer): ConnectInfo<SocketAddr>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let body = to_bytes(body, 1 << 20).await.unwrap();
-    let mut parameters = pairs(parts.uri.query().unwrap_or_default().as_bytes());
+    let in_url = pairs(parts.uri.query().unwrap_or_default().as_bytes());
+    let mut parameters = in_url.clone();
     if parts.method == Method::POST {
         parameters.extend(pairs(&body));
     }
@@ -98,6 +100,7 @@ async fn serve(State(shared): State<Shared>, ConnectInfo(peer): ConnectInfo<Sock
         method: parts.method,
         path,
         parameters,
+        in_url,
         headers: parts.headers,
         peer,
     };

@@ -1,12 +1,13 @@
 //! Tests of the range query that the operator sends for a forecast (R33).
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use autoscaler_core::FailureClass;
 use autoscaler_promql::SourceConfig;
 use jiff::Timestamp;
 
-use crate::fake::{Fake, number, respond};
+use crate::fake::{Fake, number, respond, vector};
 use crate::{client, fresh, long_deadline, query, until};
 
 fn at(second: i64) -> Timestamp {
@@ -14,7 +15,7 @@ fn at(second: i64) -> Timestamp {
 }
 
 #[tokio::test]
-async fn r33_history_is_one_range_query_for_the_tenant_and_marks_minutes_with_several_series() {
+async fn r33_history_is_queried_for_the_tenant_and_marks_minutes_with_several_series() {
     let series =
         r#"{"metric":{"a":"1"},"values":[[60,"1"],[120,"2"]]},{"metric":{"a":"2"},"values":[[120,"2"],[180,"3"]]}"#;
     let body = format!(r#"{{"status":"success","data":{{"resultType":"matrix","result":[{series}]}}}}"#);
@@ -72,4 +73,55 @@ async fn r33_all_tenants_of_a_source_share_two_range_queries_which_delay_no_othe
         fresh(7)
     );
     assert_eq!(server.seen().len(), 3);
+}
+
+#[tokio::test]
+async fn r33_namespace_has_at_most_one_range_query_in_flight() {
+    let server = Fake::start(|seen| async move {
+        if seen.parameters["query"] == "slow" {
+            std::future::pending::<()>().await;
+        }
+        respond(200, vector(""))
+    })
+    .await;
+    let source = Arc::new(client(SourceConfig::new(server.url())));
+    let mut tasks = tokio::task::JoinSet::new();
+    for _ in 0..8 {
+        let busy = source.for_namespace("busy");
+        tasks.spawn(async move { busy.history(&query("slow"), (at(60), at(180))).await });
+    }
+    until("a range query hangs", || !server.seen().is_empty()).await;
+    let neighbor = source.for_namespace("neighbor");
+    assert_eq!(neighbor.history(&query("m"), (at(60), at(180))).await, Ok(Vec::new()));
+    assert_eq!(server.texts(), ["slow", "m"]);
+}
+
+#[tokio::test]
+async fn r33_retry_after_delays_all_range_queries_and_keeps_the_pieces_that_were_read() {
+    let times = Arc::new(Mutex::new(Vec::new()));
+    let arrivals = Arc::clone(&times);
+    let server = Fake::start(move |_| {
+        let mut arrivals = arrivals.lock().unwrap();
+        arrivals.push(Instant::now());
+        let mut response = respond(200, vector(""));
+        if arrivals.len() == 2 {
+            response = respond(429, "");
+            response.headers_mut().insert("retry-after", 1.into());
+        }
+        std::future::ready(response)
+    })
+    .await;
+    let source = client(SourceConfig::new(server.url()));
+    let (first, second) = (query("first"), query("second"));
+    let (two_days, one_minute) = ((at(0), at(86_400)), (at(0), at(0)));
+    let results = tokio::join!(source.history(&first, two_days), source.history(&second, one_minute));
+    assert_eq!(results, (Ok(Vec::new()), Ok(Vec::new())));
+    let seen = server
+        .seen()
+        .into_iter()
+        .filter(|seen| seen.parameters["query"] == "first");
+    let starts: Vec<_> = seen.map(|seen| seen.parameters["start"].clone()).collect();
+    assert_eq!(starts, ["0.000", "86400.000", "86400.000"]);
+    let times = times.lock().unwrap();
+    assert!(times[2] - times[1] >= Duration::from_secs(1));
 }

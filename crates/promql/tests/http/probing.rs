@@ -204,7 +204,7 @@ async fn r4_missing_result_does_not_count_as_zero_until_a_lookback_has_passed() 
 #[tokio::test]
 async fn r4_missing_result_does_not_count_as_zero_while_its_scrape_target_is_down() {
     let table = [
-        (200, rows(&[("down", 1.0)]), false),
+        (200, rows(&[("down", 0.0)]), false),
         (503, String::new(), false),
         (
             200,
@@ -217,7 +217,8 @@ async fn r4_missing_result_does_not_count_as_zero_while_its_scrape_target_is_dow
         let probe_body = down.clone();
         let server = Fake::start(move |seen| {
             let (status, body) = match &seen.parameters["query"] {
-                text if text.contains("up == 0") => (status, down.clone()),
+                text if text.contains("\"down\"") => (status, down.clone()),
+                text if text.contains("\"had\"") => (200, rows(&[("had", 1.0)])),
                 text if text.contains("count(up") => (200, number("3")),
                 _ => (200, vector("")),
             };

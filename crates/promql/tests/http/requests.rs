@@ -124,6 +124,7 @@ async fn long_query_is_sent_as_a_post_form() {
             ["dedup", "query", "timeout"]
         );
         assert_eq!(seen.parameters["query"], text);
+        assert_eq!(seen.in_url["dedup"], "true");
     }
 }
 

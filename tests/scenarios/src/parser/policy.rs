@@ -1,7 +1,10 @@
 //! Parses the settings of a policy. Numbers have the same limits as in the CRD's schema.
 
+use std::collections::BTreeMap;
+
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
+use autoscaler_core::schedule::{Periods, Schedule};
 use autoscaler_core::{
     Bounds, Cooldown, Fallback, MetricPolicy, RatePolicy, RateUnit, Replicas, ScalingRules, Seconds, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
@@ -9,8 +12,10 @@ use autoscaler_core::{
 use autoscaler_promql::PlannedQuery;
 
 use super::promql;
+use crate::forecast::Forecast;
 use crate::scenario::{Metric, Setting, Spec};
 use crate::text::{Found, ParseError, Statement, Words};
+use crate::time;
 
 const DEFAULT_INTERVAL: Seconds = Seconds::new(15);
 const HOUR: u32 = 3_600;
@@ -60,12 +65,19 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
         scale_down: ScalingRules::default_scale_down(),
         cooldown: Cooldown::default(),
         fallback: None,
+        schedules: BTreeMap::new(),
+        forecasts: Vec::new(),
+        cap: None,
     };
     for setting in settings {
         spec.set(setting);
     }
     if spec.metrics.is_empty() {
         return Err(lacks("a setting metric"));
+    }
+    let has_metric = |forecast: &Forecast| spec.metrics.iter().any(|metric| metric.policy.name == forecast.metric);
+    if !spec.forecasts.iter().all(has_metric) {
+        return Err(lacks("a metric for each forecast"));
     }
     Ok(spec)
 }
@@ -74,6 +86,8 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
 fn is_same(one: &Setting, other: &Setting) -> bool {
     match (one, other) {
         (Setting::Metric(one), Setting::Metric(other)) => one.policy.name == other.policy.name,
+        (Setting::Schedule(one, _), Setting::Schedule(other, _)) => one == other,
+        (Setting::Forecast(one), Setting::Forecast(other)) => one.metric == other.metric,
         _ => std::mem::discriminant(one) == std::mem::discriminant(other),
     }
 }
@@ -92,13 +106,22 @@ pub(super) fn setting(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         }),
         ("cooldown", cooldown),
         ("fallback", fallback),
+        ("schedule", schedule),
+        ("forecast", forecast),
+        ("cap", cap),
     ])?;
     read(words)
 }
 
 fn bounds(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     let (line, min, max) = (words.line, words.count()?, words.count()?);
-    Bounds::new(min, max).map(Setting::Bounds).map_err(|_| {
+    let bounds = if min == Replicas::ZERO {
+        words.keyword("idle")?;
+        Bounds::from_zero(max, words.seconds(0, DAY)?)
+    } else {
+        Bounds::new(min, max)
+    };
+    bounds.map(Setting::Bounds).map_err(|_| {
         let expected = "a lowest count that is not above the highest, both at least 1";
         ParseError::new(line, expected, Found::Text(format!("{min} {max}")))
     })
@@ -209,4 +232,58 @@ fn fallback(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     words.keyword("minReplicas")?;
     let min_replicas = Replicas::new(words.number(1, Replicas::MAX.get())?);
     Ok(Setting::Fallback(Fallback { after, min_replicas }))
+}
+
+fn schedule(words: &mut Words<'_>) -> Result<Setting, ParseError> {
+    let name = words.read("the name of a schedule", promql::metric_name)?;
+    let is_minimum = words.one_of(&[("min", true), ("max", false)])?;
+    let replicas = Some(words.count()?);
+    words.keyword("from")?;
+    let from = time::timestamp(words.duration()?);
+    words.keyword("until")?;
+    let until = time::timestamp(words.duration()?);
+    let (min, max) = if is_minimum { (replicas, None) } else { (None, replicas) };
+    let schedule = Schedule::new(name, min, max, Periods::Once { from, until });
+    Ok(Setting::Schedule(name.to_owned(), schedule))
+}
+
+fn forecast(words: &mut Words<'_>) -> Result<Setting, ParseError> {
+    let metric = words.read("the name of a metric", promql::metric_name)?.to_owned();
+    words.keyword("readyAfter")?;
+    let ready_after = words.seconds(0, HOUR)?.duration();
+    words.keyword("usually")?;
+    let usual = words.quantity()?;
+    let mut steps = Vec::new();
+    while words.take("then") {
+        let load = words.quantity()?;
+        words.keyword("at")?;
+        steps.push((words.duration()?, load));
+    }
+    Ok(Setting::Forecast(Forecast {
+        metric,
+        ready_after,
+        usual,
+        steps,
+    }))
+}
+
+fn cap(words: &mut Words<'_>) -> Result<Setting, ParseError> {
+    let query = words.read(promql::QUERY, promql::query)?;
+    let planned = PlannedQuery::new(&query.text, None);
+    Ok(Setting::Cap(Box::new(Metric {
+        policy: MetricPolicy {
+            name: "cap".to_owned(),
+            target: None,
+            when_missing: WhenMissing::Hold,
+            when_nan: WhenNan::Hold,
+            look_back: planned.look_back_seconds(),
+            warm_up: WarmUp::Sample,
+        },
+        max_sample_age: query.look_back(),
+        query,
+        planned,
+        look_back: None,
+        per_pod: false,
+        is_checked: true,
+    })))
 }

@@ -130,8 +130,8 @@ fn mode(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
 }
 
 fn edit(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
-    if words.peek() == Some("interval") {
-        return Err(words.unexpected("a setting other than interval"));
+    if let Some(fixed @ ("interval" | "forecast")) = words.peek() {
+        return Err(words.unexpected(&format!("a setting other than {fixed}")));
     }
     let setting: Setting = policy::setting(words)?;
     Ok(TimelineEvent::Policy(setting))

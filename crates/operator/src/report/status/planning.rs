@@ -2,7 +2,7 @@
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
-use autoscaler_core::explain;
+use autoscaler_core::{FailureClass, explain};
 use jiff::Timestamp;
 
 use crate::act::Acted;
@@ -80,10 +80,13 @@ fn describe(why: &Unavailable) -> (FeatureReason, String) {
         ),
         Unavailable::NoRecentValue => (feature::NOT_ENOUGH_HISTORY, "it has had no value for 15 minutes"),
         Unavailable::Failed(failure) => {
-            let text = format!(
+            let mut text = format!(
                 "the range query for its history failed: {}",
                 explain::why_failed(failure)
             );
+            if matches!(failure.class, FailureClass::Execution | FailureClass::Timeout) {
+                text.push_str("; if the query reads many series, replace it with a recording rule");
+            }
             return (feature::HISTORY_QUERY_FAILED, text);
         }
     };

@@ -30,7 +30,7 @@ use super::*;
 #[case(
     3,
     "    limits 1 10",
-    "line 3: expected one of bounds, interval, metric, scaleUp, scaleDown, cooldown, fallback, found \"limits\""
+    "line 3: expected one of bounds, interval, metric, scaleUp, scaleDown, cooldown, fallback, schedule, forecast, cap, found \"limits\""
 )]
 #[case(
     3,
