@@ -36,6 +36,23 @@ async fn rollout_blocks_only_scale_down(#[case] kind: &str) {
     env.wait_wanted(kind, "web", 1).await;
 }
 
+#[tokio::test]
+async fn r18_pods_that_a_quota_blocks_are_not_a_rollout() {
+    let env = TestEnv::new("quota").await;
+    env.set_load(800.0).await;
+    let quota = format!(
+        "apiVersion: v1\nkind: ResourceQuota\nmetadata: {{name: few, namespace: {}}}\nspec: {{hard: {{pods: 4}}}}\n",
+        env.namespace
+    );
+    env.create(&quota).await;
+    env.workload("Deployment", "web", 4).await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 8).await;
+    env.set_load(200.0).await;
+    env.wait_replicas("Deployment", "web", 2).await;
+}
+
 /// Pods below the `partition` are meant to keep the old revision, so this rollout is complete.
 #[tokio::test]
 async fn r18_statefulset_rollout_that_reached_its_partition_does_not_block_scale_down() {

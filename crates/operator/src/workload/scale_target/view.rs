@@ -114,8 +114,7 @@ impl TargetView {
             ready: ready(&object.data, shape),
             template: template(object, shape),
             rollout: rollout(object, shape),
-            has_old_replica_set: shape == Shape::Deployment
-                && count(&object.data, "/status/updatedReplicas") < count(&object.data, "/status/replicas"),
+            has_old_replica_set: shape == Shape::Deployment && has_outdated_pods(&object.data),
             first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
             owner: Owner::from_metadata(metadata),
             applied_by: applied_by(managers),
@@ -186,12 +185,20 @@ fn rollout(object: &DynamicObject, shape: Shape) -> Option<Rollout> {
     };
     match shape {
         Shape::Deployment | Shape::StatefulSet if lags() => Some(Rollout::GenerationLags),
-        Shape::Deployment if text(data, "/spec/strategy/type") != Some("Recreate") && !is_stuck(data) => {
-            updating(data, progress_deadline(data))
-        }
+        Shape::Deployment if replaces_pods(data) => updating(data, progress_deadline(data)),
         Shape::StatefulSet if rolls(data) => updating(data, None),
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet | Shape::Custom => None,
     }
+}
+
+/// Returns whether a Deployment is replacing outdated pods. Pods that do not exist, for example because a quota blocks
+/// them, are not outdated.
+fn replaces_pods(data: &Value) -> bool {
+    has_outdated_pods(data) && text(data, "/spec/strategy/type") != Some("Recreate") && !is_stuck(data)
+}
+
+fn has_outdated_pods(data: &Value) -> bool {
+    count(data, "/status/updatedReplicas").unwrap_or_default() < count(data, "/status/replicas").unwrap_or_default()
 }
 
 fn updating(data: &Value, until: Option<Timestamp>) -> Option<Rollout> {

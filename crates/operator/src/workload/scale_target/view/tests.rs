@@ -58,6 +58,7 @@ fn r18_deployment_rollout_lasts_until_its_progress_deadline() {
         "spec": {"replicas": 4, "progressDeadlineSeconds": 60},
         "status": {
             "observedGeneration": 2,
+            "replicas": 4,
             "updatedReplicas": 1,
             "conditions": [{"type": "Progressing", "lastUpdateTime": "2026-11-22T12:00:00Z"}],
         },
@@ -83,7 +84,7 @@ fn r18_stuck_rollout_is_ignored_after_its_progress_deadline(
     let progressing = json!({"type": "Progressing", "reason": reason, "lastUpdateTime": "2026-11-22T12:00:00Z"});
     let data = json!({
         "spec": {"replicas": 4, "progressDeadlineSeconds": seconds},
-        "status": {"observedGeneration": 2, "updatedReplicas": 1, "conditions": [progressing]},
+        "status": {"observedGeneration": 2, "replicas": 4, "updatedReplicas": 1, "conditions": [progressing]},
     });
     let until = match view("Deployment", data).rollout {
         Some(Rollout::Updating { until, .. }) => until,
@@ -92,11 +93,19 @@ fn r18_stuck_rollout_is_ignored_after_its_progress_deadline(
     assert_eq!(until, expected.map(|time| time.parse().unwrap()));
 }
 
+#[rstest]
+#[case::blocked_by_a_quota(json!({"observedGeneration": 2, "replicas": 4, "updatedReplicas": 4}))]
+#[case::scaled_up_from_zero(json!({"observedGeneration": 2}))]
+fn r18_missing_pods_of_a_deployment_are_not_a_rollout(#[case] status: Value) {
+    let data = json!({"spec": {"replicas": 8}, "status": status});
+    assert_eq!(view("Deployment", data).rollout, None);
+}
+
 #[test]
 fn r18_deployment_with_recreate_strategy_has_no_rollout() {
     let data = json!({
         "spec": {"replicas": 4, "strategy": {"type": "Recreate"}},
-        "status": {"observedGeneration": 2, "updatedReplicas": 1},
+        "status": {"observedGeneration": 2, "replicas": 4, "updatedReplicas": 1},
     });
     assert_eq!(view("Deployment", data).rollout, None);
 }
