@@ -2,6 +2,7 @@
 //! After the commit, it finishes the leave.
 
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Work};
+use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::recorder::Loss;
 use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
@@ -181,6 +182,26 @@ async fn disturbance_before_the_commit_aborts_the_leave_and_reopens_listeners(#[
         aborted.gate_reaction = last.unwrap().at.duration_since(happened).max(SignedDuration::ZERO);
     }
     numbers::record_part("aborted", aborted);
+}
+
+#[tokio::test]
+async fn m5_returning_load_aborts_the_leave_although_its_probes_time_out() {
+    let case = CrashCase::new("unprobed", 3, 15).await;
+    let operator = case.operator("operator").await;
+    case.before_the_commit().await;
+    let env = &case.cluster.env;
+    env.proxy.inject_for("\"probe\"", Fault::Hang);
+    // An incomplete result that still recommends 2 members does not abort the leave.
+    operator.wait_evaluations(4).await;
+    assert_eq!(case.times(REOPEN), 0);
+
+    // Only a recommendation other than the 3 present members is probed.
+    case.recommend(4).await;
+    let aborted = Ended::Aborted(AbortCause::Load);
+    let result = case.cluster.result_text(Work::Leave(Leave::Gating), 3, 2, aborted);
+    case.cluster.wait_result(&result).await;
+    assert_eq!(case.stopped_listeners(3).await, Vec::<String>::new());
+    assert_eq!(case.cluster.calls("--kill_sessions"), 0);
 }
 
 #[tokio::test]

@@ -21,8 +21,10 @@ pub(crate) struct Intent {
     version: (i64, bool),
     /// The decided replica counts. `None` if the evaluation made no decision.
     counts: Option<DesiredReplicas>,
-    /// The replicas that the metrics recommend, before windows and rate limits. `None` if a metric is unusable.
+    /// The replicas that the metrics recommend, before windows and rate limits. `None` if no metric is usable.
     recommended: Option<Replicas>,
+    /// Whether all metrics are Fresh. Otherwise the load needs at least the recommended replicas, and maybe more.
+    is_complete: bool,
     /// The reason, if any, why no operation may start. It also aborts an operation that has not committed.
     stop: Option<Stop>,
     /// `minReplicas` and `maxReplicas` with the active schedules applied (R32), if the spec can be read.
@@ -52,6 +54,7 @@ impl Intent {
             version: version(snapshot),
             counts: None,
             recommended: None,
+            is_complete: false,
             stop: stop(snapshot),
             bounds: spec.map(|spec| spec.scheduled(now).effective_bounds(spec.policy.bounds)),
             cooldown: spec.map_or(Seconds::ZERO, |spec| spec.policy.cooldown.down),
@@ -71,6 +74,7 @@ impl Intent {
                 free: free.desired,
             }),
             recommended: recommended(free).map(|count| self.bounds.map_or(count, |(min, max)| count.clamp(min, max))),
+            is_complete: free.metrics().all(|step| step.blocks_since().is_none()),
             ..self
         }
     }
@@ -109,6 +113,7 @@ impl Intent {
                 free: desired,
             }),
             recommended: Some(desired),
+            is_complete: true,
             stop: None,
             bounds: Some(bounds),
             cooldown,
@@ -147,6 +152,7 @@ impl Intent {
             return desired;
         };
         if let Some(recommended) = self.recommended
+            && self.is_complete
             && Direction::between(replicas, recommended) != Some(direction)
         {
             return desired; // The metrics no longer recommend this direction.
@@ -173,11 +179,18 @@ impl Intent {
             (None, _) => self.desired(replicas, membership.past().goal),
         };
         let limited = self.counts.filter(|counts| counts.desired == desired);
+        // An incomplete result can show that the load has returned, but not that it has fallen (M5).
+        let needs_member = in_progress
+            .is_some_and(|operation| matches!(operation.work, Work::Leave(_)) && self.recommended > Some(operation.to));
         let requests = &snapshot.requests;
         Wish {
             desired,
             at_any_rate: limited.map_or(desired, |counts| counts.at_any_rate),
-            asked: self.recommended,
+            asked: if self.is_complete || needs_member {
+                self.recommended
+            } else {
+                None
+            },
             is_new: membership.is_intent_new(),
             floor: floor
                 .or(operation.map(|operation| operation.floor))
@@ -210,14 +223,11 @@ fn stop(snapshot: &Snapshot) -> Option<Stop> {
     spec.membership.is_none().then_some(Stop::MembershipRemoved)
 }
 
-/// Returns the replicas that the metrics recommend, or `None` if an unusable metric blocks scaling down. A
-/// recommendation in a direction that the spec disables does not count.
+/// Returns the replicas that the usable metrics recommend. A recommendation in a direction that the spec disables does
+/// not count.
 fn recommended(free: &Decision) -> Option<Replicas> {
     let is_disabled = |limit: &Limit| matches!(limit.cause, LimitCause::Disabled { .. });
     let (_, recommended) = free.merged()?;
-    if free.metrics().any(|step| step.blocks_since().is_some()) {
-        return None;
-    }
     Some(if free.limits().any(is_disabled) {
         free.desired
     } else {
