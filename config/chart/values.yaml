@@ -89,7 +89,7 @@ replicas: 2
 # The limits are enough for 10,000 simple autoscalers.
 resources:
   requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
-  limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}
+  limits: {cpu: "1", memory: 384Mi, ephemeral-storage: 512Mi}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -64,7 +64,7 @@ spec:
         # The limits are enough for 10,000 simple autoscalers; see docs/guide/operate.md.
         resources:
           requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
-          limits: {cpu: "1", memory: 256Mi, ephemeral-storage: 512Mi}
+          limits: {cpu: "1", memory: 384Mi, ephemeral-storage: 512Mi}
         # Fails only if a restart would help: when the operator has stopped making progress.
         livenessProbe:
           httpGet: {path: /healthz, port: metrics}
