@@ -77,7 +77,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 50 minutes o
 test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc test test-extended test-shared test-side-by-side test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
+	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
 ##@ Single suites
 
@@ -248,6 +248,11 @@ replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Pr
 	$(CARGO) build --locked --release --package kubectl-mas
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored time_of_a_fleet_replay
 
+.PHONY: source-numbers
+source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)
+	@# One at a time, because one test's operator watches all namespaces.
+	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored --test-threads 1 source_load::$(FILTER)
+
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)
 	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture --include-ignored
@@ -312,6 +317,19 @@ deny: toolchain $(DENY) ## Check the dependencies' licenses, bans and sources, a
 	@if timeout 30 git ls-remote --exit-code --quiet $(ADVISORIES) HEAD >/dev/null 2>&1; then \
 		echo $(DENY) check advisories; $(DENY) --log-level error check advisories; \
 	else echo "known vulnerabilities are NOT checked: $(ADVISORIES) is not reachable"; fi
+
+CARGO_SEMVER_CHECKS := cargo-semver-checks-0.51.0
+SEMVER_CHECKS := $(CACHE)/tools/$(CARGO_SEMVER_CHECKS)/bin/cargo-semver-checks
+
+$(SEMVER_CHECKS):
+	@echo "building cargo-semver-checks (once, about 10 minutes on two cores)"
+	@$(CARGO) install --locked --quiet --debug --root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
+
+# As a minor release, because the step from 0.2 to 0.3 would otherwise allow every break.
+.PHONY: semver
+semver: toolchain $(SEMVER_CHECKS) ## Check that code written for the previous release's autoscaler-api and autoscaler-core still compiles
+	@$(FETCH_PREVIOUS)
+	$(SEMVER_CHECKS) semver-checks --package autoscaler-api --package autoscaler-core --baseline-rev $(PREVIOUS) --release-type minor
 
 .PHONY: xtask
 xtask: toolchain

@@ -9,7 +9,7 @@ mod adapter;
 mod counted_twice;
 mod feed;
 pub(crate) mod healthy;
-mod lost;
+pub(crate) mod lost;
 mod pods;
 pub(crate) mod store;
 mod watch;
@@ -79,6 +79,7 @@ const SITUATIONS: &[Situation] = situations![
     lost::only_the_sidecar_of_a_pod_is_scraped | NO_UP,
     lost::own_pod_is_not_scraped_with_a_value_target,
     lost::own_pod_is_in_a_crash_loop | NO_UP,
+    lost::saturated_pods_report_only_a_lost_backend | NO_MARKERS,
     lost::foreign_target_is_down | NO_UP,
     lost::scrapes_resume | NO_UP,
     lost::unready_pods_leave_a_join,
@@ -93,6 +94,7 @@ const SITUATIONS: &[Situation] = situations![
     counted_twice::some_series_are_later,
     healthy::idle_pods_have_no_series,
     healthy::lists_vanish_when_empty,
+    healthy::other_up_gauges_are_zero | NO_MARKERS,
     healthy::replaced_pods_take_rare_series_along,
     healthy::foreign_pod_is_replaced,
     healthy::failed_pod_stays_a_target,
@@ -106,6 +108,7 @@ const SITUATIONS: &[Situation] = situations![
     zero::or_vector_zero | NO_UP,
     zero::query_never_had_series | NO_UP,
     zero::exporter_is_down | NO_UP,
+    zero::exporter_has_lost_its_backend | NO_UP,
     zero::job_has_no_target | NO_UP,
     zero::store_has_no_up | HAS_UP,
     zero::only_own_pods_have_series,

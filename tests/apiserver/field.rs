@@ -4,7 +4,7 @@
 //! `make test-backends` runs it, as `counted_twice::rates_of_ended_pods`.
 
 use crate::backends::store::Backend::{Otlp, RemoteWrite, Scrape};
-use crate::backends::{healthy, zero};
+use crate::backends::{healthy, lost, zero};
 
 /// <https://github.com/micrometer-metrics/micrometer/issues/3207>
 #[tokio::test]
@@ -25,6 +25,13 @@ async fn r2_series_that_only_replaced_pods_exported_do_not_block_a_scale_down() 
 #[ignore = "needs Prometheus 3: make test-extended"]
 async fn r2_series_that_vanish_when_a_redis_list_is_empty_do_not_block_a_scale_down() {
     healthy::lists_vanish_when_empty(Scrape).await;
+}
+
+/// <https://github.com/hipages/php-fpm_exporter/issues/160>
+#[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_saturated_pods_that_report_only_a_lost_backend_cause_no_scale_down() {
+    lost::saturated_pods_report_only_a_lost_backend(Scrape).await;
 }
 
 /// <https://github.com/prometheus/prometheus/issues/10755>

@@ -93,7 +93,10 @@ async fn r33_forecast_survives_a_restart_and_a_failed_history_leaves_scaling_to_
     assert!((operator.metric("metric_autoscaler_forecast_value", "").await - 400.0).abs() < 0.1);
     operator.wait_evaluations(3).await;
     let range_queries = operator.metric("metric_autoscaler_queries_total", "kind=\"history\"");
-    assert!((range_queries.await - 1.0).abs() < 0.1);
+    assert!(
+        (range_queries.await - 8.0).abs() < 0.1,
+        "a week and some hours, a day at a time"
+    );
 
     drop(operator);
     let fault = Fault::Respond {

@@ -9,6 +9,7 @@ mod elasticsearch;
 mod etcd;
 mod expected;
 mod forgotten;
+mod handover;
 mod installed;
 mod manual;
 mod member_cluster;

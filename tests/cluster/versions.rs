@@ -61,27 +61,21 @@ async fn upgrade_and_rollback_cause_no_extra_scaling() {
 
 /// Checks the rollback table of `docs/guide/upgrade.md`: the newer CRD with the older operator.
 async fn previous_release_handles_new_fields(ns: &TestNamespace) {
-    let query = format!("query: '{}'", ns.query());
-    let dotted = format!("prometheus: {{{query}, perPod: {{podLabel: k8s.pod.name}}}}");
-    let unchecked = format!("prometheus: {{{query}}}, dataChecks: Disabled");
-    for (name, fields, reason) in [
-        ("dotted", dotted, "InvalidSpec"),
-        ("unchecked", unchecked, "ValidMetricFound"),
-    ] {
-        ns.workload("Deployment", name, 1).await;
-        let metrics = format!("metrics: [{{{fields}, target: {{averageValue: 1k}}}}]");
-        ns.beta("Deployment", name, &metrics).await;
-        ns.wait_status_contains(name, reason).await;
-        assert_eq!(ns.written_replicas(name), Vec::<u32>::new());
-    }
+    ns.workload("Deployment", "unchecked", 1).await;
+    let metric = format!(
+        "{{prometheus: {{query: '{}'}}, target: {{averageValue: 1k}}}}",
+        ns.query()
+    );
+    let fields = format!("metrics: [{metric}], dataChecks: Disabled");
+    ns.beta("Deployment", "unchecked", &fields).await;
+    ns.wait_status_contains("unchecked", "ValidMetricFound").await;
+    assert_eq!(ns.written_replicas("unchecked"), Vec::<u32>::new());
 }
 
 async fn this_version_handles_new_fields(ns: &TestNamespace) {
-    // The spec is valid now, and no series has that label.
-    ns.wait_status_contains("dotted", "WrongResultType").await;
     let unchecked = ns.get("metricautoscaler", "unchecked").await;
-    assert_eq!(unchecked["spec"]["metrics"][0]["dataChecks"], "Disabled");
-    let delete = ["delete", "mas", "dotted", "unchecked", "--namespace", &ns.namespace];
+    assert_eq!(unchecked["spec"]["dataChecks"], "Disabled");
+    let delete = ["delete", "mas", "unchecked", "--namespace", &ns.namespace];
     ns.installation.kubectl(&delete).await;
 }
 

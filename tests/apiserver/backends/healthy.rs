@@ -87,6 +87,23 @@ pub(crate) async fn lists_vanish_when_empty(backend: Backend) {
     with_repeated(4, 4, fill, follows(&web, |load| redis.set(default, load - 3.0))).await;
 }
 
+/// Each of three exporters has a gauge named `..._up` at 0, but none has lost the query's series because of it.
+pub(super) async fn other_up_gauges_are_zero(backend: Backend) {
+    let web = Workload::start(backend, Setup::workers(6)).await;
+    let with_series = web.exporter("broker-a", &[(QUEUE, LOW), ("queue_up", 0.0)]).await;
+    let _never_had_it = web.exporter("broker-b", &[("queue_up", 0.0)]).await;
+    let others = [
+        (QUEUE, 0.0),
+        ("queue_up", 1.0),
+        ("queue_mirror_up", 0.0),
+        ("mysql_up", 0.0),
+    ];
+    let emptied = web.exporter("broker-c", &others).await;
+    emptied.remove(QUEUE);
+    web.autoscale(1, metric(QUEUE_LENGTH)).await;
+    follows(&web, |load| with_series.set(QUEUE, load)).await;
+}
+
 /// Adds `count` more series for rare status codes to a pod. Their rate is 0.
 fn add_rare_series(pod: &Exporter, count: usize) {
     let all = ["404", "400", "401", "409", "500", "503"].map(|status| REQUESTS.replace("200", status));

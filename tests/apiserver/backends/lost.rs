@@ -60,6 +60,31 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     web.scales_to(2).await;
 }
 
+/// PHP-FPM needs a free worker to report its status. Without one, its exporter is scraped but has only `phpfpm_up 0`.
+pub(crate) async fn saturated_pods_report_only_a_lost_backend(backend: Backend) {
+    const ACTIVE: &str = "phpfpm_active_processes";
+    let export = |pod: &Exporter, share: Share| {
+        pod.set(ACTIVE, share.even());
+        pod.set("phpfpm_up", 1.0);
+    };
+    let setup = Setup {
+        export,
+        ..Setup::serving(288.0)
+    };
+    let web = start(backend, setup).await;
+    let query = r#"sum(phpfpm_active_processes{namespace="shop"})"#;
+    autoscale(&web, query).await;
+    for pod in &web.pods()[..4] {
+        pod.instance.set("phpfpm_up", 0.0);
+        pod.instance.remove(ACTIVE);
+    }
+    web.wait_result(query, is_below(100.0)).await;
+    web.wait_reason("ScaleDownLimitedByMetric", "phpfpm_up").await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
 /// The first pod exports the series. The second never had it, because only its sidecar can be scraped. The third is
 /// idle, and has an additional scrape target on a closed port.
 pub(super) async fn only_the_sidecar_of_a_pod_is_scraped(backend: Backend) {

@@ -107,6 +107,17 @@ pub(super) async fn exporter_is_down(backend: Backend) {
     sleeps_and_wakes(&web, &redis).await;
 }
 
+/// The exporter is up, but cannot reach Redis. The list has no series then, just as when it is empty.
+pub(super) async fn exporter_has_lost_its_backend(backend: Backend) {
+    let (web, redis) = start_with_jobs(backend, zero_when_missing(JOB_COUNT)).await;
+    redis.set("redis_up", 0.0);
+    redis.remove(JOBS);
+    web.wait_reason("MetricMissing", "redis_up").await;
+    web.holds().await;
+    redis.set("redis_up", 1.0);
+    sleeps_and_wakes(&web, &redis).await;
+}
+
 /// The job that had the series has lost its only target.
 pub(super) async fn job_has_no_target(backend: Backend) {
     let (web, redis) = start_with_jobs(backend, zero_when_missing(JOB_COUNT)).await;

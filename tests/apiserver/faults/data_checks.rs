@@ -151,3 +151,37 @@ async fn r4_or_vector_zero_does_not_count_as_idle_while_a_scrape_fails() {
     env.wait_status("web", "the countdown runs", |status| status.idle_since.clone())
         .await;
 }
+
+/// Some sources reject the probes, but not the queries.
+#[tokio::test]
+async fn r1_data_checks_of_the_spec_apply_to_every_query_unless_a_metric_overrides_them() {
+    let env = TestEnv::new("unchecked").await;
+    env.proxy.inject_for("\"probe\"", Fault::status(422));
+    for pod in 0..4 {
+        env.exporter.set(&format!(r#"busy{{pod="web-{pod}"}}"#), 0.0);
+    }
+    env.exporter.set("partitions", 3.0);
+    env.set_load(400.0).await;
+    env.workload("StatefulSet", "web", 4).await;
+    let own = |name: &str| format!(r#"{name}{{namespace="{}"}}"#, env.namespace);
+    let mut metric = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    let fields = json!({
+        "dataChecks": "Disabled",
+        "metrics": [metric],
+        "busyPods": {"query": own("busy"), "maxWaitSeconds": 3600},
+        "maxReplicasFrom": {"query": own("partitions")},
+    });
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    let _operator = env.operator().await;
+    env.wait_replicas("StatefulSet", "web", 3).await;
+    env.set_load(200.0).await;
+    env.wait_replicas("StatefulSet", "web", 2).await;
+    assert!(!env.proxy.queries().iter().any(|query| query.contains("\"probe\"")));
+
+    metric["dataChecks"] = json!("Enabled");
+    env.edit("web", json!({"spec": {"metrics": [metric]}})).await;
+    env.set_load(100.0).await;
+    env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
+        .await;
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
+}

@@ -130,8 +130,26 @@ impl PrometheusOptions {
         step: Duration,
         value: impl Fn(Duration) -> f64,
     ) -> Self {
+        self.history.push(History::sampled(
+            series.into(),
+            (ago, ago.saturating_sub(until)),
+            step,
+            value,
+        ));
+        self
+    }
+
+    /// Backfills a series that continues for `ahead` after now, so that it stays fresh without a scrape.
+    #[must_use]
+    pub fn with_history_ahead(
+        mut self,
+        series: impl Into<String>,
+        (ago, ahead): (Duration, Duration),
+        step: Duration,
+        value: impl Fn(Duration) -> f64,
+    ) -> Self {
         self.history
-            .push(History::sampled(series.into(), (ago, until), step, value));
+            .push(History::sampled(series.into(), (ago, ago + ahead), step, value));
         self
     }
 }

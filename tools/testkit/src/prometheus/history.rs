@@ -20,10 +20,10 @@ pub(super) struct History {
 }
 
 impl History {
-    /// Samples `value` every `step`, from `ago` before now to `until` before now.
+    /// Samples `value` every `step`, from `ago` before now, for `length`.
     pub(super) fn sampled(
         series: String,
-        (ago, until): (Duration, Duration),
+        (ago, length): (Duration, Duration),
         step: Duration,
         value: impl Fn(Duration) -> f64,
     ) -> Self {
@@ -31,7 +31,7 @@ impl History {
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default()
             .saturating_sub(ago);
-        let ages = (0..).map(|number| step * number).take_while(|age| *age + until <= ago);
+        let ages = (0..).map(|number| step * number).take_while(|age| *age <= length);
         let samples = ages.map(|age| ((start + age).as_millis(), value(age))).collect();
         Self { series, samples }
     }
@@ -102,7 +102,7 @@ mod tests {
     fn backfilled_samples_are_rendered_as_openmetrics_grouped_by_metric_name() {
         let past = |series: &str| {
             let minute = Duration::from_mins(1);
-            let mut history = History::sampled(series.to_owned(), (2 * minute, Duration::ZERO), minute, |age| {
+            let mut history = History::sampled(series.to_owned(), (2 * minute, 2 * minute), minute, |age| {
                 age.as_secs_f64()
             });
             let start = history.samples[0].0;

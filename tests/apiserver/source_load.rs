@@ -1,0 +1,225 @@
+//! The load that the operator puts on a real Prometheus, and how namespaces share it. `make source-numbers` prints the
+//! figures, and also runs the tests that take minutes.
+#![expect(clippy::print_stdout, reason = "the figures are a result of these tests")]
+
+use std::time::Duration;
+
+use autoscaler_testkit::fault_proxy::Fault;
+use autoscaler_testkit::http::{answer, pooled_client};
+use autoscaler_testkit::prometheus::PrometheusOptions;
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use crate::shared::plane;
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
+
+const SCRAPE: Duration = Duration::from_secs(15);
+const HOUR: Duration = Duration::from_hours(1);
+const RATE: &str = "sum(rate(http_requests_total[5m]))";
+
+fn metric(query: &str) -> Value {
+    json!({"prometheus": {"query": query}, "target": {"averageValue": 1000}})
+}
+
+/// Returns the number of samples that all queries have read, by Prometheus' own count.
+async fn samples_read(env: &TestEnv) -> f64 {
+    let request = pooled_client().get(format!("{}/metrics", env.prometheus.url()));
+    let text = answer(request).await.unwrap();
+    let mut lines = text.lines();
+    let count = lines.find_map(|line| line.strip_prefix("prometheus_engine_query_samples_total "));
+    count.unwrap().parse().unwrap()
+}
+
+/// The state of one of ten pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Pod {
+    Healthy,
+    WithoutSeries,
+    DownForAnHour,
+}
+
+/// Backfills six hours of ten pods with 50 series each, and an unrelated scrape target that is down. The samples reach
+/// into the future, so that they do not become late during the test.
+fn with_ten_pods(last: Pod) -> PrometheusOptions {
+    let all_along = (6 * HOUR, HOUR / 4);
+    let mut options = PrometheusOptions::default();
+    options = options.with_history_ahead(r#"up{job="other",instance="other:80"}"#, all_along, SCRAPE, |_| 0.0);
+    for pod in 0..10 {
+        let state = if pod == 9 { last } else { Pod::Healthy };
+        let labels = format!(r#"job="web",instance="web-{pod}:80",pod="web-{pod}""#);
+        let is_up = move |age| f64::from(state != Pod::DownForAnHour || age <= 5 * HOUR);
+        options = options.with_history_ahead(format!("up{{{labels}}}"), all_along, SCRAPE, is_up);
+        for path in 0..50 {
+            let series = format!(r#"http_requests_total{{{labels},path="{path}"}}"#);
+            let requests = |age: Duration| age.as_secs_f64();
+            options = match state {
+                Pod::Healthy => options.with_history_ahead(series, all_along, SCRAPE, requests),
+                Pod::DownForAnHour => options.with_history_until(series, (6 * HOUR, HOUR), SCRAPE, requests),
+                Pod::WithoutSeries => options,
+            };
+        }
+    }
+    options
+}
+
+/// Twenty evaluations are one default stabilization window.
+#[rstest]
+#[case::rate(RATE, Pod::Healthy, 5.0)]
+#[case::rate_with_an_idle_pod(RATE, Pod::WithoutSeries, 5.0)]
+#[case::rate_with_a_pod_that_is_down(RATE, Pod::DownForAnHour, 5.0)]
+#[case::instant_selector("sum(http_requests_total) / 1000000", Pod::Healthy, 31.0)]
+#[tokio::test]
+#[ignore = "backfills 750,000 samples: make test-extended"]
+async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_down_waits(
+    #[case] query: &str,
+    #[case] last: Pod,
+    #[case] most: f64,
+) {
+    let env = TestEnv::with_prometheus("probe-cost", with_ten_pods(last)).await;
+    env.workload("StatefulSet", "web", 10).await;
+    let before = samples_read(&env).await;
+    env.prometheus.value(query).await.unwrap();
+    let of_query = samples_read(&env).await - before;
+
+    let operator = env.operator().await;
+    let window = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
+    let fields = json!({"metrics": [metric(query)], "behavior": window, "intervalSeconds": 2});
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    let sent = || env.proxy.queries().iter().filter(|sent| *sent == query).count();
+    eventually("a window of evaluations", 3 * DEADLINE, || async { sent() > 20 }).await;
+    drop(operator);
+    let evaluations = f64::from(u32::try_from(sent()).unwrap());
+    let of_probes = (samples_read(&env).await - before - of_query) / evaluations - of_query;
+    let factor = of_probes / of_query;
+    println!("{query}, {last:?}: the query reads {of_query} samples, its probes {of_probes:.0}: {factor:.1} times");
+    assert!((1.0..=most).contains(&factor), "{factor}");
+    assert_eq!(env.status("web").await.current_metrics[0].reading, "Fresh");
+}
+
+/// Starts an autoscaler with a forecast over `series` counters that Prometheus has had for a week.
+async fn forecasting(series: u32, mut options: PrometheusOptions) -> TestEnv {
+    plane().await;
+    for number in 0..series {
+        let name = format!(r#"http_requests_total{{pod="{}",path="{}"}}"#, number / 50, number % 50);
+        options = options.with_history_ahead(name, (172 * HOUR, HOUR), Duration::from_mins(4), |age| {
+            age.as_secs_f64()
+        });
+    }
+    let env = TestEnv::with_prometheus("forecast-wide", options).await;
+    env.workload("Deployment", "web", 1).await;
+    let metrics = [metric("sum(rate(http_requests_total[10m]))")];
+    let fields = json!({"metrics": metrics, "forecast": {"readyAfterSeconds": 300}});
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    env
+}
+
+fn range_queries(env: &TestEnv) -> usize {
+    let requests = env.proxy.requests();
+    requests
+        .iter()
+        .filter(|request| request.path.ends_with("query_range"))
+        .count()
+}
+
+/// A day of ten series has 14,400 samples.
+#[rstest]
+#[case::a_day_fits(20_000, 8)]
+#[case::half_a_day_fits(10_000, 1 + 15)]
+#[tokio::test]
+async fn r33_history_is_fetched_in_pieces_that_fit_the_sample_limit(#[case] limit: u32, #[case] requests: usize) {
+    let options = PrometheusOptions::default().with_arg(format!("--query.max-samples={limit}"));
+    let env = forecasting(10, options).await;
+    let _operator = env.operator().await;
+    env.wait_condition("web", "ForecastAvailable", "True", "ForecastComputed")
+        .await;
+    env.wait_summary_mentions("web", &["forecast 10"]).await;
+    assert_eq!(range_queries(&env), requests);
+}
+
+#[tokio::test]
+async fn r33_status_advises_a_recording_rule_if_no_piece_fits_the_sample_limit() {
+    let env = forecasting(10, PrometheusOptions::default().with_arg("--query.max-samples=500")).await;
+    let _operator = env.operator().await;
+    let message = env.wait_condition("web", "ForecastAvailable", "False", "HistoryQueryFailed");
+    assert_mentions(&message.await, &["422", "recording rule"]);
+}
+
+#[tokio::test]
+#[ignore = "backfills 13 million samples: make source-numbers"]
+async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_prometheus() {
+    let env = forecasting(5000, PrometheusOptions::default()).await;
+    let peak = || {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", env.prometheus.server.pid())).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+        line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() / 1024
+    };
+    let before = peak();
+    let _operator = env.operator().await;
+    let reason = eventually_slowly("the history is read", 10 * DEADLINE, || async {
+        let mut conditions = env.status("web").await.conditions.into_iter();
+        let reason = conditions.find(|condition| condition.type_ == "ForecastAvailable");
+        let reason = reason.map(|condition| condition.reason);
+        reason.filter(|reason| reason != "LoadingHistory").ok_or("loading")
+    })
+    .await;
+    let (requests, after) = (range_queries(&env), peak());
+    println!("{reason} after {requests} range queries; Prometheus peaked at {after} MiB, and at {before} MiB before");
+    assert_eq!(reason, "ForecastComputed");
+}
+
+/// One namespace has more slow queries and slow histories than the source has slots.
+#[tokio::test]
+#[ignore = "depends on real timeouts: make source-numbers"]
+async fn time_of_a_neighbors_queries_beside_a_namespace_with_slow_ones() {
+    let busy = TestEnv::new("busy").await;
+    let mut neighbor = TestEnv::new("neighbor").await;
+    neighbor.proxy.inject_for("slow", Fault::Slow(Duration::from_secs(3)));
+    neighbor.proxy.inject_where(
+        |request| request.path.ends_with("query_range") && request.query().is_some_and(|query| query.contains("slow")),
+        Fault::Slow(Duration::from_secs(55)),
+    );
+    neighbor.has_the_cluster = true;
+    let operator = neighbor.operator().await;
+    for number in 0..20 {
+        let name = format!("web-{number}");
+        busy.create_workload("Deployment", &name, 1).await;
+        let metrics: Vec<_> = (0..8)
+            .map(|index| metric(&format!("sum(slow_{number}_{index})")))
+            .collect();
+        let mut fields = json!({"metrics": metrics, "mode": "DryRun", "intervalSeconds": 15});
+        if number == 0 {
+            fields["forecast"] = json!({"readyAfterSeconds": 300});
+        }
+        busy.create(&busy.beta("Deployment", &name, fields)).await;
+    }
+    operator.wait_evaluations(20).await;
+
+    neighbor.set_load(1000.0).await;
+    neighbor.workload("Deployment", "web", 1).await;
+    let fields = json!({
+        "metrics": [metric(&neighbor.load())], "intervalSeconds": 15, "forecast": {"readyAfterSeconds": 300},
+    });
+    let began = std::time::Instant::now();
+    neighbor.create(&neighbor.beta("Deployment", "web", fields)).await;
+    for replicas in 2..=8 {
+        neighbor.set_load(1000.0 * f64::from(replicas) - 100.0).await;
+        neighbor.wait_wanted("Deployment", "web", replicas).await;
+        let status = neighbor.status("web").await;
+        assert_eq!(status.current_metrics[0].reading, "Fresh", "{:?}", status.summary);
+    }
+    let requests = neighbor.proxy.requests().into_iter();
+    let own: Vec<_> = requests
+        .filter(|request| request.query() == Some(&neighbor.load()))
+        .collect();
+    let (ranges, queries): (Vec<_>, Vec<_>) = own.iter().partition(|request| request.path.ends_with("query_range"));
+    let longest_gap = queries.windows(2).map(|pair| pair[1].at - pair[0].at).max().unwrap();
+    let history = ranges.last().map(|request| request.at - began);
+    println!(
+        "the neighbor sent {} queries in {:.0?}, at most {longest_gap:.0?} apart; its history was read after {history:.0?}",
+        queries.len(),
+        began.elapsed()
+    );
+    assert!(longest_gap < Duration::from_secs(27), "an evaluation sent no query");
+    assert!(history.is_some_and(|took| took < Duration::from_secs(30)));
+}
