@@ -39,12 +39,15 @@ enum Pod {
     DownForAnHour,
 }
 
-/// Backfills six hours of ten pods with 50 series each, and an unrelated scrape target that is down. The samples reach
+/// Backfills six hours of ten pods with 50 series each, and unrelated scrape targets that are down. The samples reach
 /// into the future, so that they do not become late during the test.
-fn with_ten_pods(last: Pod) -> PrometheusOptions {
+fn with_ten_pods(last: Pod, others_down: u32) -> PrometheusOptions {
     let all_along = (6 * HOUR, HOUR / 4);
     let mut options = PrometheusOptions::default();
-    options = options.with_history_ahead(r#"up{job="other",instance="other:80"}"#, all_along, SCRAPE, |_| 0.0);
+    for other in 0..others_down {
+        let up = format!(r#"up{{job="other",instance="https://host-{other}.example.com/health"}}"#);
+        options = options.with_history_ahead(up, (HOUR / 4, HOUR / 4), SCRAPE, |_| 0.0);
+    }
     for pod in 0..10 {
         let state = if pod == 9 { last } else { Pod::Healthy };
         let labels = format!(r#"job="web",instance="web-{pod}:80",pod="web-{pod}""#);
@@ -65,18 +68,21 @@ fn with_ten_pods(last: Pod) -> PrometheusOptions {
 
 /// Twenty evaluations are one default stabilization window.
 #[rstest]
-#[case::rate(RATE, Pod::Healthy, 5.0)]
-#[case::rate_with_an_idle_pod(RATE, Pod::WithoutSeries, 5.0)]
-#[case::rate_with_a_pod_that_is_down(RATE, Pod::DownForAnHour, 5.0)]
-#[case::instant_selector("sum(http_requests_total) / 1000000", Pod::Healthy, 31.0)]
+#[case::rate(RATE, Pod::Healthy, 1, 5.0)]
+#[case::rate_with_an_idle_pod(RATE, Pod::WithoutSeries, 1, 5.0)]
+#[case::rate_with_a_pod_that_is_down(RATE, Pod::DownForAnHour, 1, 5.0)]
+#[case::rate_beside_many_failed_targets(RATE, Pod::Healthy, 2000, 5.0)]
+#[case::rate_with_a_pod_among_many_failed_targets(RATE, Pod::DownForAnHour, 2000, 12.0)]
+#[case::instant_selector("sum(http_requests_total) / 1000000", Pod::Healthy, 1, 31.0)]
 #[tokio::test]
 #[ignore = "backfills 750,000 samples: make test-extended"]
 async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_down_waits(
     #[case] query: &str,
     #[case] last: Pod,
+    #[case] others_down: u32,
     #[case] most: f64,
 ) {
-    let env = TestEnv::with_prometheus("probe-cost", with_ten_pods(last)).await;
+    let env = TestEnv::with_prometheus("probe-cost", with_ten_pods(last, others_down)).await;
     env.workload("StatefulSet", "web", 10).await;
     let before = samples_read(&env).await;
     env.prometheus.value(query).await.unwrap();
@@ -92,9 +98,35 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
     let evaluations = f64::from(u32::try_from(sent()).unwrap());
     let of_probes = (samples_read(&env).await - before - of_query) / evaluations - of_query;
     let factor = of_probes / of_query;
-    println!("{query}, {last:?}: the query reads {of_query} samples, its probes {of_probes:.0}: {factor:.1} times");
+    println!(
+        "{query}, {last:?}, {others_down} others down: the query reads {of_query} samples, its probes {of_probes:.0}: {factor:.1} times"
+    );
     assert!((1.0..=most).contains(&factor), "{factor}");
-    assert_eq!(env.status("web").await.current_metrics[0].reading, "Fresh");
+    let status = env.status("web").await;
+    assert_eq!(status.current_metrics[0].reading, "Fresh");
+    let summary = status.summary.unwrap();
+    assert_eq!(summary.contains("scrape"), last == Pod::DownForAnHour, "{summary}");
+}
+
+/// A missing result is probed at every evaluation, even if the replica count is steady.
+#[tokio::test]
+async fn r4_missing_result_reads_the_last_six_hours_only_once_in_five_minutes() {
+    let env = TestEnv::new("missing-cost").await;
+    env.workload("Deployment", "web", 1).await;
+    let _operator = env.operator().await;
+    let mut missing = metric("sum(queue_length)");
+    missing["whenMissing"] = json!("Zero");
+    let fields = json!({"metrics": [missing]});
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    let reading = |range: &str| {
+        let queries = env.proxy.queries();
+        queries
+            .iter()
+            .filter(|query| query.contains("lacks_up") && query.contains(range))
+            .count()
+    };
+    eventually("five probes", DEADLINE, || async { reading("[600s]") >= 5 }).await;
+    assert_eq!(reading("[21600s]"), 1);
 }
 
 /// Starts an autoscaler with a forecast over `series` counters that Prometheus has had for a week.

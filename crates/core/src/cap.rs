@@ -55,7 +55,7 @@ impl Cap {
         match reading {
             Reading::Missing { .. } => None,
             Reading::Fresh { value, .. } | Reading::Partial { value, .. } => {
-                // If the result is counted twice, the smaller value limits a scale-up but causes no scale-down (R2a).
+                // If a probe has corrected the result, the smaller value limits a scale-up but causes no scale-down.
                 let least = reading.value_for_scale_up().unwrap_or(*value);
                 Some(Self {
                     replicas: whole(least),

@@ -81,7 +81,10 @@ pub fn decide_with(
     // again.
     let was_held = !history.not_fresh_since.is_empty() || !history.estimated_since.is_empty();
     let counts_down_again = was_held && pipeline.history.sleep.idle_since.is_some();
-    let is_unverified = (bounded != pipeline.base || is_idle || counts_down_again) && read::any_unprobed(observation);
+    // A forecast learns from a reading even while a maximum or a cap holds the replica count, and may act on it later.
+    let is_learned = !details.forecasts.is_empty() && (wanted > bounded || pipeline.trail.cap.is_some());
+    let matters = bounded != pipeline.base || is_idle || counts_down_again || is_learned;
+    let is_unverified = matters && read::any_unprobed(observation);
     if is_unverified || is_idle && pipeline.would_wake().is_none() {
         pipeline.needs_probe = true;
         // Keep the start times of the estimates, because only a probe can show that the missing pods have data again.

@@ -228,22 +228,25 @@ impl Forecaster {
         Ok(Forecast::new(level, rise, margin, days))
     }
 
+    /// Records a reading as the value of `minute`, and corrects the earlier minutes that it shows to be wrong.
     fn record(&mut self, metric: &MetricPolicy, reading: &Reading, minute: i64) {
         let load = reading.value_for_scale_up().or(metric.load(reading));
         if let (Some(result), Some(corrected)) = (reading.value(), load)
             && corrected < result
         {
-            self.remove_double_count(result.as_f64(), corrected.as_f64(), minute);
+            self.correct_double_count(result.as_f64(), corrected.as_f64(), minute);
         }
         if self.checked_minute == Some(minute) {
             return;
         }
-        let is_stale = matches!(reading, Reading::Stale { .. });
-        if is_stale || load.is_some() && !reading.is_unprobed() {
-            self.recent.remove(minute);
-        }
-        let Some(load) = load.map(Quantity::as_f64) else { return };
+        let Some(load) = load.map(Quantity::as_f64) else {
+            if matches!(reading, Reading::Stale { .. }) {
+                self.recent.remove(minute);
+            }
+            return;
+        };
         if matches!(reading, Reading::Partial { .. }) {
+            self.recent.remove(minute);
             // An incomplete result does not show that the load has fallen (R2).
             if let Some(level) = level(&self.recent, minute).map(f64::from)
                 && load < level
@@ -251,6 +254,7 @@ impl Forecaster {
                 return self.remove_loss(load.midpoint(level), minute);
             }
         } else if !reading.is_unprobed() {
+            self.recent.remove(minute);
             self.checked_minute = Some(minute);
         }
         self.recent.set_if_missing(minute, load);
@@ -270,7 +274,7 @@ impl Forecaster {
 
     /// Corrects the last minutes whose values are closer to a `result` that counts load twice than to its correction
     /// (R2a). They came from the history, or from evaluations that sent no probe.
-    fn remove_double_count(&mut self, result: f64, corrected: f64, minute: i64) {
+    fn correct_double_count(&mut self, result: f64, corrected: f64, minute: i64) {
         for minute in minute - LINGERS.as_mins()..=minute {
             let value = self.recent.get(minute);
             if value.is_some_and(|value| f64::from(value) > result.midpoint(corrected)) {

@@ -33,7 +33,7 @@ pub use readiness::Readiness;
 pub use runs::{Run, Runs};
 pub use sleep::{LastReplica, Sleep};
 
-use crate::{Policy, Replicas, Seconds};
+use crate::{Direction, Policy, Replicas, Seconds};
 
 /// The history of one autoscaler. It is valid for one target, identified by its UID.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -257,7 +257,8 @@ pub(crate) fn horizon(policy: &Policy) -> SignedDuration {
     let look_backs = policy.metrics.iter().map(|metric| metric.look_back);
     let settle = look_backs.max().unwrap_or_default().duration() + policy.growth_settle.duration();
     policy
-        .periods()
+        .periods(Direction::Up)
+        .chain(policy.periods(Direction::Down))
         .map(Seconds::duration)
         .chain([settle, changes::CONTENTION_SPAN * 3])
         .max()

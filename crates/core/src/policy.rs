@@ -6,7 +6,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::replicas::Rescale;
-use crate::{Quantity, Reading, Replicas, Seconds};
+use crate::{Direction, Quantity, Reading, Replicas, Seconds};
 
 /// A validated policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,12 +33,14 @@ pub struct Policy {
 const BRIEF_GAP: i32 = 2;
 
 impl Policy {
-    /// Returns the times for which a change limits further changes: the periods of the scaling policies, and the
-    /// cooldowns.
-    pub fn periods(&self) -> impl Iterator<Item = Seconds> {
-        let policies = self.scale_up.policies.iter().chain(&self.scale_down.policies);
-        let cooldowns = [self.cooldown.up, self.cooldown.down];
-        policies.map(|policy| policy.period).chain(cooldowns)
+    /// Returns the times for which a change limits further changes in `direction`: the periods of the scaling policies,
+    /// and the cooldown.
+    pub fn periods(&self, direction: Direction) -> impl Iterator<Item = Seconds> {
+        let (rules, cooldown) = match direction {
+            Direction::Up => (&self.scale_up, self.cooldown.up),
+            Direction::Down => (&self.scale_down, self.cooldown.down),
+        };
+        rules.policies.iter().map(|policy| policy.period).chain([cooldown])
     }
 
     /// Returns the cutoff time for a brief gap: a gap that began at or before this time is not brief.

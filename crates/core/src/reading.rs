@@ -349,7 +349,7 @@ impl Reading {
         }
     }
 
-    /// Returns the value that counts for a scale-up, which leaves out any load that is counted twice (R2a).
+    /// Returns the value that counts for a scale-up: the smaller of the result and its correction (R2, R2a).
     pub fn value_for_scale_up(&self) -> Option<Quantity> {
         match self {
             Self::Fresh {

@@ -2,9 +2,9 @@
 
 pub(crate) mod busy_pods;
 pub(crate) mod decide;
+pub(crate) mod histories;
 mod limiting_query;
 pub(crate) mod observe;
-pub(crate) mod plan_ahead;
 pub(crate) mod probe;
 mod query_deadline;
 pub(crate) mod read;

@@ -59,6 +59,8 @@ struct MetricForecast {
     fetched: Option<Timestamp>,
     /// The error of the last fetch, and the delay before the next.
     failure: Option<(Failure, SignedDuration)>,
+    /// Whether the metric's last instant query failed.
+    is_source_failing: bool,
 }
 
 impl Forecasts {
@@ -88,6 +90,7 @@ impl Forecasts {
                     fetch: None,
                     fetched: None,
                     failure: None,
+                    is_source_failing: false,
                 },
             };
             metric.update(request, now);
@@ -126,6 +129,7 @@ impl MetricForecast {
     }
 
     fn forecast(&mut self, policy: &MetricPolicy, reading: &Reading, now: Timestamp) -> Result<Forecast, Unavailable> {
+        self.is_source_failing = matches!(reading, Reading::Failed(_));
         let forecaster = self.forecaster.as_mut();
         let forecast = forecaster.map(|forecaster| forecaster.forecast(policy, reading, now));
         match (forecast, &self.failure) {
@@ -148,20 +152,21 @@ impl MetricForecast {
             Ok(forecaster) => (self.forecaster, self.failure) = (Some(forecaster), None),
             Err(failure) => {
                 let delay = self.failure.as_ref().map_or(FIRST_RETRY_DELAY, |(_, delay)| *delay * 2);
-                let delay = delay.min(max_retry_delay(failure.class));
+                let delay = delay.min(self.max_retry_delay(failure.class));
                 self.failure = Some((failure, delay));
             }
         }
     }
-}
 
-fn max_retry_delay(class: FailureClass) -> SignedDuration {
-    use FailureClass::{AnswerTooLarge, BadQuery, Execution, WrongResultType};
+    fn max_retry_delay(&self, class: FailureClass) -> SignedDuration {
+        use FailureClass::{AnswerTooLarge, BadQuery, Execution, Timeout, WrongResultType};
 
-    if [AnswerTooLarge, BadQuery, Execution, WrongResultType].contains(&class) {
-        REFRESH
-    } else {
-        MAX_RETRY_DELAY
+        let is_caused_by_query = [AnswerTooLarge, BadQuery, Execution, Timeout, WrongResultType].contains(&class);
+        if is_caused_by_query && !self.is_source_failing {
+            REFRESH
+        } else {
+            MAX_RETRY_DELAY
+        }
     }
 }
 
@@ -189,11 +194,14 @@ mod tests {
     use super::*;
 
     #[rstest]
-    #[case::source_is_down(FailureClass::Unreachable, 90..=96)]
-    #[case::too_many_samples(FailureClass::Execution, 1..=2)]
+    #[case::source_hangs(FailureClass::Timeout, false, 90..=96)]
+    #[case::only_range_queries_time_out(FailureClass::Timeout, true, 1..=2)]
+    #[case::too_many_samples(FailureClass::Execution, true, 1..=2)]
+    #[case::store_is_unavailable(FailureClass::Unavailable, true, 90..=96)]
     #[tokio::test]
     async fn r33_failing_history_is_retried_rarely_if_the_query_is_the_cause(
         #[case] class: FailureClass,
+        #[case] instant_query_works: bool,
         #[case] on_second_day: std::ops::RangeInclusive<u32>,
     ) {
         let policy = MetricPolicy {
@@ -205,6 +213,11 @@ mod tests {
             warm_up: WarmUp::Sample,
         };
         let query = PlannedQuery::new("sum(load)", None);
+        let reading = if instant_query_works {
+            Reading::Missing { source_proven: false }
+        } else {
+            Reading::Failed(Failure::of(class))
+        };
         let (mut forecasts, mut attempts) = (Forecasts::default(), 0);
         for step in 0..2 * 5760 {
             let request = Request {
@@ -215,6 +228,7 @@ mod tests {
             };
             let now = Timestamp::from_second(step * 15).unwrap();
             forecasts.update([request].into_iter(), &[], now);
+            forecasts.forecast(&policy, &reading, now);
             attempts += u32::from(step >= 5760 && forecasts.metrics[0].fetched == Some(now));
             tokio::task::yield_now().await;
         }

@@ -16,8 +16,8 @@ use crate::autoscaler::spec::EffectiveMode;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
+use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::observe::{Input, Seen, observe};
-use crate::evaluate::plan_ahead::plan_ahead;
 use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::read_all;
 use crate::marking::update_marks;
@@ -138,7 +138,7 @@ async fn evaluate(
     let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
     (seen.observation.readings, seen.details, seen.cap_reading) = read;
     let seen = seen.resized(resized);
-    plan_ahead(&seen, &mut autoscaler.forecasts);
+    fetch_histories(&seen, &mut autoscaler.forecasts);
 
     let found = seen.observation.replicas;
     if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {

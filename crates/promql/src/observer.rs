@@ -22,6 +22,8 @@ pub enum RequestKind {
     Query,
     /// A probe of the sample age, coverage or scrape targets of one selector (R1, R2, R4).
     Probe,
+    /// A probe of the last hours, whose response is reused (R1).
+    PastProbe,
     /// A request that checks whether the source has `up` series. A missing result counts as no load only if it does
     /// (R4).
     Proof,
@@ -36,7 +38,7 @@ impl RequestKind {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Query => "query",
-            Self::Probe => "probe",
+            Self::Probe | Self::PastProbe => "probe",
             Self::Proof => "proof",
             Self::History => "history",
             Self::Timing => "timing",

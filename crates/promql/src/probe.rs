@@ -10,7 +10,6 @@ use autoscaler_core::Failure;
 use autoscaler_core::coverage::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::checks::HISTORY;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::response::{Answer, Pick};
@@ -20,12 +19,15 @@ mod rows;
 
 pub(crate) use pods::{OwnPods, escaped, matchers, per_pod_matchers, quoted};
 pub use pods::{PodNames, label};
-pub(crate) use rows::{Past, Row, Rows, row};
 use rows::{ROW, SAMPLES, malformed};
+pub(crate) use rows::{Row, Rows, row};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
 /// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group.
 const DOWN: &str = "down";
+
+/// The maximum length of a matcher that lists scrape targets. A probe contains it twice.
+const MAX_LIST_BYTES: usize = 3 << 10;
 
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
 /// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
@@ -55,8 +57,8 @@ impl Probe<'_> {
         Some(group)
     }
 
-    /// Returns the probe of the current series. For a Missing reading, it also finds the jobs and pods that had series.
-    pub(crate) fn current_text(&self, is_missing: bool) -> String {
+    /// Returns the probe of the current series.
+    pub(crate) fn current_text(&self) -> String {
         let leaf = self.leaf;
         let suppliers = |ago| self.by("count", &[], &self.by("count", &SUPPLIER, &leaf.instant(ago)));
         let mut rows = vec![
@@ -73,15 +75,15 @@ impl Probe<'_> {
                 rows.push(row("joined_pods", &self.by("count", &labels, &own.instant(NOW))));
             }
         }
-        if is_missing {
-            let jobs = self.by(
-                "count",
-                &["job"],
-                &leaf.alone().function_over_range("last_over_time", HISTORY, NOW),
-            );
-            rows.push(row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW))));
-            rows.extend(self.past_pods_text(HISTORY));
-        }
+        rows.join(" or ")
+    }
+
+    /// Returns the probe of the jobs and pods that had series within `span`, for a Missing reading.
+    pub(crate) fn ended_text(&self, span: SignedDuration) -> String {
+        let had = self.leaf.alone().function_over_range("last_over_time", span, NOW);
+        let jobs = self.by("count", &["job"], &had);
+        let mut rows = vec![row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW)))];
+        rows.extend(self.past_pods_text(span));
         rows.join(" or ")
     }
 
@@ -91,15 +93,14 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::current_text`]. Its scrape targets that are down may never have had the series, so
-    /// [`Self::keep_suppliers`] must follow.
-    pub(crate) fn current(&self, response: &Answer) -> Result<Current, Failure> {
-        let rows = Rows::new(response)?;
+    /// [`Self::confirm_down`] must follow.
+    pub(crate) fn current(&self, rows: &Rows<'_>) -> Result<Current, Failure> {
         let (series, newest) = (rows.count("series")?, rows.age("newest")?);
         // Reject a response that has series but no sample age, because those series would be mistaken for fresh ones.
         if newest.is_none() && series > 0 {
             return Err(malformed());
         }
-        let (pods, joined) = (self.pods(&rows, "pods", true)?, self.pods(&rows, "joined_pods", false)?);
+        let (pods, joined) = (self.pods(rows, "pods", true)?, self.pods(rows, "joined_pods", false)?);
         let names = |pods: &[PodSeries]| pods.iter().map(|pod| &pod.pod).collect::<BTreeSet<_>>().len();
         let left_out = names(&pods).saturating_sub(names(&joined));
         let without_backend = rows.named(DOWN).filter(|row| row.number > 0.0);
@@ -117,37 +118,47 @@ impl Probe<'_> {
         })
     }
 
-    /// Returns the probe of which of these instances had series within `span`, and which have series now. It names the
-    /// instances, so that the source does not read hours of all other series.
-    pub(crate) fn suppliers_text(&self, instances: &[&str], span: SignedDuration) -> String {
-        let instances: Vec<String> = instances.iter().copied().map(escaped).collect();
-        let leaf = self
-            .leaf
-            .within(&[format!("instance=~{}", quoted(&instances.join("|")))]);
+    /// Returns matchers that select at least the series of these scrape targets, so that the source does not read hours
+    /// of all other series. They list the instances, or the jobs if a shared source has too many targets that are down.
+    pub(crate) fn matchers_for(targets: &BTreeSet<ScrapeTarget>) -> Vec<String> {
+        let instances: BTreeSet<String> = targets.iter().map(|target| escaped(&target.instance)).collect();
+        let jobs: BTreeSet<String> = targets.iter().map(|target| escaped(&target.job)).collect();
+        for (name, values) in [("instance", instances), ("job", jobs)] {
+            let matcher = format!("{name}=~{}", quoted(&Vec::from_iter(values).join("|")));
+            if matcher.len() <= MAX_LIST_BYTES {
+                return vec![matcher];
+            }
+        }
+        Vec::new()
+    }
+
+    /// Returns the probe of the scrape targets that have series with these matchers.
+    pub(crate) fn has_series_text(&self, matchers: &[String]) -> String {
+        let series = self.leaf.within(matchers).alone().instant(NOW);
+        row("has", &self.by("count", &SCRAPE_TARGET, &series))
+    }
+
+    /// Returns the probe of the scrape targets that had series with these matchers within `span`.
+    pub(crate) fn had_series_text(&self, matchers: &[String], span: SignedDuration) -> String {
+        let leaf = self.leaf.within(matchers);
         let mut had = leaf.function_over_range("last_over_time", span, NOW);
         // When a scrape target goes down, the series that its series were joined with may end too. So also evaluate the
         // join in the past, which is possible only at a few points in time.
         if leaf.is_joined() {
             had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
         }
-        let had = row("had", &self.by("count", &SCRAPE_TARGET, &had));
-        let has = row("has", &self.by("count", &SCRAPE_TARGET, &leaf.alone().instant(NOW)));
-        format!("{had} or {has}")
+        row("had", &self.by("count", &SCRAPE_TARGET, &had))
     }
 
-    /// Reads the results of [`Self::suppliers_text`], and keeps only those scrape targets that are down and had series.
-    pub(crate) fn keep_suppliers(current: &mut Current, responses: &[Past]) -> Result<(), Failure> {
-        let (mut had, mut has) = (BTreeSet::new(), BTreeSet::new());
-        for response in responses {
-            had.extend(response.rows()?.named("had").map(Row::target));
-            has.extend(Rows::new(&response.new)?.named("has").map(Row::target));
-        }
-        let Current {
-            down, without_backend, ..
-        } = current;
-        down.retain(|target| had.contains(target) && !(without_backend.contains(target) && has.contains(target)));
-        without_backend.retain(|target| down.contains(target));
-        Ok(())
+    /// Reads the results of [`Self::has_series_text`] and [`Self::had_series_text`], and keeps only those scrape targets
+    /// that are down and had series.
+    pub(crate) fn confirm_down(current: &mut Current, rows: &Rows<'_>) {
+        let had: BTreeSet<_> = rows.named("had").map(Row::target).collect();
+        let has: BTreeSet<_> = rows.named("has").map(Row::target).collect();
+        // An exporter that still has series has lost no data, even if its gauge is 0.
+        let still_exporting = &current.without_backend & &has;
+        current.down = &(&current.down & &had) - &still_exporting;
+        current.without_backend = &current.without_backend & &current.down;
     }
 
     /// Returns the probe of the target's pods that had series within `span`.
@@ -245,34 +256,40 @@ impl Probe<'_> {
         ))
     }
 
-    /// Returns the probe of the `up` series of the target's pods, now and within `span`. Autoscalers never share this
-    /// probe.
-    pub(crate) fn scrapes_text(&self, span: SignedDuration) -> Option<String> {
-        let (own, offset) = (self.own_pods?, offset_text(self.leaf.offset));
+    /// Returns the probe of the target's pods that are up, and of all jobs. Autoscalers never share this probe.
+    pub(crate) fn scrapes_text(&self) -> Option<String> {
+        let offset = offset_text(self.leaf.offset);
+        let up = row("up", &self.by_scraped_pod(|up| format!("{up}{offset} == 1"))?);
+        Some(format!(
+            "{up} or {}",
+            row("jobs", &format!("count by (job) (up{offset})"))
+        ))
+    }
+
+    /// Returns the probe of the target's pods that had an `up` series within `span`.
+    pub(crate) fn known_scrapes_text(&self, span: SignedDuration) -> Option<String> {
+        let (seconds, offset) = (span.as_secs(), offset_text(self.leaf.offset));
+        let known = self.by_scraped_pod(|up| format!("last_over_time({up}[{seconds}s]{offset})"))?;
+        Some(row("known", &known))
+    }
+
+    /// Returns PromQL that applies `expression` to the `up` series of the target's pods, and counts the results by pod.
+    fn by_scraped_pod(&self, expression: impl Fn(String) -> String) -> Option<String> {
+        let own = self.own_pods?;
         let selectors = BTreeSet::from([own.matchers(), own.with_default_labels().matchers()]);
         let labels = BTreeSet::from(["job", "instance", "pod", &own.labels.pod].map(label));
         let labels = Vec::from_iter(labels).join(", ");
-        let of_pods = |series: &dyn Fn(String) -> String| {
-            let series = selectors
-                .iter()
-                .map(|matchers| series(format!("up{{{}}}", matchers.join(","))));
-            format!("count by ({labels}) ({})", series.collect::<Vec<_>>().join(" or "))
-        };
-        let history = span.as_secs();
-        let rows = [
-            row("up", &of_pods(&|up| format!("{up}{offset} == 1"))),
-            row(
-                "known",
-                &of_pods(&|up| format!("last_over_time({up}[{history}s]{offset})")),
-            ),
-            row("jobs", &format!("count by (job) (up{offset})")),
-        ];
-        Some(rows.join(" or "))
+        let series = selectors
+            .iter()
+            .map(|matchers| expression(format!("up{{{}}}", matchers.join(","))));
+        Some(format!(
+            "count by ({labels}) ({})",
+            series.collect::<Vec<_>>().join(" or ")
+        ))
     }
 
-    /// Reads the result of [`Self::scrapes_text`].
-    pub(crate) fn scrapes(&self, response: &Past) -> Result<Scrapes, Failure> {
-        let rows = Rows::new(&response.new)?;
+    /// Reads the results of [`Self::scrapes_text`] and [`Self::known_scrapes_text`].
+    pub(crate) fn scrapes(&self, rows: &Rows<'_>) -> Scrapes {
         let pod = |row: &Row<'_>| {
             let named = self.own_pods.map(|own| row.label(&own.labels.pod));
             PodSeries {
@@ -284,11 +301,11 @@ impl Probe<'_> {
                 age: NOW,
             }
         };
-        Ok(Scrapes {
+        Scrapes {
             up: rows.named("up").map(pod).collect(),
-            known: response.rows()?.named("known").map(pod).collect(),
+            known: rows.named("known").map(pod).collect(),
             jobs: rows.named("jobs").map(|row| row.label("job").to_owned()).collect(),
-        })
+        }
     }
 
     /// Returns the probe of the time of a scrape target's last sample within `span`.
@@ -304,8 +321,8 @@ impl Probe<'_> {
     }
 
     /// Reads the result of [`Self::last_sample_text`].
-    pub(crate) fn last_sample(&self, response: &Past) -> Option<Timestamp> {
-        let since_epoch = response.rows().ok()?.age("last_sample").ok()??;
+    pub(crate) fn last_sample(&self, rows: &Rows<'_>) -> Option<Timestamp> {
+        let since_epoch = rows.age("last_sample").ok()??;
         Timestamp::from_duration(since_epoch + self.leaf.offset).ok()
     }
 
@@ -375,7 +392,7 @@ impl Probe<'_> {
         };
         let offset = self.leaf.offset + ago;
         let mut reporting = format!("{{__name__={}}}{} == 0", quoted(&gauge), offset_text(offset));
-        // For the present, `keep_suppliers` makes this check, because each group of a shared probe has its own series.
+        // For the present, `confirm_down` makes this check, because each group of a shared probe has its own series.
         if !ago.is_zero() {
             reporting = format!(
                 "{reporting} unless on (job, instance) {}",

@@ -34,6 +34,11 @@ pub use timing::SampleTimes;
 const SHARED_AGE: Duration = Duration::from_millis(500);
 /// The maximum age of a cached check for `up` series, whose existence rarely changes.
 const PROOF_AGE: Duration = Duration::from_secs(10);
+/// The maximum age of a reused response to a probe of the last hours. Such a probe reads 72 times the samples of a range
+/// of five minutes.
+const PAST_AGE: Duration = Duration::from_mins(5);
+/// The maximum number of those responses that are cached.
+const MAX_PAST_RESPONSES: usize = 16_384;
 /// The maximum number of series in a response that is cached for other callers.
 const MAX_CACHED_SERIES: usize = 64;
 
@@ -48,7 +53,8 @@ pub struct Measured {
     pub is_infinite: bool,
 }
 
-/// A client for one source. Sources share no state, so that a source that hangs does not delay the others.
+/// A client for one source and one namespace. Sources share no state, so that a source that hangs does not delay the
+/// others.
 #[derive(Debug)]
 pub struct Prometheus {
     requests: Arc<Requests>,
@@ -96,7 +102,7 @@ impl Prometheus {
     /// If requests contain the namespace, each namespace has its own response cache, availability record and back-off.
     /// A rejected or throttled tenant then does not affect the others. All namespaces share the connections and the
     /// limit on concurrent requests.
-    pub fn for_namespace(self: &Arc<Self>, namespace: &str) -> Arc<Self> {
+    pub fn for_namespace(&self, namespace: &str) -> Arc<Self> {
         let Requests {
             source,
             slots,
@@ -143,7 +149,7 @@ impl Prometheus {
             }),
             responses: SingleFlight::new(),
             picked_responses: SingleFlight::new(),
-            past_responses: SingleFlight::new(),
+            past_responses: SingleFlight::with_max_entries(MAX_PAST_RESPONSES),
             queue: Arc::default(),
             namespaces: Mutex::default(),
         }
@@ -272,10 +278,17 @@ impl Prometheus {
         size: Size,
         deadline: Instant,
     ) -> Result<Arc<Answer>, Failure> {
-        let pending = self
-            .responses
-            .ask(text, sharing(kind), is_cacheable, self.request(kind, text, size));
-        Ok(Arc::clone(&self.wait(kind, pending, deadline).await?.whole))
+        Ok(Arc::clone(&self.fetch_indexed(kind, text, size, deadline).await?.whole))
+    }
+
+    async fn fetch_indexed(&self, kind: RequestKind, text: &Arc<str>, size: Size, deadline: Instant) -> Fetched {
+        let request = self.request(kind, text, size);
+        let pending = if kind == RequestKind::PastProbe {
+            self.past_responses.ask(text, sharing(kind), is_complete, request)
+        } else {
+            self.responses.ask(text, sharing(kind), is_cacheable, request)
+        };
+        self.wait(kind, pending, deadline).await
     }
 
     fn request(
@@ -345,12 +358,13 @@ fn explained(failure: Failure, query: &PlannedQuery) -> Failure {
     failure
 }
 
-/// Returns the sharing rules for a kind of request. A probe never uses a cached response, because it runs when
-/// something has just changed or is about to.
+/// Returns the sharing rules for a kind of request. A probe of the present never uses a cached response, because it runs
+/// when something has just changed or is about to.
 fn sharing(kind: RequestKind) -> Sharing {
     let max_age = match kind {
         RequestKind::Query => Some(SHARED_AGE),
         RequestKind::Probe | RequestKind::History | RequestKind::Timing => None,
+        RequestKind::PastProbe => Some(PAST_AGE),
         RequestKind::Proof => Some(PROOF_AGE),
     };
     Sharing {
@@ -358,6 +372,10 @@ fn sharing(kind: RequestKind) -> Sharing {
         under_way: SHARED_AGE,
         not_before: None,
     }
+}
+
+fn is_complete(outcome: &Fetched) -> bool {
+    outcome.as_ref().is_ok_and(|response| !response.whole.warned)
 }
 
 fn is_cacheable(outcome: &Fetched) -> bool {

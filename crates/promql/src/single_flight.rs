@@ -14,8 +14,8 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, WeakShared};
 use tokio::time::Instant;
 
-/// The number of entries above which responses are no longer cached. Requests in flight are limited only by the number
-/// of callers.
+/// The default number of entries above which responses are no longer cached. Requests in flight are limited only by the
+/// number of callers.
 const MAX_ENTRIES: usize = 1024;
 /// The smallest cache size at which expired entries are removed.
 const SMALLEST_SWEEP: usize = 64;
@@ -33,6 +33,7 @@ pub struct SingleFlight<A: Clone>(Mutex<Cache<A>>);
 #[derive(Debug)]
 struct Cache<A: Clone> {
     entries: HashMap<Arc<str>, Entry<A>>,
+    max_entries: usize,
     /// The cache size at which expired entries are removed next. It is twice the size after the last cleanup, so the
     /// amortized cost per request is constant.
     sweep_at: usize,
@@ -86,8 +87,14 @@ impl<A: Clone> fmt::Debug for Pending<A> {
 impl<A: Clone + Send + Sync + 'static> SingleFlight<A> {
     /// Creates an empty cache.
     pub fn new() -> Arc<Self> {
+        Self::with_max_entries(MAX_ENTRIES)
+    }
+
+    /// Creates an empty cache that keeps at most this many responses.
+    pub(crate) fn with_max_entries(max_entries: usize) -> Arc<Self> {
         Arc::new(Self(Mutex::new(Cache {
             entries: HashMap::new(),
+            max_entries,
             sweep_at: SMALLEST_SWEEP,
             swept: Instant::now(),
         })))
@@ -155,7 +162,7 @@ impl<A: Clone + Send + Sync + 'static> SingleFlight<A> {
 impl<A: Clone + Send + Sync + 'static> Cache<A> {
     /// Caches a response until its maximum age. Removes the entry if there is nothing to cache, or the cache is full.
     fn complete(&mut self, key: &Arc<str>, sent: &Sent, answer: Option<(A, Duration)>) {
-        let room = self.entries.len() <= MAX_ENTRIES;
+        let room = self.entries.len() <= self.max_entries;
         let Some(entry) = self.entries.get_mut(key).filter(|entry| entry.sent.is(sent)) else {
             return;
         };

@@ -52,8 +52,12 @@ pub(crate) struct Queue {
     ranges: sync::Mutex<()>,
 }
 
-/// A permit to send range queries. It stays at the head of its queue, so that a namespace has at most one.
-pub(crate) type RangeSlot<'a> = (sync::MutexGuard<'a, ()>, SemaphorePermit<'a>);
+impl Queue {
+    /// Waits until the namespace fetches no other history.
+    pub(crate) async fn first_for_ranges(&self) -> sync::MutexGuard<'_, ()> {
+        self.ranges.lock().await
+    }
+}
 
 /// A permit to have one request in flight.
 #[derive(Debug)]
@@ -77,19 +81,19 @@ impl Slots {
     /// Waits for a permit to send this query.
     pub(crate) async fn acquire(&self, queue: &Queue, text: &str) -> Slot<'_> {
         let among_laggards = if self.lags(text) {
-            Some(in_turn(&queue.laggards, &self.for_laggards).await.1)
+            Some(in_turn(&queue.laggards, &self.for_laggards).await)
         } else {
             None
         };
         Slot {
             _among_laggards: among_laggards,
-            _among_all: in_turn(&queue.all, &self.all).await.1,
+            _among_all: in_turn(&queue.all, &self.all).await,
         }
     }
 
     /// Waits for a permit to send a range query.
-    pub(crate) async fn acquire_for_range<'a>(&'a self, queue: &'a Queue) -> RangeSlot<'a> {
-        in_turn(&queue.ranges, &self.for_ranges).await
+    pub(crate) async fn acquire_for_range(&self) -> SemaphorePermit<'_> {
+        acquire(&self.for_ranges).await
     }
 
     /// Records that the source has responded to this query. This lifts the restriction from an earlier timeout.
@@ -131,13 +135,14 @@ impl Laggards {
     }
 }
 
-/// Waits to be first in the queue, and then for a permit. The next request moves up when the guard is dropped.
-async fn in_turn<'a, 'b>(
-    queue: &'a sync::Mutex<()>,
-    slots: &'b Semaphore,
-) -> (sync::MutexGuard<'a, ()>, SemaphorePermit<'b>) {
-    let first = queue.lock().await;
-    (first, slots.acquire().await.expect("the semaphore is never closed"))
+/// Waits to be first in the queue, and then for a permit.
+async fn in_turn<'a>(queue: &sync::Mutex<()>, slots: &'a Semaphore) -> SemaphorePermit<'a> {
+    let _first = queue.lock().await;
+    acquire(slots).await
+}
+
+async fn acquire(slots: &Semaphore) -> SemaphorePermit<'_> {
+    slots.acquire().await.expect("the semaphore is never closed")
 }
 
 #[cfg(test)]

@@ -244,7 +244,9 @@ impl Source {
         if size == Size::Small {
             request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         }
-        self.send_instant(request).await
+        let sent = request.get_raw().await;
+        let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
+        self.body(response).await
     }
 
     /// Sends a query for the given time or range, without a timeout.
@@ -284,12 +286,6 @@ impl Source {
     fn instant_parameters(&self, text: &str) -> Vec<(&'static str, String)> {
         let timeout = self.settings.query_timeout.as_millis();
         vec![("query", text.to_owned()), ("timeout", format!("{timeout}ms"))]
-    }
-
-    async fn send_instant(&self, request: InstantQueryBuilder) -> Result<Raw, Failure> {
-        let sent = request.get_raw().await;
-        let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
-        self.body(response).await
     }
 
     /// Sends a range query. `timeout` is only passed to the server.

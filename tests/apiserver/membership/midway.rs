@@ -41,10 +41,14 @@ pub(super) enum Disturbance {
 impl CrashCase {
     /// Starts a leave and holds it between the soft leave and the commit, by dropping the status write that commits.
     pub(super) async fn before_the_commit(&self) {
+        self.before_the_commit_towards(2).await;
+    }
+
+    async fn before_the_commit_towards(&self, members: u32) {
         let log = self.cluster.kubelet.log();
         log.lose(Loss::Request, u32::MAX, |call| effect(call).as_deref() == Some(COMMIT));
         self.autoscale().await;
-        self.recommend(2).await;
+        self.recommend(members).await;
         eventually_slowly("the operator tries to commit", TIMEOUT, || async {
             self.tried(COMMIT) > 0
         })
@@ -184,19 +188,27 @@ async fn disturbance_before_the_commit_aborts_the_leave_and_reopens_listeners(#[
     numbers::record_part("aborted", aborted);
 }
 
+/// Only a recommendation other than the 3 present members is probed.
+#[rstest]
+#[case::any_size(json!({"allowed": "Any"}), 2, 4)]
+#[case::rounded_up_to_an_odd_size(json!({"allowed": "Odd"}), 1, 2)]
 #[tokio::test]
-async fn m5_returning_load_aborts_the_leave_although_its_probes_time_out() {
+async fn m5_returning_load_aborts_the_leave_although_its_probes_time_out(
+    #[case] sizes: serde_json::Value,
+    #[case] low: u32,
+    #[case] returned: u32,
+) {
     let case = CrashCase::new("unprobed", 3, 15).await;
+    case.edit_profile(json!({"sizes": sizes})).await;
     let operator = case.operator("operator").await;
-    case.before_the_commit().await;
+    case.before_the_commit_towards(low).await;
     let env = &case.cluster.env;
     env.proxy.inject_for("\"probe\"", Fault::Hang);
-    // An incomplete result that still recommends 2 members does not abort the leave.
+    // An incomplete result that still recommends fewer members does not abort the leave.
     operator.wait_evaluations(4).await;
     assert_eq!(case.times(REOPEN), 0);
 
-    // Only a recommendation other than the 3 present members is probed.
-    case.recommend(4).await;
+    case.recommend(returned).await;
     let aborted = Ended::Aborted(AbortCause::Load);
     let result = case.cluster.result_text(Work::Leave(Leave::Gating), 3, 2, aborted);
     case.cluster.wait_result(&result).await;

@@ -111,9 +111,9 @@ reasons! {
         "The forecast is in use. The summary explains it.", "";
     LOADING_HISTORY = "LoadingHistory", ForecastAvailable, Unknown,
         "The operator is fetching the last seven days of a query, after its start or an edit.",
-        "Wait. The operator fetches one day at a time, and each namespace has one such query running at each source.";
+        "Wait. The operator fetches one day at a time, and sends at most one range query at a time for each namespace and source.";
     HISTORY_QUERY_FAILED = "HistoryQueryFailed", ForecastAvailable, False,
-        "A range query for the history failed. The operator retries it at most 15 minutes apart, or 12 hours apart if the source rejects the query itself.",
+        "A range query for the history failed. The operator retries it with a delay that grows to 15 minutes, or to 12 hours if the query is too large or too slow for the source.",
         "Run the query over one day in steps of one minute. If it takes more than 60 seconds or loads too many samples, use a recording rule.";
     NOT_ENOUGH_HISTORY = "NotEnoughHistory", ForecastAvailable, False,
         "Fewer than two of the last seven days have data for this time of day, or the metric has no current value.",

@@ -48,7 +48,7 @@ pub fn may_just_have_ended(coverage: &Coverage, expected: &Expected, have_replic
     coverage.before > 0 && !have_replicas_come && coverage.now > expected.explained(coverage.before).max(1)
 }
 
-/// Adds `living`, the query's result without ended series, to the reading.
+/// Adds `living` to the reading: the query's result without ended series, or with its selectors read at the same time.
 ///
 /// If series may have just ended, `earlier` is the result that `living` had before they ended. `earlier` limits a
 /// scale-up until the next probes show which series have ended.

@@ -10,8 +10,8 @@ use crate::{Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Targ
 impl Pipeline<'_> {
     /// Returns the proposal for a reading with a value.
     ///
-    /// If the value may include ended series, there are two candidate values. The smaller counts for scaling up, and
-    /// the larger for scaling down (R2a).
+    /// If a probe has corrected the value (R2, R2a), there are two candidate values. The smaller counts for scaling up,
+    /// and the larger for scaling down.
     pub(super) fn propose_for(
         &self,
         metric: &MetricPolicy,

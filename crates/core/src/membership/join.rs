@@ -34,7 +34,7 @@ pub(super) fn step(joining: Joining<'_>) -> Step {
 }
 
 /// Returns the operation updated with this check's observations. Like a leave, a join is withdrawn after two decisions
-/// that recommend against it, both based on Fresh readings (M5, M8).
+/// that recommend against it. Both must rest on Fresh readings, and other decisions between them do not count (M5, M8).
 fn updated(operation: &Operation, world: &World, profile: &Profile) -> Operation {
     let is_reversed = recommended(world, profile).is_some_and(|count| count < operation.to);
     let pods = || world.pods.iter().filter(|pod| pod.ordinal != operation.member.ordinal);

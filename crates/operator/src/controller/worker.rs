@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
+use autoscaler_core::Change;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use jiff::Timestamp;
@@ -201,7 +202,8 @@ impl<'a> Worker<'a> {
     }
 
     /// Returns how long to postpone the evaluation at `due`, so that it does not come just before the end of a policy's
-    /// period or of a cooldown (R19). These are often multiples of the interval, so jitter would cost a whole interval.
+    /// period or of a cooldown in the direction of the last change (R19). These are often multiples of the interval, so
+    /// jitter would cost a whole interval.
     fn delay_for_limits(&mut self, due: BootTime) -> Duration {
         let clock = &self.context.clock;
         let at = self.autoscaler.now(clock) + due.since(clock.boot());
@@ -209,10 +211,11 @@ impl<'a> Worker<'a> {
             return Duration::ZERO;
         };
         let changes = &self.autoscaler.memory.history.changes;
-        let ends = spec
-            .policy
-            .periods()
-            .filter_map(|period| changes.next_to_leave(at, period));
+        let Some(direction) = changes.as_slice().last().and_then(Change::direction) else {
+            return Duration::ZERO;
+        };
+        let periods = spec.policy.periods(direction);
+        let ends = periods.filter_map(|period| changes.next_to_leave(at, period));
         let delays = ends.map(|end| end.duration_since(at).unsigned_abs() + Duration::from_millis(1));
         delays
             .filter(|delay| *delay <= spec.interval / 2)

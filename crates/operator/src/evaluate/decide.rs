@@ -1,4 +1,4 @@
-//! Step 3 of an evaluation: calls the core to compute the desired replicas. Does no I/O.
+//! Calls the core to compute the desired replicas. Does no I/O.
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Decision, Finding, Inputs, MetricReading, decide_with};

@@ -1,4 +1,4 @@
-//! Step 1 of an evaluation: reads the target, and checks that the operator may scale it. Uses the watch caches, and
+//! Reads the target, and checks that the operator may scale it. Uses the watch caches, and
 //! calls the API server only if a cache may be stale or lacks the data.
 
 mod sole_writer;

@@ -1,4 +1,4 @@
-//! Step 4 of an evaluation: runs the data checks before a change (R1), and checks that a query could wake the target
+//! Runs the data checks before a change (R1), and checks that a query could wake the target
 //! from zero (R25). Does not borrow the autoscaler, so membership checks can run while the probes wait.
 
 use autoscaler_core::per_pod::PodSample;

@@ -1,4 +1,4 @@
-//! Step 2 of an evaluation: reads the metrics. Does not borrow the autoscaler, so membership checks can run while the
+//! Reads the metrics. Does not borrow the autoscaler, so membership checks can run while the
 //! queries wait.
 
 use std::borrow::Cow;

@@ -136,7 +136,8 @@ pub(super) async fn check_members(
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
-    let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas);
+    let sizes = &profile.compiled.machine().sizes;
+    let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas, sizes);
     let mut seen = world(&request, &live, found, extra, wish);
     if operation.is_none() && !parts.membership.pods().settled.is_new(about, &seen.target) {
         disregard(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::coverage::ended::without_ended;
-use autoscaler_core::{Cause, Quantity, Reading};
+use autoscaler_core::{Cause, Evidence, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
@@ -13,10 +13,8 @@ use super::{Checked, ProbeContext, Store};
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
 use crate::response::QueryResult;
 
-/// Corrects a result that is too low because samples arrive late. Evaluates the query at the time of the newest
-/// samples, raises the reading to that value, and returns the value. Blocks scaling down if the value is unknown.
-///
-/// If the query divides or subtracts, late samples can also make the result too high, so the reading may be lowered.
+/// Evaluates the query at the time of its newest samples, if they arrive late, and returns that value. The value replaces
+/// a smaller result, or any result if the query divides or subtracts. Blocks scaling down if the value is unknown.
 pub(super) async fn for_delay<S: Store>(
     store: &S,
     plan: &QueryPlan,
@@ -99,14 +97,18 @@ pub(super) async fn for_unequal_delays<S: Store>(
     let (Some(result), Some(aligned)) = (checked.reading.value(), corrected.reading.value()) else {
         return;
     };
-    // A pod has only one value.
+    // A `perPod` reading cannot hold two values for a pod, so the aligned value replaces the newest.
     for (pod, amount) in corrected.amounts {
         checked.amounts.entry(pod).and_modify(|own| *own = amount);
     }
     if differ(result, aligned) {
         let least = checked.reading.value_for_scale_up().unwrap_or(result).min(aligned);
-        if let Reading::Fresh { value, .. } = &mut checked.reading {
+        if let Reading::Fresh { value, evidence } = &mut checked.reading {
             *value = result.max(aligned);
+            // A denominator that is counted twice makes both results too low.
+            if let Evidence::Lingering { living } = evidence {
+                *value = (*value).max(*living);
+            }
         }
         checked.reading = without_ended(checked.reading.clone(), least, None);
         checked.causes.push(Cause::UnequalDelays {
@@ -231,8 +233,14 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
 fn are_new_replicas(current: &Current, context: &ProbeContext) -> bool {
     let replicas = context.workload.replicas.get() as usize;
     let pods: BTreeSet<&str> = current.pods.iter().map(|pod| pod.pod.as_str()).collect();
+    // An exporter's series can name the target's pods. If the exporter is replaced, each pod has two for one endpoint.
+    let endpoints: BTreeSet<_> = current
+        .pods
+        .iter()
+        .map(|pod| (&pod.pod, pod.target.endpoint()))
+        .collect();
     let may_be_replicas = match context.pod_names {
-        Some(_) => (1..=replicas).contains(&pods.len()),
+        Some(_) => (1..=replicas).contains(&pods.len()) && endpoints.len() == current.pods.len(),
         None => current.suppliers >= replicas as u64,
     };
     context.workload.has_scaled_up && may_be_replicas

@@ -94,12 +94,13 @@ async fn find_selector_loss<S: Store>(
         Some(0) => Ok(None),
         Some(count) => {
             let count = as_replicas(count);
-            let exporter = current.without_backend.first();
-            let reported = exporter.and_then(|target| backend_down(selected, target, Some(count)));
-            Ok(reported.or(Some(Cause::UnscrapedPods {
-                selector: selected.leaf.name(),
-                count,
-            })))
+            if let Some(target) = current.without_backend.first()
+                && let Some(cause) = backend_down(selected, target, Some(count))
+            {
+                return Ok(Some(cause));
+            }
+            let selector = selected.leaf.name();
+            Ok(Some(Cause::UnscrapedPods { selector, count }))
         }
         None => silent(store, selected, &suppliers, &scrapes, context).await,
     }

@@ -57,18 +57,23 @@ impl Selector {
     /// Returns the name of the gauge in which the metric's exporter may report that it has lost its backend (R2). It is
     /// the metric's name up to its first underscore, followed by `_up`.
     pub fn backend_gauge(&self) -> Option<String> {
-        let quoted_name = self.matchers.iter().find_map(|matcher| {
-            let value = matcher.strip_prefix(METRIC_NAME)?.strip_prefix('=')?;
-            value.strip_prefix(['"', '\'', '`'])?.strip_suffix(['"', '\'', '`'])
-        });
-        let prefix = quoted_name.unwrap_or(&self.name).split('_').next()?;
+        let prefix = self.metric_name().split('_').next()?;
         (!prefix.is_empty()).then(|| format!("{prefix}_up"))
     }
 
     /// Returns whether a series comes from a recording rule: its name has a colon, and its `instance` label is empty.
     pub fn is_recorded(&self, instance: &str) -> bool {
-        let quoted_name = self.matchers.iter().find(|matcher| matcher.starts_with(METRIC_NAME));
-        instance.is_empty() && quoted_name.unwrap_or(&self.name).contains(':')
+        let matcher = self.matchers.iter().find(|matcher| matcher.starts_with(METRIC_NAME));
+        instance.is_empty() && matcher.unwrap_or(&self.name).contains(':')
+    }
+
+    /// Returns the metric's name, also if it is written as `{__name__="name"}`.
+    fn metric_name(&self) -> &str {
+        let quoted_name = self.matchers.iter().find_map(|matcher| {
+            let value = matcher.strip_prefix(METRIC_NAME)?.strip_prefix('=')?;
+            value.strip_prefix(['"', '\'', '`'])?.strip_suffix(['"', '\'', '`'])
+        });
+        quoted_name.unwrap_or(&self.name)
     }
 
     /// Returns the selector with additional label matchers.

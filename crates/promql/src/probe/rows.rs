@@ -28,26 +28,16 @@ pub(crate) struct Row<'a> {
     pub number: f64,
 }
 
-/// The responses to a probe that reads the last hours.
-pub(crate) struct Past {
-    /// The response to a request that was just sent.
-    pub new: Arc<Answer>,
-    /// A reused response, if the new one covers only the last minutes.
-    pub reused: Option<Arc<Answer>>,
-}
-
-impl Past {
-    /// Returns the rows of both responses, the newer first.
-    pub(crate) fn rows(&self) -> Result<Rows<'_>, Failure> {
-        let mut rows = Rows::new(&self.new)?;
-        if let Some(reused) = &self.reused {
-            rows.0.extend(Rows::new(reused)?.0);
-        }
-        Ok(rows)
-    }
-}
-
 impl<'a> Rows<'a> {
+    /// Returns the rows of several responses, in their order.
+    pub(crate) fn of_all(responses: &'a [Arc<Answer>]) -> Result<Self, Failure> {
+        let mut rows = Vec::new();
+        for response in responses {
+            rows.extend(Rows::new(response)?.0);
+        }
+        Ok(Self(rows))
+    }
+
     pub(crate) fn new(response: &'a Answer) -> Result<Self, Failure> {
         let Value::Vector(series) = &response.value else {
             return Err(malformed());

@@ -3,7 +3,7 @@
 use autoscaler_core::FailureClass;
 
 use super::*;
-use crate::checks::ProbeContext;
+use crate::checks::{HISTORY, ProbeContext};
 use crate::plan::QueryPlan;
 use crate::response::{Value, parse};
 
@@ -33,8 +33,8 @@ fn response(rows: &[(&str, &str)]) -> Answer {
 fn r2_probe_selects_the_target_pods_by_name_and_namespace() {
     let own = r#"{namespace=~"(shop|)",pod=~"my\\.db-[0-9]+"}"#;
     with_probe("sum(m)", |probe| {
-        assert!(probe.current_text(false).contains(&format!("timestamp(m{own})")));
-        assert!(probe.scrapes_text(HISTORY).unwrap().contains(&format!("up{own} == 1")));
+        assert!(probe.current_text().contains(&format!("timestamp(m{own})")));
+        assert!(probe.scrapes_text().unwrap().contains(&format!("up{own} == 1")));
     });
 }
 
@@ -54,18 +54,31 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
         "x".repeat(290)
     );
     with_probe(&query, |probe| {
-        let instances = ["10.244.100.100:15020"; 100];
-        let (resumed, suppliers) = (probe.resumed_text().unwrap(), probe.suppliers_text(&instances, HISTORY));
+        let list = ["x".repeat(MAX_LIST_BYTES)];
         for text in [
-            probe.current_text(true),
+            probe.current_text() + &probe.ended_text(HISTORY),
             probe.range_text(),
             probe.steady_text(),
-            resumed,
-            suppliers,
+            probe.resumed_text().unwrap(),
+            probe.has_series_text(&list) + &probe.had_series_text(&list, HISTORY),
         ] {
             assert!(text.len() < 16 << 10, "{} bytes", text.len());
         }
     });
+}
+
+#[test]
+fn r2_probe_lists_the_instances_that_are_down_or_else_their_jobs_or_else_nothing() {
+    let matchers = |instances: usize, jobs: usize| {
+        let target = |number| ScrapeTarget {
+            job: format!("job{}", number % jobs),
+            instance: format!("host{number}"),
+        };
+        Probe::matchers_for(&(0..instances).map(target).collect())
+    };
+    assert_eq!(matchers(2, 1), [r#"instance=~"host0|host1""#]);
+    assert_eq!(matchers(2000, 2), [r#"job=~"job0|job1""#]);
+    assert_eq!(matchers(2000, 2000), [""; 0]);
 }
 
 #[test]
@@ -80,7 +93,7 @@ fn label_name_is_quoted_only_if_necessary() {
 #[test]
 fn empty_probe_result_means_no_series() {
     assert_eq!(
-        with_probe("m", |probe| probe.current(&response(&[]))),
+        with_probe("m", |probe| probe.current(&Rows::new(&response(&[]))?)),
         Ok(Current::default())
     );
     assert_eq!(Probe::range(&response(&[])), Ok(Range::default()));
@@ -96,7 +109,7 @@ fn probe_response_with_impossible_values_is_rejected_as_malformed() {
     let odd = [("series", "NaN"), ("series", "-1"), ("newest", "+Inf"), ("series", "1")];
     for response in odd.map(|row| response(&[row])).into_iter().chain([scalar]) {
         assert_eq!(
-            with_probe("m", |probe| probe.current(&response)),
+            with_probe("m", |probe| probe.current(&Rows::new(&response)?)),
             Err(failed.clone()),
             "{response:?}"
         );

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use autoscaler_core::{Failure, FailureClass};
 use jiff::{SignedDuration, Timestamp};
+use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::{Prometheus, evidence};
@@ -11,7 +12,6 @@ use crate::archive::{self, Matrix, Refusal};
 use crate::observer::{Outcome, RequestKind};
 use crate::pieces::Pieces;
 use crate::plan::PlannedQuery;
-use crate::slots::RangeSlot;
 
 const STEP_SECONDS: u32 = 60;
 
@@ -20,6 +20,13 @@ const RANGE_QUERIES: &str = "query_range";
 
 /// The timeout of a range query. It begins when the query is sent, not while it waits for its turn.
 const TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The time after which a history gives up its slot between two pieces, so that slow histories do not block other
+/// namespaces. A faster history keeps its slot, because otherwise thousands of half-read ones would fill the memory.
+const TURN: Duration = Duration::from_secs(20);
+
+/// A slot for range queries, and the end of its turn.
+type Turn<'a> = (SemaphorePermit<'a>, Instant);
 
 impl Prometheus {
     /// Returns the query's result at each minute from `start` to `end`. A minute with several series gets +Inf,
@@ -37,7 +44,7 @@ impl Prometheus {
         let steps = usize::try_from(end.duration_since(start).as_mins() + 1).unwrap_or_default();
         let mut pieces = Pieces::new(steps, STEP_SECONDS);
         let mut history = Vec::new();
-        // The slot is kept from one piece to the next. Otherwise thousands of half-read histories would fill the memory.
+        let _first = self.queue.first_for_ranges().await;
         let mut slot = None;
         while let Some(piece) = pieces.current() {
             self.wait_for_range_slot(&mut slot).await;
@@ -63,13 +70,15 @@ impl Prometheus {
 
     /// Waits until `slot` is filled and the source does not throttle range queries. Holds no slot during a back-off,
     /// which may concern only this tenant.
-    async fn wait_for_range_slot<'a>(&'a self, slot: &mut Option<RangeSlot<'a>>) {
+    async fn wait_for_range_slot<'a>(&'a self, slot: &mut Option<Turn<'a>>) {
+        slot.take_if(|(_, end)| *end <= Instant::now());
         loop {
             if let Some(until) = self.requests.back_off.until(RANGE_QUERIES, Instant::now()) {
                 *slot = None;
                 sleep_until(until).await;
             } else if slot.is_none() {
-                *slot = Some(self.requests.slots.acquire_for_range(&self.queue).await);
+                let permit = self.requests.slots.acquire_for_range().await;
+                *slot = Some((permit, Instant::now() + TURN));
             } else {
                 return;
             }
@@ -99,7 +108,7 @@ impl Prometheus {
 
 fn points(Matrix { series, warning }: Matrix) -> Result<Vec<(Timestamp, f64)>, Failure> {
     if warning.is_some() {
-        return Err(Failure::of(FailureClass::Execution).because("the source warns that the result is incomplete"));
+        return Err(Failure::of(FailureClass::Unavailable).because("the source warns that the result is incomplete"));
     }
     // The labels of a query's only series may change over the week, for example when its exporter restarts.
     let mut points: Vec<_> = series.into_iter().flat_map(|series| series.points).collect();

@@ -1,36 +1,25 @@
 //! Sends the probes that the data checks need for one query. Autoscalers that select their series from the same query
 //! result share these probes (R30).
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
-use futures::future::try_join_all;
+use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::{Fetched, Prometheus, SHARED_AGE};
+use super::Prometheus;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::checks::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
-use crate::probe::{OwnPods, Past, Probe, Rows, matchers, per_pod_matchers};
+use crate::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
 use crate::response::{Answer, OwnSeries, Pick, QueryResult, Value};
 
-use crate::single_flight::Sharing;
-use crate::source::Size;
-
-/// The time for which the response to a probe that reads [`HISTORY`] is reused. Such a probe reads 72 times the samples
-/// of a range of five minutes.
-const PAST_AGE: Duration = Duration::from_mins(5);
-
-/// The period that a new probe reads to complete a reused response: [`PAST_AGE`], plus five minutes for late samples.
+/// The period that a new probe reads to complete a reused response: that response's maximum age, plus five minutes for
+/// late samples.
 const RECENT: SignedDuration = SignedDuration::from_mins(10);
-
-/// The maximum number of instances that one probe names. It names them twice, within 16 KiB.
-const MAX_INSTANCES: usize = 100;
 
 /// The probes of one query at one evaluation.
 pub(super) struct Probes<'a> {
@@ -110,75 +99,63 @@ impl<'a> Probes<'a> {
 
     /// Sends a probe for the series in `scope`, and returns the results that concern the target.
     async fn fetch(&self, scope: &Scope, text: impl Fn(Probe<'_>) -> Option<String>) -> Result<Arc<Answer>, Failure> {
+        self.fetch_as(RequestKind::Probe, scope, text).await
+    }
+
+    async fn fetch_as(
+        &self,
+        kind: RequestKind,
+        scope: &Scope,
+        text: impl Fn(Probe<'_>) -> Option<String>,
+    ) -> Result<Arc<Answer>, Failure> {
         let Scope { leaf, group, .. } = scope;
         let text_of = |probe| text(probe).map(Arc::from).ok_or(Failure::of(FailureClass::Internal));
         let Some(group) = group else {
-            return self.send(RequestKind::Probe, &text_of(self.probe(leaf, None))?).await;
+            return self.send(kind, &text_of(self.probe(leaf, None))?).await;
         };
         let shared = text_of(self.probe(leaf, Some(group)))?;
-        let pending = self
-            .prometheus
-            .fetch_shared(RequestKind::Probe, self.query, &shared, self.deadline);
+        let pending = self.prometheus.fetch_shared(kind, self.query, &shared, self.deadline);
         match pending.await {
             Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked_with(group, &Probe::ungrouped_rows())))),
             // A shared probe has several results for each series, so its response can exceed the size limit. Then probe
             // only this autoscaler's series.
             Err(failure) if failure.class == FailureClass::AnswerTooLarge => {
                 let own = leaf.within(&matchers(group));
-                self.send(RequestKind::Probe, &text_of(self.probe(&own, None))?).await
+                self.send(kind, &text_of(self.probe(&own, None))?).await
             }
             Err(failure) => Err(failure),
         }
     }
 
-    /// Sends a probe that reads [`HISTORY`], or reuses a response to it. A reused response is completed by the same
-    /// probe over [`RECENT`], so that no change rests on old facts (R1).
-    async fn fetch_past(
+    /// Probes the `present`, and the `past` within [`HISTORY`]. The response about the past may be reused, so a new
+    /// probe also reads the past within [`RECENT`]. Then no change rests on old facts (R1).
+    async fn fetch_with_past(
         &self,
         scope: &Scope,
-        text: impl Fn(Probe<'_>, SignedDuration) -> Option<String>,
-    ) -> Result<Past, Failure> {
-        let unshared = text(self.probe(&scope.leaf, None), HISTORY).filter(|_| scope.group.is_none());
-        let Some(whole) = unshared.map(Arc::from) else {
-            let new = self.fetch(scope, |probe| text(probe, HISTORY)).await?;
-            return Ok(Past { new, reused: None });
-        };
-        let sharing = Sharing {
-            answered: Some(PAST_AGE),
-            under_way: SHARED_AGE,
-            not_before: None,
-        };
-        let is_complete = |response: &Fetched| response.as_ref().is_ok_and(|response| !response.whole.warned);
-        let request = self.prometheus.request(RequestKind::Probe, &whole, Size::Small);
-        let pending = self
-            .prometheus
-            .past_responses
-            .ask(&whole, sharing, is_complete, request);
-        let is_reused = pending.joined;
-        let response = self.prometheus.wait(RequestKind::Probe, pending, self.deadline).await?;
-        let response = self.noting_warnings(Arc::clone(&response.whole));
-        if !is_reused {
-            return Ok(Past {
-                new: response,
-                reused: None,
-            });
-        }
-        Ok(Past {
-            new: self.fetch(scope, |probe| text(probe, RECENT)).await?,
-            reused: Some(response),
-        })
+        present: impl Fn(Probe<'_>) -> Option<String>,
+        past: impl Fn(Probe<'_>, SignedDuration) -> Option<String>,
+    ) -> Result<Vec<Arc<Answer>>, Failure> {
+        let new = self.fetch(scope, |probe| {
+            let rows: Vec<String> = present(probe).into_iter().chain(past(probe, RECENT)).collect();
+            Some(rows.join(" or "))
+        });
+        let past = self.fetch_as(RequestKind::PastProbe, scope, |probe| past(probe, HISTORY));
+        // Boxed, because thousands of evaluations may wait for probes, and most need none of the past.
+        let (new, past) = Box::pin(try_join(new, past)).await?;
+        Ok(vec![new, past])
     }
 
     /// Keeps only those scrape targets in `current` that are down and had series in `scope`.
-    async fn keep_suppliers(&self, scope: &Scope, current: &mut Current) -> Result<(), Failure> {
-        let instances: BTreeSet<&str> = current.down.iter().map(|target| target.instance.as_str()).collect();
-        let instances = Vec::from_iter(instances);
-        let mut probes = Vec::new();
-        for instances in instances.chunks(MAX_INSTANCES) {
-            probes.push(self.fetch_past(scope, move |probe, span| Some(probe.suppliers_text(instances, span))));
+    async fn confirm_down(&self, scope: &Scope, current: &mut Current) -> Result<(), Failure> {
+        if current.down.is_empty() {
+            return Ok(());
         }
-        let responses = try_join_all(probes).await?;
-        Probe::keep_suppliers(current, &responses)
+        let filter = Probe::matchers_for(&current.down);
+        let has = |probe: Probe<'_>| Some(probe.has_series_text(&filter));
+        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, span));
+        let responses = self.fetch_with_past(scope, has, had).await?;
+        Probe::confirm_down(current, &Rows::of_all(&responses)?);
+        Ok(())
     }
 
     async fn send(&self, kind: RequestKind, text: &Arc<str>) -> Result<Arc<Answer>, Failure> {
@@ -206,16 +183,22 @@ impl Store for Probes<'_> {
                 group,
                 past_pods: None,
             };
-            let response = self.fetch(&scope, |probe| Some(probe.current_text(is_missing))).await?;
-            let probe = self.probe(&scope.leaf, scope.group.as_ref());
-            let mut current = probe.current(&response)?;
-            self.keep_suppliers(&scope, &mut current).await?;
+            let present = |probe: Probe<'_>| Some(probe.current_text());
+            let responses = if is_missing {
+                let past = |probe: Probe<'_>, span| Some(probe.ended_text(span));
+                self.fetch_with_past(&scope, present, past).await?
+            } else {
+                vec![self.fetch(&scope, present).await?]
+            };
+            let (probe, rows) = (self.probe(&scope.leaf, scope.group.as_ref()), Rows::of_all(&responses)?);
+            let mut current = probe.current(&rows)?;
+            self.confirm_down(&scope, &mut current).await?;
             // If the reading has no value, do not try a wider selector: it would only find the series of other
             // autoscalers.
             let is_final = reading.value().is_none() && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
                 if is_missing {
-                    scope.past_pods = Some(probe.past_pods(&Rows::new(&response)?)?);
+                    scope.past_pods = Some(probe.past_pods(&rows)?);
                 }
                 return Ok((scope, current));
             }
@@ -252,9 +235,11 @@ impl Store for Probes<'_> {
         if let Some(known) = &scope.past_pods {
             return Ok(known.clone());
         }
-        let response = self.fetch_past(scope, |probe, span| probe.past_pods_text(span)).await?;
+        let responses = self
+            .fetch_with_past(scope, |_| None, |probe, span| probe.past_pods_text(span))
+            .await?;
         self.probe(&scope.leaf, scope.group.as_ref())
-            .past_pods(&response.rows()?)
+            .past_pods(&Rows::of_all(&responses)?)
     }
 
     async fn scrapes(&self, scope: &Scope) -> Result<Scrapes, Failure> {
@@ -262,18 +247,22 @@ impl Store for Probes<'_> {
             return Ok(Scrapes::default());
         }
         let unshared = Scope {
+            leaf: scope.leaf.clone(),
             group: None,
-            ..scope.delayed(SignedDuration::ZERO)
+            past_pods: None,
         };
-        let response = self
-            .fetch_past(&unshared, |probe, span| probe.scrapes_text(span))
+        let known = |probe: Probe<'_>, span| probe.known_scrapes_text(span);
+        let responses = self
+            .fetch_with_past(&unshared, |probe| probe.scrapes_text(), known)
             .await?;
-        self.probe(&scope.leaf, None).scrapes(&response)
+        Ok(self.probe(&scope.leaf, None).scrapes(&Rows::of_all(&responses)?))
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {
-        let response = self.fetch_past(scope, |probe, span| Some(probe.last_sample_text(target, span)));
-        self.probe(&scope.leaf, None).last_sample(&response.await.ok()?)
+        let past = |probe: Probe<'_>, span| Some(probe.last_sample_text(target, span));
+        let responses = self.fetch_with_past(scope, |_| None, past).await.ok()?;
+        self.probe(&scope.leaf, None)
+            .last_sample(&Rows::of_all(&responses).ok()?)
     }
 
     async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {

@@ -24,6 +24,9 @@ impl Prometheus {
         text: &Arc<str>,
         deadline: Instant,
     ) -> Result<Arc<Indexed>, Failure> {
+        if kind == RequestKind::PastProbe {
+            return self.fetch_indexed(kind, text, Size::Large, deadline).await;
+        }
         // A probe must not be older than the query response that it checks, or it would miss a failure between the two.
         // If the query response has left the cache, any cached probe is newer and may be used.
         let query_sent_at = || self.picked_responses.sent(query.text());

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use autoscaler_core::FailureClass;
 use autoscaler_promql::SourceConfig;
 use jiff::Timestamp;
+use tokio::sync::Semaphore;
 
 use crate::fake::{Fake, number, respond, vector};
 use crate::{client, fresh, long_deadline, query, until};
@@ -94,6 +95,35 @@ async fn r33_namespace_has_at_most_one_range_query_in_flight() {
     let neighbor = source.for_namespace("neighbor");
     assert_eq!(neighbor.history(&query("m"), (at(60), at(180))).await, Ok(Vec::new()));
     assert_eq!(server.texts(), ["slow", "m"]);
+}
+
+#[tokio::test]
+async fn r33_slow_histories_give_up_their_slots_between_two_pieces() {
+    let first_pieces = Arc::new(Semaphore::new(0));
+    let gate = Arc::clone(&first_pieces);
+    let server = Fake::start(move |seen| {
+        let gate = Arc::clone(&gate);
+        async move {
+            if seen.parameters["query"] == "slow" {
+                gate.acquire().await.unwrap().forget();
+            }
+            respond(200, vector(""))
+        }
+    })
+    .await;
+    let source = client(SourceConfig::new(server.url()));
+    let mut tasks = tokio::task::JoinSet::new();
+    for busy in ["a", "b"].map(|namespace| source.for_namespace(namespace)) {
+        tasks.spawn(async move { busy.history(&query("slow"), (at(0), at(86_400))).await });
+    }
+    until("both slots are taken", || server.seen().len() == 2).await;
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(30)).await;
+    tokio::time::resume();
+    first_pieces.add_permits(2);
+    let neighbor = source.for_namespace("neighbor");
+    assert_eq!(neighbor.history(&query("m"), (at(60), at(180))).await, Ok(Vec::new()));
+    assert!(server.texts()[..4].contains(&"m".to_owned()), "{:?}", server.texts());
 }
 
 #[tokio::test]

@@ -271,6 +271,15 @@ async fn r4_check_for_up_series_is_sent_only_when_needed_and_then_cached() {
         .map(|text| if text.contains("\"probe\"") { "probe" } else { text });
     assert_eq!(
         kinds.collect::<Vec<_>>(),
-        ["a", "b", "probe", "count(up) and count(up)", "c", "probe"]
+        [
+            "a",
+            "b",
+            "probe",
+            "probe",
+            "count(up) and count(up)",
+            "c",
+            "probe",
+            "probe"
+        ]
     );
 }

@@ -6,7 +6,7 @@
 
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::membership::{Idle, Stop, Wish, Work};
+use autoscaler_core::membership::{Idle, Sizes, Stop, Wish, Work};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds};
 use jiff::Timestamp;
 
@@ -166,9 +166,19 @@ impl Intent {
     }
 
     /// Builds the state machine's [`Wish`] for one membership check.
-    pub(crate) fn wish(&self, snapshot: &Snapshot, membership: &MembershipState, replicas: Replicas) -> Wish {
+    pub(crate) fn wish(
+        &self,
+        snapshot: &Snapshot,
+        membership: &MembershipState,
+        replicas: Replicas,
+        sizes: &Sizes,
+    ) -> Wish {
         let operation = membership.operation();
         let (floor, ceiling) = self.bounds.unzip();
+        let floor = floor
+            .or(operation.map(|operation| operation.floor))
+            .unwrap_or(Replicas::new(1));
+        let ceiling = ceiling.unwrap_or(operation.map_or(replicas, |operation| operation.to.max(replicas)));
         let in_progress = operation.filter(|operation| operation.work != Work::Forget);
         let desired = match (in_progress, self.counts) {
             (Some(_), Some(counts)) => counts.free,
@@ -180,8 +190,11 @@ impl Intent {
         };
         let limited = self.counts.filter(|counts| counts.desired == desired);
         // An incomplete result can show that the load has returned, but not that it has fallen (M5).
+        let members = self
+            .recommended
+            .map(|count| sizes.fit(count, floor, ceiling).unwrap_or(count));
         let needs_member = in_progress
-            .is_some_and(|operation| matches!(operation.work, Work::Leave(_)) && self.recommended > Some(operation.to));
+            .is_some_and(|operation| matches!(operation.work, Work::Leave(_)) && members > Some(operation.to));
         let requests = &snapshot.requests;
         Wish {
             desired,
@@ -192,10 +205,8 @@ impl Intent {
                 None
             },
             is_new: membership.is_intent_new(),
-            floor: floor
-                .or(operation.map(|operation| operation.floor))
-                .unwrap_or(Replicas::new(1)),
-            ceiling: ceiling.unwrap_or(operation.map_or(replicas, |operation| operation.to.max(replicas))),
+            floor,
+            ceiling,
             stop: self.stop,
             abort: requests.abort.clone(),
             is_called_off: requests.abort.is_some() && requests.abort == membership.past().last_id,

@@ -1,10 +1,10 @@
-//! Tells an autoscaler's forecasts which metrics need one, so that they can fetch the history of each (R33).
+//! Keeps the history of each metric that has a forecast up to date (R33).
 
 use super::observe::Seen;
 use crate::forecasts::{Forecasts, Request};
 
 /// Starts the range queries that are due, and collects those that have finished.
-pub(crate) fn plan_ahead(seen: &Seen, forecasts: &mut Forecasts) {
+pub(crate) fn fetch_histories(seen: &Seen, forecasts: &mut Forecasts) {
     let metrics = seen.spec.metrics.iter().zip(&seen.spec.policy.metrics);
     let requests = metrics.filter_map(|(metric, policy)| {
         let metric = metric.as_query()?;
