@@ -1,6 +1,5 @@
 //! The load that the operator puts on a real Prometheus, and how namespaces share it. `make source-numbers` prints the
 //! figures, and also runs the tests that take minutes.
-#![expect(clippy::print_stdout, reason = "the figures are a result of these tests")]
 
 use std::time::Duration;
 
@@ -116,6 +115,7 @@ async fn r4_missing_result_reads_the_last_six_hours_only_once_in_five_minutes() 
     let _operator = env.operator().await;
     let mut missing = metric("sum(queue_length)");
     missing["whenMissing"] = json!("Zero");
+    missing["prometheus"]["lookBackSeconds"] = json!(2);
     let fields = json!({"metrics": [missing]});
     env.create(&env.beta("Deployment", "web", fields)).await;
     let reading = |range: &str| {

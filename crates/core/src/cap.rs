@@ -56,10 +56,10 @@ impl Cap {
             Reading::Missing { .. } => None,
             Reading::Fresh { value, .. } | Reading::Partial { value, .. } => {
                 // If a probe has corrected the result, the smaller value limits a scale-up but causes no scale-down.
-                let least = reading.value_for_scale_up().unwrap_or(*value);
+                let smaller = reading.value_for_scale_up().unwrap_or(*value);
                 Some(Self {
-                    replicas: whole(least),
-                    is_fresh: matches!(reading, Reading::Fresh { .. }) && !reading.is_unprobed() && least == *value,
+                    replicas: whole(smaller),
+                    is_fresh: matches!(reading, Reading::Fresh { .. }) && !reading.is_unprobed() && smaller == *value,
                     expires: None,
                 })
             }

@@ -19,6 +19,7 @@ pub(super) fn finding(finding: &Finding) -> String {
 }
 
 /// Returns the message of a cause.
+#[expect(clippy::too_many_lines, reason = "one short message for each cause")]
 pub fn cause(cause: &Cause) -> String {
     match cause {
         Cause::ProbeFailed(failure) => hold(
