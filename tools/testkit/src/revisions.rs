@@ -13,7 +13,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::membership::safety::Removal;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use kube::api::{Api, WatchParams};
+use kube::api::{Api, ListParams, WatchParams};
 
 use crate::plane::ControlPlane;
 use crate::recorder::{Call, Heard};
@@ -41,19 +41,16 @@ impl Revisions {
     /// Starts watching an existing StatefulSet.
     pub async fn watch(plane: &ControlPlane, namespace: &str, name: &str) -> Result<Self, kube::Error> {
         let sets: Api<StatefulSet> = Api::namespaced(following::client(plane), namespace);
-        let first = sets.get(name).await?;
-        let version = first.metadata.resource_version.clone().unwrap_or_default();
-        let only = WatchParams::default().fields(&format!("metadata.name={name}"));
+        let selector = format!("metadata.name={name}");
+        // The watch starts at the list's revision, because the StatefulSet's own may have left the watch cache.
+        let listed = sets.list(&ListParams::default().fields(&selector)).await?;
+        let version = listed.metadata.resource_version.unwrap_or_default();
+        let known = listed.items.iter().map(revision).collect();
+        let only = WatchParams::default().fields(&selector);
         let extract = |event: &Change<StatefulSet>| match event {
             Change::Is(set) | Change::Ended(set) => Some(revision(set)),
         };
-        Ok(Self(Following::start(
-            sets,
-            only,
-            version,
-            vec![revision(&first)],
-            extract,
-        )))
+        Ok(Self(Following::start(sets, only, version, known, extract)))
     }
 
     /// Returns the revisions in order. Fails if the watch has ended, because some may then be missing.

@@ -27,7 +27,8 @@ pub(super) enum Change<K> {
 /// The values collected from a watch so far. Dropping it ends the watch.
 #[derive(Debug)]
 pub(super) struct Following<T> {
-    seen: Arc<Mutex<Vec<T>>>,
+    /// The values, or the reason why the watch has ended.
+    seen: Arc<Mutex<Result<Vec<T>, String>>>,
     watching: JoinHandle<()>,
 }
 
@@ -50,18 +51,18 @@ impl<T: Clone + Send + 'static> Following<T> {
     where
         K: kube::Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     {
-        let seen = Arc::new(Mutex::new(known));
+        let seen = Arc::new(Mutex::new(Ok(known)));
         let collected = Arc::clone(&seen);
-        let watching = kubelets().spawn(async move { follow(&api, &params, version, extract, &collected).await });
+        let watching = kubelets().spawn(async move {
+            let error = follow(&api, &params, version, extract, &collected).await;
+            *lock(&collected) = Err(format!("the watch has ended: {error}"));
+        });
         Self { seen, watching }
     }
 
     /// Returns the values in order. Fails if the watch has ended, because some may then be missing.
     pub(super) fn seen(&self) -> Result<Vec<T>, String> {
-        if self.watching.is_finished() {
-            return Err("the watch has ended".to_owned());
-        }
-        Ok(lock(&self.seen).clone())
+        lock(&self.seen).clone()
     }
 }
 
@@ -71,13 +72,15 @@ impl<T> Drop for Following<T> {
     }
 }
 
+/// Collects values until the watch cannot be resumed, and returns the reason.
 async fn follow<K, T>(
     api: &Api<K>,
     params: &WatchParams,
     mut version: String,
     extract: impl Fn(&Change<K>) -> Option<T>,
-    seen: &Mutex<Vec<T>>,
-) where
+    seen: &Mutex<Result<Vec<T>, String>>,
+) -> kube::Error
+where
     K: kube::Resource + Clone + Debug + DeserializeOwned,
 {
     loop {
@@ -87,19 +90,32 @@ async fn follow<K, T>(
                 sleep(RETRY_DELAY).await;
                 continue;
             }
-            Err(_) => return,
+            Err(error) => return error,
         };
         let mut events = std::pin::pin!(events);
         while let Some(Ok(event)) = events.next().await {
             let change = match event {
                 WatchEvent::Added(object) | WatchEvent::Modified(object) => Change::Is(object),
                 WatchEvent::Deleted(object) => Change::Ended(object),
-                WatchEvent::Bookmark(_) => continue,
-                WatchEvent::Error(_) => return,
+                // The revision of an object that rarely changes expires, so a watch must resume from the bookmark.
+                WatchEvent::Bookmark(bookmark) => {
+                    version = bookmark.metadata.resource_version;
+                    continue;
+                }
+                WatchEvent::Error(status) => {
+                    let error = kube::Error::Api(status);
+                    if !is_busy(&error) {
+                        return error;
+                    }
+                    sleep(RETRY_DELAY).await;
+                    break;
+                }
             };
             let (Change::Is(object) | Change::Ended(object)) = &change;
             version = object.resource_version().unwrap_or_default();
-            lock(seen).extend(extract(&change));
+            if let Ok(seen) = &mut *lock(seen) {
+                seen.extend(extract(&change));
+            }
         }
     }
 }
@@ -109,6 +125,6 @@ fn is_busy(error: &kube::Error) -> bool {
     !matches!(error, kube::Error::Api(status) if (400..429).contains(&status.code))
 }
 
-fn lock<T>(seen: &Mutex<Vec<T>>) -> MutexGuard<'_, Vec<T>> {
+fn lock<T>(seen: &Mutex<T>) -> MutexGuard<'_, T> {
     seen.lock().unwrap_or_else(PoisonError::into_inner)
 }
