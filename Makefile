@@ -25,6 +25,7 @@ PACKAGE_actionlint := actionlint=1.7.12
 PACKAGE_cosign := cosign=3.0.4
 PACKAGE_helm := kubernetes-helm=4.2.0
 PACKAGE_kubectl := kubernetes-client=1.34.3
+PACKAGE_ruff := ruff=0.16.9
 PACKAGE_shellcheck := shellcheck=0.11.0
 WITH_TOOLS := env PATH="$(CACHE)/tools/bin:$$PATH"
 
@@ -77,7 +78,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 50 minutes o
 test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
+	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-queues test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
 ##@ Single suites
 
@@ -111,7 +112,7 @@ FILTER ?=
 test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
 	@# The tests mostly wait, so more of them run at once than there are cores. The skipped modules have their own targets.
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 12 \
-		--skip membership:: --skip backends:: --skip side_by_side:: $(FILTER)
+		--skip membership:: --skip backends:: --skip side_by_side:: --skip real_queues:: $(FILTER)
 
 .PHONY: test-extended
 test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
@@ -131,6 +132,12 @@ test-backends: programs ## Test late, sparse and lost data on real Prometheus, V
 test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
 		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
+
+.PHONY: test-queues
+test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and print the guide's figures (needs micromamba; FILTER=Kafka)
+	@$(call packages,mvn,maven)
+	@# Few tests at once, because workers that wait for a processor would distort the figures.
+	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),real_queues::)
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
@@ -289,9 +296,10 @@ fmt-check: toolchain ## Check the format
 	$(CARGO) fmt --all --check
 
 .PHONY: lint
-lint: toolchain tool-actionlint tool-shellcheck ## Run actionlint on the workflows, shellcheck on the scripts, and clippy; warnings are errors
+lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run actionlint on the workflows, shellcheck and ruff on the scripts, and clippy; warnings are errors
 	@$(WITH_TOOLS) actionlint
-	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin tools/testkit/tools/{elasticsearch,vernemq}/*.sh
+	@$(WITH_TOOLS) shellcheck .ci/run .ci/pack-plugin tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
+	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools/queues
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc

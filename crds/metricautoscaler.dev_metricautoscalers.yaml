@@ -621,6 +621,10 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+              queue:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Only in v1beta1.
               dataChecks:
                 description: Only in v1beta1.
                 type: string
@@ -1292,7 +1296,7 @@ spec:
                 type: object
               metrics:
                 description: |-
-                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default: the CPU of the pods, at 80 percent of what they request.
+                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default, unless queue is set: the CPU of the pods, at 80 percent of what they request.
 
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
@@ -2094,7 +2098,7 @@ spec:
                 description: |-
                   The minimum number of replicas. Default 1.
 
-                  0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. This needs a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.
+                  0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.
 
                   If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
                 maximum: 2147483647
@@ -2262,7 +2266,7 @@ spec:
                     minimum: 0
                   query:
                     description: |-
-                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the first metric query, or else to the default source. 1 to 4096 characters.
+                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
 
                       Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
                     type: string
@@ -2280,7 +2284,7 @@ spec:
                 properties:
                   query:
                     description: |-
-                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the first metric query, or else to the default source. 1 to 4096 characters.
+                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
 
                       Example: `max(kafka_topic_partitions{topic="orders"})`
                     type: string
@@ -2288,8 +2292,104 @@ spec:
                     minLength: 1
                 required:
                 - query
+              queue:
+                description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
+                type: object
+                properties:
+                  activationValue:
+                    description: >-
+                      The threshold for scaling from zero. It applies only if minReplicas is 0. The
+                      target stays at zero until more jobs than this wait. A quantity of 0 or above.
+                      Default 0.
+                    maxLength: 32
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
+                      message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                  arrivals:
+                    description: |-
+                      A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or do not report the jobs in progress.
+
+                      Example: `sum(rate(kafka_topic_partition_current_offset{topic="orders"}[2m]))`
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  completed:
+                    description: >-
+                      A PromQL query for the jobs that end per second, including failed ones. The
+                      duration of a job is running divided by completed. Leave it out if jobs take longer
+                      than drainSeconds. An empty result counts as 0.
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  dataChecks:
+                    description: "Whether the operator probes the series behind these queries before it scales, as for a metric. Default: spec.dataChecks, or else Enabled."
+                    type: string
+                    enum:
+                    - Enabled
+                    - Disabled
+                  drainSeconds:
+                    description: "The time in which a backlog should be cleared: 1 to 86400 seconds. Default 60. A job can wait longer, for example while a pod starts."
+                    type: integer
+                    maximum: 86400
+                    minimum: 1
+                  jobSeconds:
+                    description: "The mean duration of a job while none can be measured, in seconds: above 0, and at most 86400. A number such as 0.2, not a quantity. Required with arrivals. Without any duration, each waiting job gets a slot."
+                    type: number
+                    exclusiveMinimum: true
+                    maximum: 86400
+                    minimum: 0
+                  jobSecondsFrom:
+                    description: >-
+                      A PromQL query for the mean duration of a job in seconds. Only with arrivals.
+                      jobSeconds applies while the result is empty, NaN or 0.
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  jobsPerReplica:
+                    description: "The number of jobs that one replica runs at once: 1 to 1000000. Default 1."
+                    type: integer
+                    maximum: 1000000
+                    minimum: 1
+                  running:
+                    description: |-
+                      A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
+
+                      Example: `avg_over_time(sum(redis_key_size{key="unacked"})[2m:15s])`
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  source:
+                    description: "Name of the source that receives these queries, and those of busyPods and maxReplicasFrom. Default: the source named default."
+                    type: string
+                    maxLength: 63
+                    x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                      message: >-
+                        must be the name that the administrator has given a source, such as team-a, and
+                        not a URL
+                  waiting:
+                    description: |-
+                      A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have fetched but not finished.
+
+                      Example: `sum(redis_key_size{key="celery"})`
+                    type: string
+                    maxLength: 4096
+                    minLength: 1
+                  whenMissing:
+                    description: How to treat an empty result of waiting, as for a metric. Default Hold.
+                    type: string
+                    enum:
+                    - Hold
+                    - Zero
+                    - Ignore
+                required:
+                - waiting
+                x-kubernetes-validations:
+                - rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
+                  message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
               dataChecks:
-                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, of busyPods and of maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the probes. Default Enabled."
+                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the probes. Default Enabled."
                 type: string
                 enum:
                 - Enabled
@@ -2322,9 +2422,10 @@ spec:
               message: "with membership the last member cannot leave: minReplicas must be at least 1"
               fieldPath: .minReplicas
             - rule: >-
-                self.minReplicas > 0 || (has(self.metrics) && self.metrics.exists(m,
-                has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))
-              message: "with minReplicas 0 a metric must be able to wake the target: external, object, or prometheus without perPod; the other types have no value without pods"
+                self.minReplicas > 0 || has(self.queue) || (has(self.metrics) &&
+                self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) &&
+                !has(m.prometheus.perPod))))
+              message: "with minReplicas 0 a metric must be able to wake the target: a queue, external, object, or prometheus without perPod; the other types have no value without pods"
               fieldPath: .minReplicas
             - rule: >-
                 self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) ||
@@ -2346,6 +2447,9 @@ spec:
                 busyPods cannot be combined with membership, which drains each member before
                 its pod is removed
               fieldPath: .busyPods
+            - rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
+              message: "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name"
+              fieldPath: .metrics
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica

@@ -12,9 +12,10 @@ spec:
   metrics:
   - name: requests
     prometheus:
+      # The pods are scraped at different times, so a single sum can count a request twice, or miss it.
       query: >-
-        sum(vllm:num_requests_running{namespace="default",job="llm"})
-        + sum(vllm:num_requests_waiting{namespace="default",job="llm"})
+        avg_over_time((sum(vllm:num_requests_running{namespace="default",job="llm"})
+        + sum(vllm:num_requests_waiting{namespace="default",job="llm"}))[1m:15s])
     target:
       # A replica runs 8 requests at once. The other 2 are room for the load that arrives while a new pod starts.
       averageValue: 6

@@ -62,6 +62,10 @@ spec:
         ports:
         - name: http
           containerPort: 8000
+        # Keeps the server running until the Service has stopped sending it requests.
+        lifecycle:
+          preStop:
+            exec: {command: [sleep, "5"]}
         # Allows ten minutes for loading the model.
         startupProbe:
           httpGet: {path: /health, port: http}

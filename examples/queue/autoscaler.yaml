@@ -9,13 +9,12 @@ spec:
     name: worker
   minReplicas: 0
   maxReplicas: 5
-  metrics:
-  - name: jobs
-    prometheus:
-      # Jobs in progress count too. Otherwise a worker could be removed in the middle of a long job.
-      query: sum(queue_unfinished_jobs{namespace="default",job="queue"})
-    target:
-      averageValue: 20
+  queue:
+    # With arrivals, this includes the jobs in progress.
+    waiting: sum(queue_unfinished_jobs{namespace="default",job="queue"})
+    arrivals: sum(rate(queue_received_jobs_total{namespace="default",job="queue"}[1m]))
+    jobSeconds: 2
+    drainSeconds: 60
   cooldown:
     # The default is 300.
     scaleToZeroSeconds: 60

@@ -1,4 +1,5 @@
-# 60 jobs at once. It deletes itself, so it can be applied again.
+# 5 jobs every 4 seconds, for two minutes. They keep 2.5 workers busy.
+# It deletes itself, so it can be applied again.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -11,4 +12,4 @@ spec:
       containers:
       - name: jobs
         image: busybox:1.37
-        command: [wget, -q, -O, /dev/null, --post-data=, "http://queue:8080/60"]
+        command: [/bin/sh, -c, 'for _ in $$(seq 30); do wget -q -O /dev/null --post-data= http://queue:8080/5; sleep 4; done']

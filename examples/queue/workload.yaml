@@ -1,4 +1,4 @@
-# A minimal queue: it counts unfinished jobs, as the exporter of your broker does. A worker finishes one in two seconds.
+# A minimal queue: it counts jobs, as the exporter of your broker does. A worker finishes one in two seconds.
 # The workers have no spec.replicas: the autoscaler owns that number.
 apiVersion: v1
 kind: ConfigMap
@@ -10,11 +10,13 @@ data:
 
 
     class Queue(http.server.BaseHTTPRequestHandler):
+        received = 0
         unfinished = 0
         timeout = 5
 
         def do_POST(self) -> None:
-            """/60 adds sixty jobs, /-1 finishes one."""
+            """/5 adds five jobs, /-1 finishes one."""
+            Queue.received += max(0, int(self.path[1:]))
             Queue.unfinished = max(0, Queue.unfinished + int(self.path[1:]))
             self.do_GET()
 
@@ -22,6 +24,7 @@ data:
             self.send_response(200)
             self.send_header("Content-Type", "text/plain; version=0.0.4")
             self.end_headers()
+            self.wfile.write(f"queue_received_jobs_total {Queue.received}\n".encode())
             self.wfile.write(f"queue_unfinished_jobs {Queue.unfinished}\n".encode())
 
 

@@ -5,6 +5,7 @@ mod fields;
 mod kubectl;
 mod profiles;
 mod quantities;
+mod queue;
 mod typed;
 
 use autoscaler_api::{GROUP, KIND, VERSION};

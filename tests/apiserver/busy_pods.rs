@@ -1,7 +1,7 @@
 //! `spec.busyPods` (R34) with the real operator and the real workload controllers. `crates/core` tests the choice of pods.
 
 mod disturbed;
-mod workers;
+pub(crate) mod workers;
 
 use autoscaler_testkit::fault_proxy::Fault;
 use serde_json::json;

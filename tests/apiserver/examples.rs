@@ -130,6 +130,15 @@ fn examples_have_their_documented_bounds_and_target_values() {
     assert_eq!(numbers("load-balancer-bytes"), [nginx]);
 }
 
+#[test]
+fn readme_shows_the_queue_of_the_example() {
+    let shown = acceptance::docs::spec_of(&acceptance::docs::marked("readme-queue"), "default");
+    assert_eq!(
+        shown["queue"],
+        example::documents("queue", "autoscaler.yaml")[0]["spec"]["queue"]
+    );
+}
+
 /// Covers both the current metric names and those from before VerneMQ 2.0, which have no prefix.
 #[tokio::test]
 async fn vernemq_example_reads_the_publish_rate() {
@@ -333,7 +342,7 @@ async fn ingress_example_scales_on_the_requests_of_one_ingress() {
 
 /// `tests/cluster/metrics.rs` tests scaling to and from zero with real pods.
 #[tokio::test]
-async fn queue_example_scales_on_unfinished_jobs() {
+async fn queue_example_scales_on_arrivals_and_backlog() {
     const METRIC: &str = "queue_unfinished_jobs";
     let example = Example::apply("queue").await;
     example.env.wait_replicas("Deployment", "worker", 1).await;
@@ -347,14 +356,17 @@ async fn queue_example_scales_on_unfinished_jobs() {
             ("namespace", &namespace),
             ("pod", &name),
         ];
-        exported
-            .target(&format!("http://{instance}/metrics"), &labels)
-            .gauge(METRIC, &[], 60.0);
+        let target = exported.target(&format!("http://{instance}/metrics"), &labels);
+        target.gauge(METRIC, &[], 30.0);
+        target.counter("queue_received_jobs_total", &[], 0.8);
     }
     let expectation = Expectation {
         namespaces: &[&namespace],
         own: (PodNames::for_deployment("worker"), 1),
-        results: &[(example.query("worker", "jobs"), 60.0)],
+        results: &[
+            (example.query("worker", "waiting"), 30.0),
+            (example.query("worker", "arrivals"), 0.8),
+        ],
         replicas: &[("Deployment", "worker", 3..=3)],
         load: METRIC,
     };

@@ -27,7 +27,7 @@ use crate::shared::{operator_binary, repository};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// Runs the plugin, and returns its exit code, stdout and stderr. Set `TESTED_PLUGIN` to test another binary.
-async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
+pub(crate) async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     output_of(&mut Command::new(plugin()), arguments, input).await
 }
 
@@ -36,7 +36,7 @@ fn plugin() -> PathBuf {
 }
 
 /// Runs the plugin as the cluster's administrator, in the test's namespace.
-async fn as_admin(env: &TestEnv, command: &str) -> (i32, String, String) {
+pub(crate) async fn as_admin(env: &TestEnv, command: &str) -> (i32, String, String) {
     let kubeconfig = env.plane.kubeconfig_path();
     let flags = ["-n", &env.namespace, "--kubeconfig", kubeconfig.to_str().unwrap()];
     mas(&command.split(' ').chain(flags).collect::<Vec<_>>(), &[]).await
@@ -132,7 +132,7 @@ fn autoscaler(metrics: &Value) -> Value {
 }
 
 /// Returns the MetricAutoscalers in a YAML stream, with their namespaces removed.
-fn autoscalers(text: &str) -> Vec<Value> {
+pub(crate) fn autoscalers(text: &str) -> Vec<Value> {
     let documents = text
         .split("\n---")
         .filter(|document| document.contains(&format!("\nkind: {KIND}\n")));
@@ -161,10 +161,7 @@ async fn shared_inputs_each_sample_manifest_converts_to_a_valid_object_or_report
                 converted += 1;
             } else {
                 println!("{folder}/{}: {}", path.file_name().unwrap().display(), errors.trim());
-                assert!(
-                    errors.contains("not converted: ") || errors.contains("without a trigger"),
-                    "{errors}"
-                );
+                assert!(errors.contains("not converted: "), "{errors}");
             }
             objects.extend(autoscalers(&output));
         }

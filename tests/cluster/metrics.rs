@@ -111,10 +111,17 @@ async fn scales_to_zero_and_back(ns: &TestNamespace) {
     ns.wait_status_contains("worker", "<Asleep>").await;
     show(ns, "worker", "asleepSince").await;
     apply_files(ns, "queue", &["load.yaml"]).await;
-    // A scale-down from 3 shows that the workers shorten the queue.
-    ns.wait_status_contains("worker", " 3 -> ").await;
-    show(ns, "worker", "0 -> 3").await;
-    assert_eq!(ns.written_replicas("worker")[..2], [0, 3]);
+    show(ns, "worker", "woken by queue").await;
+    // The scale to zero shows that the workers have finished the jobs.
+    eventually_slowly("the workers are gone again", DEADLINE, || async {
+        let written = ns.written_replicas("worker");
+        (written.len() > 2 && written.last() == Some(&0))
+            .then_some(())
+            .ok_or(format!("{written:?}"))
+    })
+    .await;
+    let written = ns.written_replicas("worker");
+    assert!(matches!(written.iter().max(), Some(3 | 4)), "{written:?}");
 }
 
 /// Waits until the status contains `words`, and prints it as users see it.

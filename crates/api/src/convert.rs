@@ -5,6 +5,7 @@
 
 mod hpa;
 mod metrics;
+pub(crate) mod queue;
 mod schedules;
 
 use std::fmt::Display;

@@ -18,6 +18,9 @@ pub const MAX_SELECTOR_ENTRIES: usize = 16;
 /// The maximum length of a quantity in characters.
 pub const MAX_QUANTITY: usize = 32;
 
+/// The maximum number of jobs that one replica of a queue's workers runs at once.
+pub const MAX_JOBS_PER_REPLICA: i32 = 1_000_000;
+
 /// The maximum number of schedules in one autoscaler.
 pub const MAX_SCHEDULES: usize = 32;
 /// The maximum number of dates in the field `except` of one schedule.

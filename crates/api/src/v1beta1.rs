@@ -10,6 +10,7 @@ mod metric;
 mod names;
 mod obsolete;
 mod queries;
+mod queue;
 mod schedule;
 pub(crate) mod source;
 mod spec;
@@ -26,6 +27,8 @@ pub use frozen::MetricAutoscalerSpec;
 pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use queries::{BusyPods, MaxReplicasFrom};
+pub(crate) use queue::FORMS as QUEUE_FORMS;
+pub use queue::Queue;
 pub use schedule::{Forecast, Schedule};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
@@ -64,7 +67,7 @@ pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
 
 fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
     let mut parsed = parse_as(object, &metric::SOURCES);
-    let has_metrics = object.data.pointer("/spec/metrics/0").is_some();
+    let has_metrics = object.data.pointer("/spec/metrics/0").is_some() || object.data["spec"]["queue"].is_object();
     // Reject an HPA that was exported as `autoscaling/v1` with its metrics in an annotation. Otherwise the default CPU
     // metric would silently replace them. The CRD cannot check this, because CEL rules cannot read annotations.
     if object.annotations().contains_key(METRICS_OF_V1) && parsed.spec.is_ok() && !has_metrics {

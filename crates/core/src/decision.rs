@@ -5,6 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use crate::cap::CapStep;
 use crate::forecast::ForecastStep;
 use crate::policy::Target;
+use crate::queue::{self, QueueLoad};
 use crate::ratio::Ratio;
 use crate::removal::Removal;
 pub use crate::replicas::{Direction, Rescale};
@@ -275,6 +276,14 @@ impl Decision {
     /// Returns the findings about one metric.
     pub fn findings<'a>(&'a self, metric: &'a str) -> impl Iterator<Item = &'a Finding> {
         self.trail.findings.iter().filter(|finding| finding.is_about(metric))
+    }
+
+    /// Returns the jobs and the slots of `spec.queue`, if `step` is its metric.
+    pub fn queue_of(&self, step: &MetricStep) -> Option<&QueueLoad> {
+        self.trail.findings.iter().find_map(|finding| match &finding.cause {
+            Cause::Queue(load) if step.metric == queue::NAME => Some(&**load),
+            _ => None,
+        })
     }
 
     /// Returns the scheduled bound that was applied last, if any.

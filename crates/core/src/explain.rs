@@ -7,6 +7,7 @@ mod limits;
 pub mod membership;
 mod metrics;
 mod planned;
+mod queue;
 mod removal;
 mod sleep;
 

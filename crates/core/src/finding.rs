@@ -6,9 +6,10 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::queue::{QueueLoad, QueuePart};
 use crate::replicas::Rescale;
 use crate::schedule::ScheduledBound;
-use crate::{Failure, PartialCause, Quantity, Replicas};
+use crate::{Failure, PartialCause, Quantity, Reading, Replicas};
 
 /// A problem that a check found, with the metric that it concerns and its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -169,6 +170,14 @@ pub enum Cause {
     },
     /// The minimum or the maximum of a schedule applies (R32).
     Schedule(ScheduledBound),
+    /// The jobs of `spec.queue` need these slots (R36).
+    Queue(Box<QueueLoad>),
+    /// A query of `spec.queue` has this unusable reading, so the slots may be too few (R36).
+    UnusableQueuePart(QueuePart, Reading),
+    /// The query's result is empty, but it has had a value before. So its names and labels are right.
+    SeriesEnded,
+    /// The query's result is empty, and the target has replicas but no Ready pod.
+    NoReadyPod,
 }
 
 impl Cause {
@@ -205,11 +214,15 @@ impl Cause {
             | Self::DefaultResult
             | Self::UnknownSender { .. }
             | Self::NeverSeen { .. }
+            | Self::UnusableQueuePart(..)
+            | Self::SeriesEnded
+            | Self::NoReadyPod
             // These causes make no reading Partial.
             | Self::UnequalDelays { .. }
             | Self::CountedTwice { .. }
             | Self::Infinite
             | Self::CannotWake { .. }
+            | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }
     }

@@ -1,5 +1,5 @@
 //! Derives the inputs of a decision that follow from its readings and its time: the state of the schedules (R32), the
-//! forecasts (R33) and the cap (R35).
+//! forecasts (R33), the cap (R35) and the slots of a queue (R36).
 //!
 //! The operator, the replay and the scenarios all decide through [`Inputs::decide`]. It derives these inputs again for
 //! every decision, so that none of them rests on a reading that a probe has since corrected.
@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use crate::cap::Cap;
 use crate::forecast::Forecast;
+use crate::queue::{self, QueuePolicy};
 use crate::schedule::Schedules;
 use crate::{Decision, Details, History, MetricPolicy, MetricReading, Observation, Policy, Reading, decide_with};
 
@@ -27,10 +28,13 @@ pub struct Inputs<'a> {
     pub schedules: Option<&'a Schedules>,
     /// The reading of the `maxReplicasFrom` query, if the autoscaler has one.
     pub cap_reading: Option<&'a Reading>,
+    /// The settings of `spec.queue`, if the autoscaler has it. The observation then ends with the readings of its
+    /// parts, in place of the reading of its metric.
+    pub queue: Option<QueuePolicy>,
 }
 
 impl<'a> Inputs<'a> {
-    /// Creates the inputs of an autoscaler without schedules and without a cap.
+    /// Creates the inputs of an autoscaler without schedules, a cap or a queue.
     pub const fn new(policy: &'a Policy, observation: &'a Observation, history: &'a History, now: Timestamp) -> Self {
         Self {
             policy,
@@ -39,10 +43,11 @@ impl<'a> Inputs<'a> {
             now,
             schedules: None,
             cap_reading: None,
+            queue: None,
         }
     }
 
-    /// Updates the schedules, the forecasts and the cap in `details`, and decides.
+    /// Updates the schedules, the forecasts, the cap and the queue's findings in `details`, and decides.
     ///
     /// `details` has the findings of the data checks, and the cap of the previous evaluation. `forecast` passes a
     /// metric's reading to its [`Forecaster`](crate::forecast::Forecaster), if it has one.
@@ -70,7 +75,20 @@ impl<'a> Inputs<'a> {
                 details.forecasts.insert(metric.name.clone(), forecast);
             }
         }
-        decide_with(self.policy, self.observation, details, self.history, self.now)
+        let with_queue = self.with_queue(details);
+        let observation = with_queue.as_ref().unwrap_or(self.observation);
+        decide_with(self.policy, observation, details, self.history, self.now)
+    }
+
+    /// Returns the observation with the reading of the queue's metric added. The readings of the parts stay, because
+    /// they tell the decision whether to ask for a probe.
+    fn with_queue(self, details: &mut Details) -> Option<Observation> {
+        let queue = self.queue?;
+        let metric = self.policy.metrics.iter().find(|metric| metric.name == queue::NAME)?;
+        let mut observation = self.observation.clone();
+        let reading = queue.reading(metric, &observation.readings, observation.replicas, details);
+        observation.readings.push(MetricReading::one(queue::NAME, reading));
+        Some(observation)
     }
 
     /// Returns the reading as Partial if it lacks the load of some pods. Such a reading is Fresh, because the decision

@@ -2,8 +2,9 @@
 //!
 //! The entry point is [`decide()`]: `(policy, observation, history, now) -> Decision`. This crate reads no clock, does
 //! no I/O and uses no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
-//! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`] and [`cap`] compute
-//! further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down removes.
+//! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`], [`cap`] and [`queue`]
+//! compute further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down
+//! removes.
 //!
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
@@ -22,6 +23,7 @@ pub mod observation;
 pub mod per_pod;
 pub mod policy;
 pub mod quantity;
+pub mod queue;
 pub mod ratio;
 pub mod reading;
 pub mod removal;

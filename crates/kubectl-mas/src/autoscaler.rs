@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
 use autoscaler_api::v1beta1::{self, Spec};
-use autoscaler_core::{ChangeCause, History, Policy, Seconds};
+use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy, Seconds};
 use autoscaler_promql::PlannedQuery;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -27,7 +27,10 @@ pub(crate) struct Autoscaler {
     pub(crate) object: Value,
     pub(crate) spec: Spec,
     pub(crate) policy: Policy,
+    /// The metrics, without that of the queue.
     pub(crate) metrics: Vec<Metric>,
+    /// The queries of `spec.queue`, each in the form of a metric.
+    pub(crate) queue_parts: Vec<Metric>,
     /// Notes about the manifest's fields that the plugin ignores.
     pub(crate) notes: Vec<Note>,
 }
@@ -65,7 +68,7 @@ impl Autoscaler {
     /// Returns a copy with these settings applied. Fails if a setting names an unknown field.
     pub(crate) fn with(&self, settings: &[Setting]) -> Result<Self> {
         let mut object = self.object.clone();
-        if self.spec.metrics.is_empty() && settings.iter().any(Setting::is_metric_field) {
+        if self.spec.metrics.is_empty() && self.spec.queue.is_none() && settings.iter().any(Setting::is_metric_field) {
             object["spec"]["metrics"] = serde_json::to_value([&self.metrics[0].spec])?;
         }
         for setting in settings {
@@ -108,9 +111,11 @@ impl Autoscaler {
             (name, metric, query)
         };
         let planned: Vec<_> = spec.named_metrics().into_iter().map(plan).collect();
+        let parts: Vec<_> = spec.queue_parts().into_iter().map(plan).collect();
         let look_back = |name: &str| {
             let query = planned
                 .iter()
+                .chain(&parts)
                 .find_map(|(own, _, query)| query.as_ref().filter(|_| own == name));
             query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
         };
@@ -131,7 +136,24 @@ impl Autoscaler {
                 query,
             })
             .collect();
+        // The policy of the queue's metric is the last one. A part has no target value of its own.
+        let queue_parts = parts.into_iter().filter_map(|(name, own, query)| {
+            let policy = MetricPolicy {
+                name,
+                target: None,
+                when_missing: own.when_missing.unwrap_or_default().into(),
+                ..policy.metrics.last()?.clone()
+            };
+            Some(Metric {
+                index: 0,
+                supports_forecast: false,
+                spec: own,
+                policy,
+                query,
+            })
+        });
         Ok(Self {
+            queue_parts: queue_parts.collect(),
             kind,
             namespace,
             name,

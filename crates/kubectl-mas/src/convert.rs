@@ -1,5 +1,5 @@
 //! The `convert` command: replaces HPAs and `ScaledObject`s with MetricAutoscalers. Other documents, and objects that
-//! cannot be converted, are printed unchanged.
+//! cannot be converted, are printed unchanged. If only a query is missing, a draft follows as a comment.
 
 mod cron;
 mod draft;
@@ -13,10 +13,10 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
-use crate::CommandOutput;
 use crate::cluster::Cluster;
 use crate::documents::{self, Document};
 use crate::selection::{Filter, Selection};
+use crate::{CommandOutput, waiting_jobs};
 
 pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
 pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
@@ -46,8 +46,9 @@ pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut Comma
             .await?;
         for manifest in converter.filter.autoscalers(&manifests)? {
             let place = format!("namespace {}", manifest.identity()[0]);
-            if let Some(text) = converter.object(&manifest.object, &place) {
-                converter.append(&text);
+            let converted = converter.object(&manifest.object, &place);
+            if converted != Converted::No {
+                converter.append(&converted.or_original(&manifest.object));
             }
         }
     }
@@ -55,6 +56,27 @@ pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut Comma
     (out.output, out.errors) = (result.output, result.errors);
     out.warnings.extend(result.warnings);
     Ok(())
+}
+
+/// The result for one object.
+#[derive(PartialEq)]
+enum Converted {
+    /// The YAML of the `MetricAutoscaler`.
+    Yes(String),
+    /// The object stays, and this comment with a draft follows it.
+    Draft(String),
+    /// The object is not selected, or cannot be converted.
+    No,
+}
+
+impl Converted {
+    fn or_original(self, object: &Value) -> String {
+        match self {
+            Self::Yes(text) => text,
+            Self::Draft(comment) => yaml::write(object, &[]) + &comment,
+            Self::No => yaml::write(object, &[]),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -91,40 +113,65 @@ impl Converter<'_> {
         let parsed = document.parse().inspect_err(failed).ok()?;
         let objects: Vec<Value> = documents::objects(parsed).map(|(_, object)| object).collect();
         let converted: Vec<_> = objects.iter().map(|object| self.object(object, &place)).collect();
-        converted.iter().any(Option::is_some).then(|| {
-            let all = converted.into_iter().zip(&objects);
-            let written: Vec<_> = all
-                .map(|(text, object)| text.unwrap_or_else(|| yaml::write(object, &[])))
-                .collect();
-            document.head() + &written.join("---\n")
-        })
+        if converted.iter().all(|it| *it == Converted::No) {
+            return None;
+        }
+        // JSON cannot have a comment, so it is written as YAML.
+        if let [Converted::Draft(comment)] = converted.as_slice()
+            && !document.text.trim_end().ends_with("\n}")
+            && !document.text.trim_start().starts_with('{')
+        {
+            let newline = if document.text.ends_with('\n') { "" } else { "\n" };
+            return Some(format!("{}{newline}{comment}", document.text));
+        }
+        let all = converted.into_iter().zip(&objects);
+        let written: Vec<_> = all.map(|(converted, object)| converted.or_original(object)).collect();
+        Some(document.head() + &written.join("---\n"))
     }
 
-    /// Returns the YAML of the converted object, or `None` if it is not selected or cannot be converted.
-    fn object(&mut self, object: &Value, place: &str) -> Option<String> {
-        let draft = self.filter.selects(object).then(|| draft(object))??;
+    fn object(&mut self, object: &Value, place: &str) -> Converted {
+        let Some(draft) = self.filter.selects(object).then(|| self.complete(object)).flatten() else {
+            return Converted::No;
+        };
         let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
         self.seen.push(json!({"kind": kind, "metadata": {"name": name}}));
         let about = format!("{kind} {name} ({place})");
-        let failed = |error: &_| self.out.errors.push(format!("{about} was not converted: {error:#}"));
-        let draft = draft
-            .and_then(|draft| in_namespace(draft, self.namespace))
-            .inspect_err(failed)
-            .ok()?;
-        for Note {
-            place, text, effect, ..
-        } in &draft.notes
-        {
-            match effect {
-                _ if place == draft::MODE => self.dry_run = Some(text.clone()),
-                Effect::DroppedTrigger => self
-                    .out
-                    .errors
-                    .push(format!("{about} was converted without a trigger: {text}")),
-                Effect::None | Effect::Uncertain => self.out.warnings.push(format!("{about}: {text}")),
+        let error = match draft {
+            Ok(draft) => {
+                for Note { place, text, .. } in &draft.notes {
+                    if place == draft::MODE {
+                        self.dry_run = Some(text.clone());
+                    } else {
+                        self.out.warnings.push(format!("{about}: {text}"));
+                    }
+                }
+                return Converted::Yes(yaml::write(&draft.object, &draft.notes));
             }
-        }
-        Some(yaml::write(&draft.object, &draft.notes))
+            Err(error) => format!("{about} was not converted: {error:#}"),
+        };
+        let Some(Ok(draft)) = keda::with_placeholders(object).and_then(|object| self.complete(&object)) else {
+            self.out.errors.push(error);
+            return Converted::No;
+        };
+        self.out
+            .errors
+            .push(format!("{error}. A draft follows it as a comment"));
+        let text = format!("---\n{}", yaml::write(&draft.object, &draft.notes));
+        Converted::Draft(text.lines().flat_map(|line| ["# ", line, "\n"]).collect())
+    }
+
+    /// Converts an object with all of its triggers. Returns `None` for a kind that is not an autoscaler to convert.
+    fn complete(&self, object: &Value) -> Option<Result<Draft>> {
+        Some(draft(object)?.and_then(|mut draft| {
+            let dropped = draft.notes.iter().filter(|note| note.effect == Effect::DroppedTrigger);
+            let dropped: Vec<_> = dropped.map(|note| note.text.as_str()).collect();
+            ensure!(dropped.is_empty(), dropped.join("; "));
+            if waiting_jobs::kills_running_jobs(&serde_json::from_value(draft.spec().clone())?) {
+                let text = format!("{}, as with KEDA; {}", waiting_jobs::HARM, waiting_jobs::REMEDY);
+                draft.note("/spec/minReplicas", text);
+            }
+            in_namespace(draft, self.namespace)
+        }))
     }
 
     /// Appends a document to the output, with a `---` marker if it needs one.

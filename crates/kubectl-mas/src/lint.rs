@@ -4,6 +4,7 @@ mod finding;
 mod planning;
 mod probes;
 mod query;
+mod queue;
 mod results;
 mod spec;
 mod target;
@@ -167,9 +168,10 @@ impl<'a> Linter<'a> {
                     mistakes.extend(planning::mistakes(&autoscaler));
                     mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
                 }
+                mistakes.extend(queue::mistakes(&autoscaler));
                 self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
                 let workload = self.by_identity.get(&manifest.target()).copied();
-                for metric in &autoscaler.metrics {
+                for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
                     let mut own = self.check_query(&autoscaler, metric).await?;
                     own.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
                     findings.extend(own.into_iter().filter_map(|it| it.locate_in_metric(manifest, metric)));

@@ -16,6 +16,7 @@ mod selection;
 mod setting;
 mod text;
 mod time;
+mod waiting_jobs;
 mod workload;
 
 use std::io::{self, Write};

@@ -1,6 +1,7 @@
 //! One metric of an autoscaler, with heuristics that classify it by its query and its series names.
 
 use autoscaler_api::v1beta1::{self, HpaSource};
+use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, TargetKind};
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
@@ -50,6 +51,15 @@ pub(crate) struct Metric {
 impl Metric {
     pub(crate) fn name(&self) -> &str {
         &self.policy.name
+    }
+
+    /// Returns whether an empty result is normal at times, because this is such a query of `spec.queue`.
+    pub(crate) fn may_be_empty(&self) -> bool {
+        use QueuePart::{Completed, JobSecondsFrom, Running};
+        matches!(
+            QueuePart::from_name(self.name()),
+            Some(Running | Completed | JobSecondsFrom)
+        )
     }
 
     /// Returns the resource name of a CPU or memory metric, and the container if the metric names one.

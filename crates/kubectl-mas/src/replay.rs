@@ -22,6 +22,7 @@ mod patch;
 mod plot;
 mod progress;
 mod queries;
+mod queue;
 mod ranges;
 mod record;
 mod score;

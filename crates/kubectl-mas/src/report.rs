@@ -1,9 +1,10 @@
 //! Condenses an autoscaler's status for `why` and `list`, with the worst problem first. All explanations of scaling
 //! come from the operator.
 
-use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
+use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
@@ -40,6 +41,9 @@ pub(crate) struct Report {
     /// The problems, the most severe first.
     problems: Vec<Problem>,
     last_change: Option<String>,
+    /// The jobs and slots of `spec.queue`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    queue: Option<String>,
     /// Whether the operator made no decision. The summary then repeats the message of `Ready`.
     #[serde(skip)]
     is_blocked: bool,
@@ -76,7 +80,10 @@ impl Report {
         let target = ["kind", "name"]
             .map(|field| text(&spec["scaleTargetRef"][field]))
             .join("/");
+        let is_queue = |metric: &&MetricStatus| spec["queue"].is_object() && metric.name == queue::NAME;
+        let queue = status.current_metrics.iter().find(is_queue);
         Self {
+            queue: queue.and_then(|metric| metric.reason.clone()),
             settings: [
                 target,
                 text(&spec["mode"]),
@@ -112,11 +119,11 @@ impl Report {
         let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
         let summary = self.summary.clone().filter(is_new);
         let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));
-        problems
-            .chain(summary)
-            .chain(change)
-            .map(|line| one_line(&line) + "\n")
-            .collect()
+        let mut lines: Vec<String> = problems.chain(summary).collect();
+        // The summary has the queue only if that decides the replica count.
+        let is_new = |queue: &String| !lines.iter().any(|line| line.contains(queue));
+        lines.extend(self.queue.clone().filter(is_new));
+        lines.iter().chain(&change).map(|line| one_line(line) + "\n").collect()
     }
 
     fn row(&self) -> [String; 9] {

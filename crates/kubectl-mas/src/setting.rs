@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Context, Error, Result, bail, ensure};
+use autoscaler_core::queue::QueuePart;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -81,7 +82,8 @@ impl Setting {
                 _ => bail!("the parent of {step} has no fields"),
             };
         }
-        *place = if self.pointer.ends_with("/query") {
+        let is_of_queue = QueuePart::from_name(&self.steps().collect::<Vec<_>>().join(".")).is_some();
+        *place = if self.pointer.ends_with("/query") || is_of_queue {
             self.value.as_str().into()
         } else {
             Document {
@@ -90,7 +92,9 @@ impl Setting {
             }
             .parse()?
         };
-        clean(place);
+        if !self.pointer.ends_with("/jobSeconds") {
+            clean(place);
+        }
         Ok(())
     }
 }

@@ -19,7 +19,7 @@ use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::observe::{Input, Seen, observe};
 use crate::evaluate::probe::probe_metrics;
-use crate::evaluate::read::read_all;
+use crate::evaluate::read::{explain_empty_results, read_all};
 use crate::marking::update_marks;
 use crate::membership;
 use crate::own_metrics::EvaluationOutcome;
@@ -137,6 +137,7 @@ async fn evaluate(
     let read = read_all(context, &seen, autoscaler.memory.cap);
     let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
     (seen.observation.readings, seen.details, seen.cap_reading) = read;
+    explain_empty_results(&mut seen, &mut autoscaler.had_value);
     let seen = seen.resized(resized);
     fetch_histories(&seen, &mut autoscaler.forecasts);
 

@@ -186,6 +186,7 @@ fn readings(Decided { decision, seen, .. }: &Decided) -> Vec<ReadingGauges> {
             value: step.proposal.map(|proposal| proposal.compared.as_f64()),
             target: step.target.map(|target| target.amount().as_f64()),
             forecast: forecast.copied().map(Box::new),
+            queue: decision.queue_of(step).copied().map(Box::new),
         }
     };
     decision.metrics().map(reading).collect()

@@ -51,6 +51,18 @@ pub struct Measured {
     pub checked: Checked,
     /// Whether the result is +Inf, which the reading does not distinguish from NaN.
     pub is_infinite: bool,
+    /// With `perPod`, if the result has series only for other pods: one of these, as `namespace/name`.
+    pub other_pod: Option<String>,
+}
+
+impl From<Reading> for Measured {
+    fn from(reading: Reading) -> Self {
+        Self {
+            checked: reading.into(),
+            is_infinite: false,
+            other_pod: None,
+        }
+    }
 }
 
 /// A client for one source and one namespace. Sources share no state, so that a source that hangs does not delay the
@@ -177,12 +189,7 @@ impl Prometheus {
         let own = own_series(context, pods);
         let (response, result) = match self.result(query, own, deadline).await {
             Ok(found) => found,
-            Err(reading) => {
-                return Measured {
-                    checked: reading.into(),
-                    is_infinite: false,
-                };
-            }
+            Err(reading) => return reading.into(),
         };
         let is_infinite = response.is_infinite(own);
         // If only other pods have series, the missing result must not count as 0. The labels may be wrong, or the
@@ -195,6 +202,9 @@ impl Prometheus {
         Measured {
             checked: probes.with_warnings(checked),
             is_infinite,
+            other_pod: own
+                .filter(|_| has_only_others)
+                .and_then(|own| response.first_pod(own.labels)),
         }
     }
 

@@ -21,6 +21,7 @@ async fn get_and_replace_with_the_typed_resource_keeps_every_field() {
         "forecast": {"readyAfterSeconds": 300},
         "busyPods": {"query": "busy", "maxWaitSeconds": 60},
         "maxReplicasFrom": {"query": "partitions"},
+        "queue": {"waiting": env.load(), "arrivals": env.load(), "jobSeconds": 0.5, "drainSeconds": 30},
     });
     env.create(&env.beta("StatefulSet", "web", fields)).await;
     let operator = env.operator().await;

@@ -12,20 +12,20 @@ use serde_json::json;
 use crate::test_env::{DEADLINE, TestEnv};
 
 /// The metric that the guide's query reads.
-pub(super) const JOBS: &str = "worker_jobs_running";
+pub(crate) const JOBS: &str = "worker_jobs_running";
 const COST: &str = "controller.kubernetes.io/pod-deletion-cost";
-pub(super) const MARK: &str = "-1000000";
+pub(crate) const MARK: &str = "-1000000";
 
-pub(super) struct Workers {
-    pub(super) env: TestEnv,
+pub(crate) struct Workers {
+    pub(crate) env: TestEnv,
     kind: &'static str,
     /// The names of the first pods, sorted. Tests refer to a pod by its index.
-    pub(super) pods: Vec<String>,
+    pub(crate) pods: Vec<String>,
 }
 
 impl Workers {
     /// Creates a Deployment with one pod for each number of jobs, and lets the operator mark pods.
-    pub(super) async fn deployment(name: &str, jobs: &[u32]) -> Self {
+    pub(crate) async fn deployment(name: &str, jobs: &[u32]) -> Self {
         let env = TestEnv::new(name).await;
         env.create_workload("Deployment", "web", jobs.len().try_into().unwrap())
             .await;
@@ -34,7 +34,7 @@ impl Workers {
     }
 
     /// Waits for the pods of an existing workload, and exports their jobs.
-    pub(super) async fn from_workload(env: TestEnv, kind: &'static str, jobs: &[u32]) -> Self {
+    pub(crate) async fn from_workload(env: TestEnv, kind: &'static str, jobs: &[u32]) -> Self {
         env.wait_replicas(kind, "web", jobs.len().try_into().unwrap()).await;
         let pods = Vec::new();
         let mut workers = Self { env, kind, pods };
@@ -44,7 +44,7 @@ impl Workers {
     }
 
     /// Sets the jobs of the first pods, and waits until Prometheus has scraped them.
-    pub(super) async fn set_jobs(&self, jobs: &[u32]) {
+    pub(crate) async fn set_jobs(&self, jobs: &[u32]) {
         for (pod, jobs) in self.pods.iter().zip(jobs) {
             self.env
                 .exporter
@@ -57,7 +57,7 @@ impl Workers {
     }
 
     /// Creates an autoscaler with the guide's query, and a load of which each replica serves 100.
-    pub(super) async fn autoscale(&self, load: f64, max_wait: u32) {
+    pub(crate) async fn autoscale(&self, load: f64, max_wait: u32) {
         let env = &self.env;
         env.set_load(load).await;
         let mut spec = spec_of(&marked("busy-pods"), &env.namespace);
@@ -67,7 +67,7 @@ impl Workers {
     }
 
     /// Returns the deletion cost of each pod that is not terminating.
-    pub(super) async fn costs(&self) -> BTreeMap<String, Option<String>> {
+    pub(crate) async fn costs(&self) -> BTreeMap<String, Option<String>> {
         let pods = self.env.api("Pod").list(&ListParams::default()).await.unwrap();
         let active = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
         active
@@ -76,14 +76,14 @@ impl Workers {
     }
 
     /// Sets a pod's deletion cost, as another tool would.
-    pub(super) async fn set_cost(&self, pod: usize, cost: &str) {
+    pub(crate) async fn set_cost(&self, pod: usize, cost: &str) {
         let patch = Patch::Merge(json!({"metadata": {"annotations": {COST: cost}}}));
         let (api, parameters) = (self.env.api("Pod"), PatchParams::default());
         api.patch(&self.pods[pod], &parameters, &patch).await.unwrap();
     }
 
     /// Waits until exactly these pods have a deletion cost.
-    pub(super) async fn wait_costs(&self, expected: &[(usize, &str)]) {
+    pub(crate) async fn wait_costs(&self, expected: &[(usize, &str)]) {
         let expected: Vec<_> = expected.iter().map(|(pod, cost)| (&self.pods[*pod], *cost)).collect();
         eventually(&format!("the costs are {expected:?}"), DEADLINE, || async {
             let costs = self.costs().await;
@@ -97,7 +97,7 @@ impl Workers {
     }
 
     /// Waits until exactly these of the first pods are left. Fails at once if one of them is removed.
-    pub(super) async fn wait_left(&self, expected: &[usize]) {
+    pub(crate) async fn wait_left(&self, expected: &[usize]) {
         eventually(&format!("the pods {expected:?} are left"), DEADLINE, || async {
             let costs = self.costs().await;
             let left: Vec<_> = (0..self.pods.len())
@@ -111,7 +111,7 @@ impl Workers {
     }
 
     /// Waits until busy pods hold the current replicas, and returns the message.
-    pub(super) async fn wait_held(&self) -> String {
+    pub(crate) async fn wait_held(&self) -> String {
         let held = self.env.wait_status("web", "busy pods hold the replicas", |status| {
             let limit = status.conditions.iter().find(|it| it.reason == "WaitingForBusyPods")?;
             (status.desired_replicas == status.current_replicas).then(|| limit.message.clone())
@@ -119,7 +119,7 @@ impl Workers {
         held.await
     }
 
-    pub(super) async fn wait_event(&self, reason: &str) -> Event {
+    pub(crate) async fn wait_event(&self, reason: &str) -> Event {
         eventually(reason, DEADLINE, || async {
             self.env.events("web", reason).await.pop()
         })

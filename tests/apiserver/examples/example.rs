@@ -85,6 +85,9 @@ impl Example {
             found.unwrap_or_else(|| panic!("no {name} in {list:?}")).clone()
         };
         let autoscaler = named(&self.documents("autoscaler.yaml"), autoscaler, "/metadata/name");
+        if let Some(query) = autoscaler["spec"]["queue"][metric].as_str() {
+            return self.in_this_namespace(query);
+        }
         let metric = named(autoscaler["spec"]["metrics"].as_array().unwrap(), metric, "/name");
         self.in_this_namespace(metric["prometheus"]["query"].as_str().unwrap())
     }

@@ -83,6 +83,9 @@ async fn every_dashboard_panel_has_data() {
     let forecast = json!({"metrics": [metric], "forecast": {"readyAfterSeconds": 60}});
     env.workload("Deployment", "forecast", 3).await;
     env.create(&env.beta("Deployment", "forecast", forecast)).await;
+    let queue = json!({"queue": {"waiting": env.load(), "running": "vector(1)", "jobSeconds": 0.1}});
+    env.workload("Deployment", "queue", 2).await;
+    env.create(&env.beta("Deployment", "queue", queue)).await;
     env.wait_replicas("Deployment", "web", 3).await;
     let mut queries = queries();
     queries.retain(|query| query.row != MEMBERS);

@@ -1,21 +1,43 @@
 //! Runs the queries that `kubectl mas convert` writes against a real Prometheus. The series have the names and labels
 //! that the exporters document.
 
+use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::{autoscalers, mas};
+use super::{autoscalers, mas, patched};
 use crate::test_env::TestEnv;
 
 #[tokio::test]
 async fn converted_triggers_return_the_value_that_keda_computes() {
     let env = TestEnv::new("convert-queries").await;
-    for (partition, lag) in [(0, 70.0), (1, 0.0), (2, -1.0)] {
+    // An older exporter can report any negative lag for a busy partition.
+    for (partition, lag) in [(0, 70.0), (1, -500.0), (2, -1.0)] {
+        let offset = format!(r#"kafka_topic_partition_current_offset{{topic="t",partition="{partition}"}}"#);
+        env.exporter.set(&offset, 1000.0);
         for exporter in ["a", "b"] {
             let labels = format!(r#"consumergroup="g",topic="t",partition="{partition}",exporter="{exporter}""#);
             env.exporter.set(&format!("kafka_consumergroup_lag{{{labels}}}"), lag);
         }
     }
-    env.exporter.set(r#"redis_key_size{db="db0",key="jobs"}"#, 4.0);
+    for (series, value) in [
+        (r#"redis_key_size{db="db0",key="jobs"}"#, 4.0),
+        (r#"redis_stream_length{db="db0",stream="s"}"#, 9.0),
+        (r#"redis_stream_group_lag{db="db0",stream="s",group="g"}"#, 5.0),
+        (
+            r#"redis_stream_group_messages_pending{db="db0",stream="s",group="g"}"#,
+            2.0,
+        ),
+        (
+            r#"aws_sqs_approximate_number_of_messages_visible_maximum{dimension_QueueName="q"}"#,
+            30.0,
+        ),
+        (
+            r#"aws_sqs_approximate_number_of_messages_not_visible_maximum{dimension_QueueName="q"}"#,
+            3.0,
+        ),
+    ] {
+        env.exporter.set(series, value);
+    }
     env.exporter
         .set(r#"rabbitmq_queue_messages_ready{vhost="/",queue="jobs"}"#, 6.0);
     env.prometheus.wait_for("rabbitmq_queue_messages_ready", |_| true).await;
@@ -28,15 +50,42 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
         query("d", "redis_key_size * 0 / 0"),
     ];
     let formula = json!({"scalingModifiers": {"formula": "(a + b + c + d) / 2", "target": "1"}});
+    let kafka = |more: Value| {
+        one(
+            "kafka",
+            patched(json!({"consumerGroup": "g", "lagThreshold": "100"}), &more),
+        )
+    };
+    let with_another = |mut spec: Value| {
+        let another = query("other", "sum(redis_key_size)");
+        spec["triggers"].as_array_mut().unwrap().push(another);
+        spec
+    };
+    let stream = |more: Value| one("redis-streams", patched(json!({"stream": "s"}), &more));
     for (mut spec, expected) in [
-        (one("kafka", json!({"consumerGroup": "g", "lagThreshold": "100"})), 71.0),
-        (one("kafka", json!({"consumerGroup": "g", "topic": "t"})), 30.0),
+        (kafka(json!({})), 71.0),
+        (kafka(json!({"scaleToZeroOnInvalidOffset": "true"})), 70.0),
+        (kafka(json!({"offsetResetPolicy": "earliest", "topic": "t"})), 1070.0),
+        (with_another(kafka(json!({"lagThreshold": "10"}))), 30.0),
         (
-            one(
-                "kafka",
-                json!({"consumerGroup": "g", "limitToPartitionsWithLag": "true"}),
-            ),
-            10.0,
+            with_another(kafka(json!({"lagThreshold": "10", "limitToPartitionsWithLag": "true"}))),
+            20.0,
+        ),
+        (
+            one("apache-kafka", json!({"consumerGroup": "g", "topic": "t, u.v"})),
+            71.0,
+        ),
+        (stream(json!({})), 9.0),
+        (stream(json!({"consumerGroup": "g"})), 2.0),
+        (stream(json!({"consumerGroup": "g", "lagCount": "3"})), 5.0),
+        (stream(json!({"consumerGroup": "new", "lagCount": "3"})), 9.0),
+        (
+            one("aws-sqs-queue", json!({"queueURL": "https://sqs.example/1/q"})),
+            33.0,
+        ),
+        (
+            one("aws-sqs-queue", json!({"queueURL": "q", "scaleOnInFlight": "false"})),
+            30.0,
         ),
         (one("redis", json!({"listName": "jobs"})), 4.0),
         (
@@ -55,8 +104,65 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
         let converted = autoscalers(&output).remove(0);
         let query = converted["spec"]["metrics"][0]["prometheus"]["query"].as_str().unwrap();
         assert_eq!(env.prometheus.value(query).await, Some(expected), "{query}");
-        let lint = ["lint", "--strict", "-f", "-", "--prometheus", &env.prometheus.url()];
+        let url = env.prometheus.url();
+        let lint = [
+            "lint",
+            "--strict",
+            "--ignore=WaitingJobsOnly",
+            "-f",
+            "-",
+            "--prometheus",
+            &url,
+        ];
         let (code, findings, errors) = mas(&lint, output.as_bytes()).await;
         assert!(code == 0 || query.contains("nothing"), "{findings}{errors}");
     }
+}
+
+/// The cap of 3 partitions with a lag of 10 each is below the activation threshold.
+#[rstest]
+#[case::alone(json!([]))]
+#[case::with_another_trigger(json!([{"type": "prometheus", "metadata": {"query": "vector(0)", "threshold": "1"}}]))]
+#[tokio::test]
+async fn converted_kafka_trigger_wakes_on_the_uncapped_lag_and_without_offsets(#[case] mut triggers: Value) {
+    let env = TestEnv::new("convert-kafka").await;
+    let group = &env.namespace;
+    let set_lag = |lag: f64| {
+        for partition in 0..3 {
+            let labels = format!(r#"consumergroup="{group}",topic="orders",partition="{partition}""#);
+            env.exporter.set(&format!("kafka_consumergroup_lag{{{labels}}}"), lag);
+        }
+    };
+    set_lag(16.0);
+    let lag = format!(r#"sum(kafka_consumergroup_lag{{consumergroup="{group}"}})"#);
+    env.prometheus.wait_for(&lag, |lag| lag > 47.0).await;
+    let metadata = json!({"consumerGroup": group, "topic": "orders", "activationLagThreshold": "50"});
+    triggers
+        .as_array_mut()
+        .unwrap()
+        .push(json!({"type": "kafka", "metadata": metadata}));
+    let spec =
+        json!({"scaleTargetRef": {"name": "web"}, "cooldownPeriod": 2, "pollingInterval": 1, "triggers": triggers});
+    let object = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": spec});
+    let (_, output, _) = mas(&["convert", "-f", "-"], object.to_string().as_bytes()).await;
+    let mut spec = autoscalers(&output).remove(0)["spec"].take();
+    spec["mode"] = json!("Active");
+    if spec["fallback"].is_object() {
+        spec["fallback"]["afterSeconds"] = json!(2);
+    }
+    env.workload("Deployment", "web", 0).await;
+    let operator = env.operator().await;
+    env.create(&env.beta("Deployment", "web", spec)).await;
+    operator.wait_evaluations(4).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 0);
+
+    set_lag(2000.0);
+    env.wait_wanted("Deployment", "web", 3).await;
+    operator.wait_evaluations(6).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 3);
+
+    set_lag(0.0);
+    env.wait_wanted("Deployment", "web", 0).await;
+    env.exporter.clear();
+    env.wait_wanted("Deployment", "web", 1).await;
 }

@@ -155,6 +155,28 @@ async fn r35_replay_applies_the_recorded_cap_and_says_that_it_ignores_busy_pods(
 }
 
 #[tokio::test]
+async fn r36_replay_sizes_a_queue_from_the_recorded_backlog_and_says_so() {
+    let options = PrometheusOptions::default()
+        .with_history("waiting", HOUR, STEP, |age| if age < HOUR / 2 { 0.0 } else { 600.0 })
+        .with_history("running", HOUR, STEP, |_| 2.0);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let mut manifest = autoscaler(&json!([]));
+    manifest["spec"]["queue"] =
+        json!({"waiting": "waiting", "running": "running", "completed": "none", "jobSeconds": 0.4});
+    let flags = ["--since=45m", "--set=queue.jobSeconds=0.8"];
+    let outcome = replayed(&prometheus, &manifest, &flags).await.unwrap();
+    assert_eq!(replica_counts(&outcome["present"]), [2, 6]);
+    assert_eq!(replica_counts(&outcome["changed"]).last(), Some(&10));
+    assert_contains(&outcome.to_string(), "backlog does not react to other settings");
+
+    manifest["spec"]["queue"]["waiting"] = json!("mistyped");
+    assert_contains(
+        &replayed(&prometheus, &manifest, &flags).await.unwrap_err(),
+        "queue.waiting",
+    );
+}
+
+#[tokio::test]
 async fn suggested_command_patches_an_hpa_whose_manifest_has_no_metrics() {
     let (env, prometheus) = (
         TestEnv::new("replay-patch").await,

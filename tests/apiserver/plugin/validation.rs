@@ -75,6 +75,15 @@ const OWN_SPECS: &str = "
 - {minReplicas: 0, metrics: [{prometheus: {query: sum(a), perPod: {}}, target: {averageValue: 1}}]}
 - {fallback: {minReplicas: 21}}
 - {membership: {profile: vernemq}}
+- {queue: {waiting: sum(a), running: sum(b), completed: sum(c), jobSeconds: 0.5}, metrics: null, minReplicas: 0}
+- {queue: {waiting: sum(a), arrivals: sum(b), jobSeconds: 2, jobSecondsFrom: sum(c), jobsPerReplica: 4}}
+- {queue: {waiting: sum(a)}}
+- {queue: {waiting: sum(a), arrivals: sum(b)}}
+- {queue: {waiting: sum(a), arrivals: sum(b), jobSeconds: 5m}}
+- {queue: {waiting: sum(a), arrivals: sum(b), jobSeconds: 0}}
+- {queue: {waiting: sum(a), arrivals: sum(b), running: sum(c), jobSeconds: 1}}
+- {queue: {waiting: sum(a), running: sum(b), drainSeconds: 0}}
+- {queue: {waiting: sum(a), running: sum(b)}, metrics: [{name: queue, prometheus: {query: sum(a)}, target: {averageValue: 1}}]}
 - {busyPods: {query: jobs}}
 - {busyPods: {query: jobs, maxWaitSeconds: 60}, maxReplicasFrom: {query: count(a)}}
 - {schedules: [{name: a, minReplicas: 2, from: '08:00', until: '09:00'}]}

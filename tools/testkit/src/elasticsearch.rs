@@ -1,12 +1,10 @@
 //! Downloads real Elasticsearch from Maven Central, and real OpenSearch and Java from conda-forge, into the cache.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cache;
-use crate::packages::{Manager, PackageError, run};
+use crate::packages::{PackageError, cached, conda, java_home, run};
 
 /// A search server, in the version that the tests run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,24 +35,13 @@ impl Server {
             }
             Self::OpenSearch => cached("opensearch-3.5.0", opensearch)?.join("libexec/opensearch/bin/opensearch"),
         };
-        let java = cached("openjdk-25", |root| conda(&["openjdk=25"], root))?.join("lib/jvm");
+        let java = java_home()?;
         Ok(Installed {
             server: self,
             start,
             java,
         })
     }
-}
-
-fn cached(name: &str, fill: fn(&Path) -> Result<(), PackageError>) -> Result<PathBuf, PackageError> {
-    let cache = cache::directory().ok_or_else(|| io::Error::other("HOME is not set"))?;
-    cache::fill_once(&cache.join("tools").join(name), fill)
-}
-
-fn conda(packages: &[&str], root: &Path) -> Result<(), PackageError> {
-    Manager::conda_forge()
-        .unwrap_or(Manager::Conda("micromamba"))
-        .unpack(packages, root)
 }
 
 fn elasticsearch(root: &Path) -> Result<(), PackageError> {

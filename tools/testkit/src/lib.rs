@@ -33,6 +33,7 @@ pub mod plane;
 pub mod ports;
 pub mod process;
 pub mod prometheus;
+pub mod queues;
 pub mod rabbitmq;
 pub mod recorder;
 pub mod remote_write;

@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+
+use crate::cache;
 
 /// The reason why a package could not be unpacked.
 #[derive(Debug, thiserror::Error)]
@@ -60,6 +62,27 @@ impl Manager {
                 .args(packages)),
         }
     }
+}
+
+/// Returns the named folder of the cache, which `fill` creates on first use.
+pub(crate) fn cached(
+    name: &str,
+    fill: impl FnOnce(&Path) -> Result<(), PackageError>,
+) -> Result<PathBuf, PackageError> {
+    let cache = cache::directory().ok_or_else(|| io::Error::other("HOME is not set"))?;
+    cache::fill_once(&cache.join("tools").join(name), fill)
+}
+
+/// Unpacks packages of conda-forge into the new folder `root`.
+pub(crate) fn conda(packages: &[&str], root: &Path) -> Result<(), PackageError> {
+    Manager::conda_forge()
+        .unwrap_or(Manager::Conda("micromamba"))
+        .unpack(packages, root)
+}
+
+/// Returns the value of `JAVA_HOME` for the cached Java.
+pub(crate) fn java_home() -> Result<PathBuf, PackageError> {
+    Ok(cached("openjdk-25", |root| conda(&["openjdk=25"], root))?.join("lib/jvm"))
 }
 
 fn is_installed(program: &str) -> bool {

@@ -6,7 +6,7 @@ use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::{MetricPolicy, PolicyError, Quantity, Seconds, Target, TargetKind};
 
-use super::{check_count, hpa, not_negative, quantity, seconds};
+use super::{check_count, hpa, not_negative, quantity, queue, seconds};
 use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY, MAX_SELECTOR_ENTRIES};
 use crate::v1beta1::{self, Metric, PrometheusMetric, SERIES_OR_PER_POD};
 use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, WhenMissing, WhenNan};
@@ -17,9 +17,10 @@ pub(super) fn policies(
     look_back: impl Fn(&str) -> Seconds,
 ) -> Result<Vec<MetricPolicy>, SpecError> {
     let metrics = spec.named_metrics();
-    check_count("spec.metrics", metrics.len(), MAX_METRICS, "metrics")?;
-    let mut names = BTreeSet::new();
-    let mut policies = Vec::with_capacity(metrics.len());
+    let count = metrics.len() + usize::from(spec.queue.is_some());
+    check_count("spec.metrics", count, MAX_METRICS, "metrics")?;
+    let mut names: BTreeSet<&str> = spec.queue.iter().map(|_| autoscaler_core::queue::NAME).collect();
+    let mut policies = Vec::with_capacity(count);
     for (index, (name, metric)) in metrics.iter().enumerate() {
         let path = format!("spec.metrics[{index}]");
         if !names.insert(name) {
@@ -38,6 +39,9 @@ pub(super) fn policies(
             }
         }
         policies.push(policy);
+    }
+    if let Some(given) = &spec.queue {
+        policies.push(queue::metric(given, spec.min_replicas == 0, look_back)?);
     }
     Ok(policies)
 }

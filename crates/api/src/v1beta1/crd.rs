@@ -9,20 +9,20 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Schedule, VERSION, obsolete};
+use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Queue, Schedule, VERSION, obsolete};
 use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::schema::ONLY_OF_AN_HPA;
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
-const RULES: [(&str, &str, &str); 7] = [
+const RULES: [(&str, &str, &str); 8] = [
     (
         "!has(self.membership) || self.minReplicas > 0",
         "with membership the last member cannot leave: minReplicas must be at least 1",
         ".minReplicas",
     ),
     (
-        "self.minReplicas > 0 || (has(self.metrics) && self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))",
-        "with minReplicas 0 a metric must be able to wake the target: external, object, or prometheus without perPod; the other types have no value without pods",
+        "self.minReplicas > 0 || has(self.queue) || (has(self.metrics) && self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))",
+        "with minReplicas 0 a metric must be able to wake the target: a queue, external, object, or prometheus without perPod; the other types have no value without pods",
         ".minReplicas",
     ),
     (
@@ -49,6 +49,11 @@ const RULES: [(&str, &str, &str); 7] = [
         "!has(self.busyPods) || !has(self.membership)",
         "busyPods cannot be combined with membership, which drains each member before its pod is removed",
         ".busyPods",
+    ),
+    (
+        "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))",
+        "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name",
+        ".metrics",
     ),
 ];
 
@@ -85,6 +90,7 @@ fn version(older: &Value) -> Value {
     spec["properties"]["forecast"] = schema_of::<Forecast>();
     spec["properties"]["busyPods"] = schema_of::<BusyPods>();
     spec["properties"]["maxReplicasFrom"] = schema_of::<MaxReplicasFrom>();
+    spec["properties"]["queue"] = schema_of::<Queue>();
     spec["properties"]["dataChecks"] = schema_of::<DataChecks>();
     spec["properties"]["dataChecks"]["description"] = json!(DATA_CHECKS);
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
@@ -123,13 +129,13 @@ const DESCRIPTION: &str = "Scales one workload based on PromQL queries, or on th
 
 const MIN_REPLICAS: &str = "The minimum number of replicas. Default 1.\n\n\
     0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. \
-    This needs a metric that has a value without pods: external, object, or a PromQL query about something other than \
-    the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.\n\n\
+    This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something \
+    other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.\n\n\
     If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.";
 
 const METRICS: &str = "The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest \
     recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change \
-    this. Default: the CPU of the pods, at 80 percent of what they request.\n\n\
+    this. Default, unless queue is set: the CPU of the pods, at 80 percent of what they request.\n\n\
     The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods \
     request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`\n\n\
     Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: \
@@ -143,7 +149,7 @@ const SCHEDULES: &str = "Minimums and maximums that apply during certain periods
     Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: \"08:00\", until: \"18:00\"}`";
 
 const DATA_CHECKS: &str = "Whether the operator probes the series behind each PromQL query before it scales: those of \
-    the metrics, of busyPods and of maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both \
+    the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both \
     values. Set Disabled if the source rejects the probes. Default Enabled.";
 
 fn metrics() -> Value {

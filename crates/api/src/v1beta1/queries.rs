@@ -17,8 +17,8 @@ use crate::limits::{MAX_DAY_SECONDS, MAX_QUERY};
 #[serde(rename_all = "camelCase")]
 pub struct BusyPods {
     /// A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its
-    /// value is 0. A Ready pod without a series is busy. The query goes to the source of the first metric query, or
-    /// else to the default source. 1 to 4096 characters.
+    /// value is 0. A Ready pod without a series is busy. The query goes to the source of the queue, or else to that of
+    /// the first metric query, or else to the default source. 1 to 4096 characters.
     ///
     /// Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
     #[schemars(length(min = 1, max = MAX_QUERY))]
@@ -36,8 +36,8 @@ pub struct BusyPods {
 #[serde(rename_all = "camelCase")]
 pub struct MaxReplicasFrom {
     /// A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails,
-    /// the last cap stays for five minutes. The query goes to the source of the first metric query, or else to the
-    /// default source. 1 to 4096 characters.
+    /// the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric
+    /// query, or else to the default source. 1 to 4096 characters.
     ///
     /// Example: `max(kafka_topic_partitions{topic="orders"})`
     #[schemars(length(min = 1, max = MAX_QUERY))]

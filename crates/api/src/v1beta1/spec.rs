@@ -1,13 +1,14 @@
 //! The complete spec of `v1beta1`, which later releases extend with new fields, and its typed resource.
 
+use autoscaler_core::queue::QueuePolicy;
 use autoscaler_core::{Policy, Seconds};
 use kube::CustomResource;
 use kube::core::DynamicObject;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Schedule, Status, named_metrics,
-    parse_spec,
+    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Queue, Schedule, Status,
+    named_metrics, parse_spec,
 };
 use crate::autoscaler::{fifteen, one};
 use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
@@ -48,8 +49,8 @@ pub struct Spec {
     /// What the operator does with its decisions.
     #[serde(default)]
     pub mode: Mode,
-    /// The metrics to scale on. If empty, the autoscaler aims at 80 percent CPU utilization, like a
-    /// `HorizontalPodAutoscaler`.
+    /// The metrics to scale on. Without any, and without a queue, the autoscaler aims at 80 percent CPU utilization,
+    /// like a `HorizontalPodAutoscaler`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
     /// Limits on how fast the replica count may change.
@@ -82,6 +83,9 @@ pub struct Spec {
     /// Whether the data checks run for each query that has no such setting of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_checks: Option<DataChecks>,
+    /// The queries and settings that size a pool of queue workers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue: Option<Queue>,
 }
 
 impl Spec {
@@ -91,8 +95,11 @@ impl Spec {
     }
 
     /// Returns the metrics with their names. A metric without a name is named after its source, and a query without
-    /// `dataChecks` gets that of the spec.
+    /// `dataChecks` gets that of the spec. The queue is not among them.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
+        if self.metrics.is_empty() && self.queue.is_some() {
+            return Vec::new();
+        }
         let mut metrics = named_metrics(&self.metrics);
         for (_, metric) in &mut metrics {
             if metric.prometheus.is_some() {
@@ -100,6 +107,24 @@ impl Spec {
             }
         }
         metrics
+    }
+
+    /// Returns each query of the queue in the form of a metric, so that it can be read and checked like one. Its name
+    /// is that of its [part](autoscaler_core::queue::QueuePart::name).
+    pub fn queue_parts(&self) -> Vec<(String, Metric)> {
+        let Some(queue) = &self.queue else { return Vec::new() };
+        let parts = queue.queries().map(|(part, query)| {
+            let mut metric = queue.metric(part, query);
+            metric.data_checks = metric.data_checks.or(self.data_checks);
+            (part.name().to_owned(), metric)
+        });
+        parts.collect()
+    }
+
+    /// Validates the queue, if there is one, and converts it to the settings of the core.
+    pub fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
+        let settings = |queue| convert::queue::settings(queue, self.min_replicas == 0);
+        self.queue.as_ref().map(settings).transpose()
     }
 
     /// Returns whether the data checks run for the [queries that are not metrics](Self::limiting_queries).
@@ -115,7 +140,7 @@ impl Spec {
     }
 
     /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
-    /// named metric, because this crate does not parse PromQL.
+    /// named metric or part of the queue, because this crate does not parse PromQL.
     pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
         convert::policy_of(self, look_back)
     }
@@ -152,6 +177,7 @@ impl From<MetricAutoscalerSpec> for Spec {
             busy_pods: None,
             max_replicas_from: None,
             data_checks: None,
+            queue: None,
         }
     }
 }

@@ -11,5 +11,6 @@ mod metrics;
 mod pace;
 mod planned;
 mod pods;
+mod queue;
 mod sleep;
 mod windows;

@@ -143,6 +143,12 @@ pub fn cause(cause: &Cause) -> String {
             "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
         Cause::Schedule(bound) => super::schedule(bound),
+        Cause::Queue(load) => super::queue::load(load),
+        Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::reading(reading)),
+        Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
+            empty result means no load"
+            .to_owned(),
+        Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),
     }
 }
 

@@ -2,25 +2,28 @@
 
 use jiff::Timestamp;
 
-use super::{causes, planned, put, span, time};
+use super::{causes, planned, put, queue, span, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
+use crate::queue::{QueueLoad, QueuePart};
 use crate::reading::{PartialCause, Question};
 use crate::{Cause, Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// Describes one metric, such as "metric publish-rate: 173 per replica, target 100, recommends 6".
 pub fn metric(step: &MetricStep) -> String {
-    described(step, "")
+    described(step, None, "")
 }
 
 /// Describes a metric. If the data checks have `findings` for it, these replace the less specific cause that its
 /// reading gives.
-fn described(step: &MetricStep, findings: &str) -> String {
+fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str) -> String {
     let name = &step.metric;
-    let mut text = match step.target.zip(step.proposal) {
-        Some((target, proposal)) => format!("metric {name}: {}", proposed(step, target, proposal)),
-        None => format!("metric {name}: {}", reading_of(step)),
+    let mut text = match (step.target.zip(step.proposal), queue) {
+        (Some((target, proposal)), None) => format!("metric {name}: {}", proposed(step, target, proposal)),
+        (None, None) => format!("metric {name}: {}", reading_of(step)),
+        (Some((_, proposal)), Some(load)) => format!("{name}: {}; {}", queue::load(load), verdict(proposal)),
+        (None, Some(_)) => format!("{}: {}", QueuePart::Waiting.name(), reading_of(step)),
     };
     if step.proposal.is_some() && (findings.is_empty() || is_warned(&step.reading)) {
         text.push_str(&caveat(&step.reading));
@@ -58,6 +61,7 @@ fn findings(decision: &Decision, step: &MetricStep) -> String {
 pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     let findings = findings(decision, step);
     match step.reading.value() {
+        _ if decision.queue_of(step).is_some() => described(step, decision.queue_of(step), &findings),
         Some(value) if !findings.is_empty() && !is_warned(&step.reading) => format!("{value}{findings}"),
         _ if decision.findings(&step.metric).any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
         _ => reading_of(step) + &findings,
@@ -77,7 +81,7 @@ pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     let text = if decision.is_asleep() {
         metric_at_zero(decision, step)
     } else {
-        described(step, &findings(decision, step))
+        described(step, decision.queue_of(step), &findings(decision, step))
     };
     join([text].into_iter().chain(planned::forecast_of(decision, &step.metric)))
 }
@@ -117,7 +121,7 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
     let advice = match step.reading {
         Reading::Missing { .. } if decision.findings(&step.metric).next().is_some() => "",
         Reading::Missing { .. } => match source(step) {
-            Source::Query => " (check the names and labels in its query)",
+            Source::Query => " (check its exporter, and the names and labels in its query)",
             Source::Resource | Source::Memory => {
                 " (metrics-server needs a minute for a new pod; after that try kubectl top pods)"
             }
@@ -130,6 +134,10 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
         | Reading::Partial { .. }
         | Reading::Failed(_) => "",
     };
+    if decision.queue_of(step).is_some() {
+        let (name, findings) = (QueuePart::Waiting.name(), findings(decision, step));
+        return format!("{name}: {}{findings}{advice}", reading_of(step));
+    }
     format!("metric {}: {}{pods}{advice}", step.metric, reading_in(decision, step))
 }
 
@@ -158,7 +166,7 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         TargetKind::Utilization => " % of the pods' requests",
     };
     let (compared, amount) = (amount(target, proposal.compared), amount(target, target.amount()));
-    let mut text = match reading {
+    let text = match reading {
         Reading::Missing { .. } => format!(
             "{}, counts as {compared} (whenMissing: Zero), target {amount}",
             reading_of(step)
@@ -170,12 +178,15 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         | Reading::TooMany { .. }
         | Reading::Failed(_) => format!("{compared}{per}, target {amount}"),
     };
+    format!("{text}, {}", verdict(proposal))
+}
+
+fn verdict(proposal: Proposal) -> String {
     match proposal.basis {
-        Basis::WithinTolerance => text.push_str(", within tolerance"),
-        Basis::AboveTarget | Basis::BelowTarget => put(&mut text, format_args!(", recommends {}", proposal.replicas)),
-        Basis::AwaitsReplicas => text.push_str(", waiting for replicas that are still starting"),
+        Basis::WithinTolerance => "within tolerance".to_owned(),
+        Basis::AboveTarget | Basis::BelowTarget => format!("recommends {}", proposal.replicas),
+        Basis::AwaitsReplicas => "waiting for replicas that are still starting".to_owned(),
     }
-    text
 }
 
 /// Returns a caveat about a reading's value, or an empty string if there is none.
@@ -248,6 +259,16 @@ pub fn amount(target: Target, amount: Quantity) -> String {
 /// Describes one metric of a target that is scaled to zero.
 fn metric_at_zero(decision: &Decision, step: &MetricStep) -> String {
     let name = &step.metric;
+    if let (Some(load), Some(proposal), Some(_)) = (decision.queue_of(step), step.proposal, step.reading.value()) {
+        let findings = findings(decision, step);
+        return match proposal.replicas {
+            Replicas::ZERO => format!("{name}: {}{findings}", queue::asleep(load)),
+            replicas => format!(
+                "woken by {name}: {}; recommends {replicas}{findings}",
+                queue::load(load)
+            ),
+        };
+    }
     match (step.target.and_then(Target::activation), step.proposal) {
         (Some(_), Some(proposal)) if proposal.replicas > Replicas::ZERO && step.reading.value().is_none() => {
             format!("woken by metric {name}: it is +Inf without pods, recommends 1")
@@ -344,8 +365,11 @@ pub fn targets(decision: &Decision) -> String {
     if is_off || decision.stays_asleep() && decision.merged().is_some() {
         return "<Asleep>".to_owned();
     }
-    let targets: Vec<String> = decision.metrics().map(target).collect();
-    targets.join(", ")
+    let targets = decision.metrics().map(|step| match decision.queue_of(step) {
+        Some(load) => queue::target(load),
+        None => target(step),
+    });
+    targets.collect::<Vec<_>>().join(", ")
 }
 
 /// Formats one metric's current value and target value, such as `173/100 (avg)` or `<Missing>/100`. A metric of an

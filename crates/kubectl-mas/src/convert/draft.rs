@@ -35,7 +35,7 @@ pub(crate) enum Effect {
     None,
     /// The draft may scale differently from the original.
     Uncertain,
-    /// The draft lacks a trigger, so `convert` exits with 1.
+    /// The draft lacks a trigger, so `convert` keeps the original.
     DroppedTrigger,
 }
 
@@ -155,7 +155,7 @@ fn ensure_rules(spec: &Spec) -> Result<()> {
         let wakes =
             |metric: &Metric| metric.prometheus.is_some() || metric.external.is_some() || metric.object.is_some();
         ensure!(
-            spec.metrics.iter().any(wakes),
+            spec.queue.is_some() || spec.metrics.iter().any(wakes),
             "minReplicas is 0, and no metric could wake the target"
         );
         let scale_up = &json!(spec.behavior)["scaleUp"];
@@ -173,7 +173,10 @@ pub(crate) fn clean(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             fields.retain(|_, value| !value.is_null());
-            fields.values_mut().for_each(clean);
+            // `spec.queue.jobSeconds` is a number, and not a quantity.
+            for (_, value) in fields.iter_mut().filter(|(name, _)| *name != "jobSeconds") {
+                clean(value);
+            }
         }
         Value::Array(items) => items.iter_mut().for_each(clean),
         Value::Number(number) if number.is_f64() => {

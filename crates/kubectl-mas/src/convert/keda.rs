@@ -4,6 +4,7 @@
 mod exporters;
 mod fields;
 mod formula;
+mod kafka;
 mod triggers;
 
 use anyhow::{Context, Result};
@@ -12,6 +13,7 @@ use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use self::fields::{count, flag, optional};
+use self::triggers::Converted;
 use super::cron;
 use super::draft::{Draft, Effect, is_label};
 use super::schedules::Week;
@@ -51,7 +53,7 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     let idle = count(spec, "idleReplicaCount")?;
     let would_sleep = least == 0 || idle == Some(0);
     let (schedules, triggers) = split_triggers(triggers, (least, most), would_sleep);
-    let (mut metrics, is_complete) = triggers::metrics(draft, &triggers)?;
+    let (converted, is_complete) = triggers::metrics(draft, &triggers)?;
     if idle.is_some_and(|idle| idle > 0) {
         draft.note(
             "/spec/minReplicas",
@@ -61,20 +63,9 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     if would_sleep && !is_complete {
         draft.note("/spec/minReplicas", "scale to zero is off, and cooldownPeriod and activationThreshold were dropped: a dropped trigger could not wake the target");
     }
-    let sleeps = would_sleep && is_complete && metrics.iter().any(|metric| metric["prometheus"].is_object());
-    if sleeps && least > 1 {
-        let floors: Vec<Value> = metrics.iter().filter_map(|metric| floor(metric, least)).collect();
-        draft.note(
-            format!("/spec/metrics/{}", metrics.len()),
-            format!("this metric and the following ones keep at least {least} replicas while there is work"),
-        );
-        metrics.extend(floors);
-    }
-    if !sleeps {
-        for metric in &mut metrics {
-            metric["activationValue"] = Value::Null;
-        }
-    }
+    let sleeps = would_sleep && is_complete && converted.iter().any(|it| it.metric["prometheus"].is_object());
+    let is_alone = converted.len() == 1 && !(sleeps && least > 1) && converted[0].metric["target"]["value"].is_null();
+    let metrics = all_metrics(draft, &converted, sleeps.then_some(least), is_alone);
     // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
     let interval = count(spec, "pollingInterval")?.filter(|seconds| *seconds < HPA_INTERVAL);
     let wait = count(spec, "cooldownPeriod")?.filter(|_| sleeps);
@@ -98,7 +89,58 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     }
     set_schedules(draft, schedules);
     note_differences(draft, spec);
+    if is_alone && let Some(consumers) = &converted[0].consumers {
+        kafka::complete_alone(draft, consumers);
+    }
     Ok(())
+}
+
+/// Returns the triggers' metrics, followed by those that keep `while_active` replicas while a trigger is active.
+/// `while_active` is `None` unless the target may scale to zero.
+fn all_metrics(draft: &mut Draft, converted: &[Converted], while_active: Option<u32>, is_alone: bool) -> Vec<Value> {
+    let (mut metrics, mut lags, mut floors) = (Vec::new(), Vec::new(), Vec::new());
+    for Converted { metric, consumers, .. } in converted {
+        let mut metric = metric.clone();
+        if while_active.is_none() {
+            metric["activationValue"] = Value::Null;
+        }
+        if !is_alone && let Some(consumers) = consumers {
+            lags.push(metric.clone());
+            kafka::cap_in_query(&mut metric, consumers);
+        } else if let Some(least @ 2..) = while_active {
+            floors.extend(floor(&metric, least));
+        }
+        metrics.push(metric);
+    }
+    let Some(least) = while_active else { return metrics };
+    if !floors.is_empty() {
+        let text = format!("this metric and the following ones keep at least {least} replicas while there is work");
+        draft.note(format!("/spec/metrics/{}", metrics.len()), text);
+        metrics.extend(floors);
+    }
+    if !lags.is_empty() {
+        let text = "this metric wakes the target if the uncapped lag is above its activation value, or if the consumer \
+                    group has no offsets, and so no lag series";
+        draft.note(format!("/spec/metrics/{}", metrics.len()), text);
+        metrics.push(kafka::wake_metric(&lags, least.max(1)));
+    }
+    metrics
+}
+
+/// Returns a copy of a `ScaledObject` in which a placeholder replaces each trigger that cannot be converted.
+pub(super) fn with_placeholders(object: &Value) -> Option<Value> {
+    let mut copy = object.clone();
+    for trigger in copy.pointer_mut("/spec/triggers")?.as_array_mut()? {
+        if exact_cron(trigger).is_none() && triggers::convert(trigger).is_err() {
+            // A trigger that needs no exporter has a mistake, which a query would not repair.
+            let kind = optional(trigger, "type")?;
+            if ["prometheus", "cpu", "memory", "cron"].contains(&kind.as_str()) {
+                return None;
+            }
+            *trigger = triggers::placeholder(trigger);
+        }
+    }
+    (copy != *object).then_some(copy)
 }
 
 fn set_schedules(draft: &mut Draft, schedules: Option<Schedules>) {

@@ -121,12 +121,21 @@ fn min_replica_count_becomes_a_metric_if_idle_replica_count_is_zero() {
 }
 
 #[test]
-fn unsupported_trigger_becomes_a_comment_and_disables_scale_to_zero() {
+fn object_with_an_unsupported_trigger_stays_and_a_commented_draft_follows() {
     let cpu = r#"{type: cpu, metricType: Utilization, metadata: {value: '60', "x\ny: 1": secret}}"#;
-    let out = file(&scaled_object("", &[QUEUE, REDIS, cpu]));
-    insta::assert_snapshot!(out.output);
-    assert!(!out.output.contains("secret") && out.errors[0].contains("trigger redis"));
-    assert_eq!(out.warnings.len() + out.errors.len(), out.output.matches("# ").count());
+    let bus =
+        "{type: azure-servicebus, metadata: {connection: secret, activationMessageCount: '2', messageCount: '7'}}";
+    let original = scaled_object("", &[QUEUE, REDIS, cpu, bus]);
+    let out = file(original.trim_end());
+    let draft = out.output.strip_prefix(&original).unwrap();
+    insta::assert_snapshot!(draft);
+    assert!(draft.lines().all(|line| line.starts_with("# ")) && !draft.contains("secret"));
+    assert!(out.errors.len() == 1 && out.errors[0].contains("trigger azure-servicebus"));
+
+    let uncommented: String = draft.lines().skip(1).flat_map(|line| [&line[2..], "\n"]).collect();
+    let object: Value = serde_saphyr::from_str(&uncommented).unwrap();
+    assert_eq!(object["spec"]["minReplicas"], 0);
+    assert_eq!(object["spec"]["metrics"][3]["target"]["averageValue"], "7");
 }
 
 #[test]
@@ -181,7 +190,7 @@ fn conversion_preserves_other_documents_and_leading_comments() {
 #[case::a_formula(scaled_object("advanced: {scalingModifiers: {formula: a + b}}", &[QUEUE]), "advanced.scalingModifiers")]
 fn unconvertible_input_is_printed_unchanged_with_an_error(#[case] text: String, #[case] why: &str) {
     let out = file(&text);
-    assert_eq!(out.output, text);
+    assert_eq!(out.output.split("# ---\n").next(), Some(text.as_str()));
     assert!(out.errors.len() == 1 && out.errors[0].contains(why), "{:?}", out.errors);
 }
 

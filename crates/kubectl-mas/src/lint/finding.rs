@@ -2,13 +2,14 @@
 
 use std::fmt;
 
+use autoscaler_core::queue::QueuePart;
 use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::manifest::Manifest;
 use crate::metric::Metric;
-use crate::setting::field;
+use crate::setting::{field, pointer};
 use crate::text::one_line;
 
 /// The JSON pointer of the query, relative to its metric.
@@ -37,6 +38,8 @@ pub(super) enum Rule {
     RateOfSum,
     RateOfGauge,
     MemoryUnit,
+    WaitingJobsOnly,
+    SumOfAverages,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -129,7 +132,9 @@ impl Mistake {
     /// Converts a mistake in `metric` to a `Finding` with its location. Returns `None` if the metric is not in the
     /// manifest, because the conversion generated it.
     pub(super) fn locate_in_metric(mut self, manifest: &Manifest, metric: &Metric) -> Option<Finding> {
-        self.place = if manifest.object.pointer(FORMULA).is_some_and(|formula| formula != "") {
+        self.place = if QueuePart::from_name(metric.name()).is_some() {
+            pointer(&format!("spec.{}", metric.name()))
+        } else if manifest.object.pointer(FORMULA).is_some_and(|formula| formula != "") {
             // A fix would refer to the combined query, which is not in the manifest.
             self.better = None;
             FORMULA.to_owned()

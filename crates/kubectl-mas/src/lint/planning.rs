@@ -1,6 +1,7 @@
 //! Finds mistakes in schedules, and metrics that do not suit a forecast.
 
 use autoscaler_api::convert::Calendar;
+use autoscaler_api::v1beta1::Queue;
 
 use super::finding::{Mistake, QUERY, Rule};
 use crate::autoscaler::Autoscaler;
@@ -34,7 +35,9 @@ pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mis
         let obstacle = metric.spec.forecast_obstacle()?;
         Some(format!("metric {} has no forecast, because {obstacle}", metric.name()))
     };
-    if let Some(reasons) = metrics.iter().map(why).collect::<Option<Vec<_>>>() {
+    if let Some(mut reasons) = metrics.iter().map(why).collect::<Option<Vec<_>>>() {
+        let of_queue = format!("metric queue has no forecast, because {}", Queue::FORECAST_OBSTACLE);
+        reasons.extend(spec.queue.is_some().then_some(of_queue));
         let better = "add a query of the total load with averageValue, as docs/guide/forecast.md shows";
         mistakes.push(Mistake::new(Rule::NoForecast, "/spec/forecast", reasons.join("; ")).better(better.to_owned()));
     }

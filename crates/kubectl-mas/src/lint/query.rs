@@ -120,7 +120,9 @@ fn rate_of_gauge(plan: &QueryPlan, facts: &Facts) -> Option<Mistake> {
         .iter()
         .filter(|leaf| leaf.is_in_rate)
         .map(|leaf| leaf.selector.name());
-    let name = names.find(|name| facts.is_counter.get(*name) == Some(&false))?;
+    // The offsets of Kafka and of a Redis stream only grow.
+    let only_grows = |name: &str| name.contains("_offset") || name.ends_with("_entries_read");
+    let name = names.find(|name| facts.is_counter.get(*name) == Some(&false) && !only_grows(name))?;
     let message = format!("{name} is declared as a gauge, but rate treats each decrease as the restart of a counter");
     Some(Mistake::new(Rule::RateOfGauge, QUERY, message).guessed(true))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use autoscaler_api::v1beta1::PrometheusMetric;
+use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
 use autoscaler_promql::{PlanError, PlannedQuery, When, label};
@@ -61,6 +62,7 @@ pub(super) async fn mistakes(
         .is_none_or(|plan| !plan.counter.as_ref().is_some_and(is_raw_counter));
 
     let mistake = match (series.as_slice(), &written.query.per_pod) {
+        ([], _) if metric.may_be_empty() => absent.map(|selector| no_series(Some(selector)).guessed(true)),
         // The series may well exist in another source than the one that was asked.
         ([], _) if metric.policy.when_missing == WhenMissing::Hold => {
             Some(no_series(absent).guessed(written.source.is_some()))
@@ -124,10 +126,10 @@ fn unused_selector(selector: &str, metric: &Metric) -> Mistake {
 
 fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
     let message = format!("the query returns {count} series right now, but must return one");
-    let is_total = metric
-        .policy
-        .target
-        .is_some_and(|it| it.kind() == TargetKind::AverageValue);
+    let is_total = match metric.policy.target {
+        Some(target) => target.kind() == TargetKind::AverageValue,
+        None => metric.name() != QueuePart::JobSecondsFrom.name(),
+    };
     let by = written.series.as_ref().map(|labels| {
         format!(
             " by ({}) ",

@@ -294,3 +294,55 @@ async fn lint_reports_an_unsuitable_forecast_and_an_unknown_time_zone(
         "{found:?}"
     );
 }
+
+#[rstest]
+#[case(
+    "metrics: [{prometheus: {query: 'max(redis_key_size{key=\"a\"})'}, target: {averageValue: 5}}]",
+    "8 WaitingJobsOnly?"
+)]
+#[case(
+    "metrics: [{prometheus: {query: 'sum(redis_key_size{key=~\"a|unacked\"})'}, target: {averageValue: 5}}]",
+    ""
+)]
+#[case("queue: {waiting: sum(rabbitmq_queue_messages_ready), running: sum(b)}", "")]
+#[case(
+    "queue: {waiting: sum(rabbitmq_queue_messages_ready), arrivals: sum(b), jobSeconds: 0.5}",
+    "9 WaitingJobsOnly?"
+)]
+#[case("queue: {waiting: sum(a), running: 'sum(avg_over_time(b[4m]))'}", "9 SumOfAverages?")]
+#[case(
+    "queue: {waiting: sum(a), running: sum(b), completed: sum(c_total)}",
+    "9 CounterWithoutRate?"
+)]
+#[case("queue: {waiting: 'sum(a', running: sum(b)}", "9 RefusedQuery")]
+#[case(
+    "queue: {waiting: sum(a), running: sum(b)}\n  forecast: {readyAfterSeconds: 60}",
+    "10 NoForecast"
+)]
+#[tokio::test]
+async fn r36_mistakes_in_counting_jobs_are_found(#[case] fields: &str, #[case] expected: &str) {
+    let head = WEB.split("  metrics:").next().unwrap();
+    let found = linted(&format!("{head}  minReplicas: 0\n  {fields}\n")).await;
+    assert_eq!(found.len(), usize::from(!expected.is_empty()), "{found:?}");
+    assert!(
+        found.iter().all(|it| it.starts_with(&format!("{expected} "))),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn rate_of_a_kafka_offset_is_not_the_rate_of_a_gauge() {
+    for (name, mistakes) in [
+        ("kafka_topic_partition_current_offset", 0),
+        ("kafka_consumergroup_lag", 1),
+    ] {
+        let text = web(&format!("sum(rate({name}[4m]))"), "averageValue");
+        let manifests = manifest::parse("web.yaml", &text, "shop", &mut Vec::new());
+        let facts = Facts {
+            is_counter: [(name.to_owned(), false)].into(),
+            ..Facts::default()
+        };
+        let metric = &Autoscaler::from_manifest(&manifests[0]).unwrap().metrics[1];
+        assert_eq!(query::mistakes(metric, &facts, None).len(), mistakes, "{name}");
+    }
+}

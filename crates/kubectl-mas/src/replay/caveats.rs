@@ -59,6 +59,11 @@ fn autoscaler_caveats(autoscaler: &Autoscaler) -> Vec<String> {
     {
         caveats.push("Whether the queries show work while there are no pods. The replay assumes so; otherwise the operator keeps one replica.".to_owned());
     }
+    if spec.queue.is_some() {
+        let text = "The backlog that spec.queue would have had. The recorded backlog does not react to other settings, so \
+                    the replay shows neither a longer nor a shorter wait.";
+        caveats.push(text.to_owned());
+    }
     if spec.membership.is_some() {
         caveats.push(
             "How long members take to join and leave. The operator changes one at a time, but the replay changes all at once."

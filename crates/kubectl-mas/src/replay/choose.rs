@@ -57,11 +57,12 @@ impl Choice {
             ..
         } in self.all()
         {
-            if let Some(source) = spec
+            let of_metric = spec
                 .metrics
                 .iter()
-                .find_map(|metric| metric.prometheus.as_ref()?.source.as_ref())
-            {
+                .find_map(|metric| metric.prometheus.as_ref()?.source.as_ref());
+            let of_queue = spec.queue.as_ref().and_then(|queue| queue.source.as_ref());
+            if let Some(source) = of_metric.or(of_queue) {
                 bail!("it names the source {source}: {ALONE}");
             }
             let triggers = original["spec"]["triggers"].as_array().into_iter().flatten();

@@ -5,6 +5,7 @@ mod pods;
 
 use anyhow::{Context, Result, anyhow, ensure};
 
+use autoscaler_core::queue::NAME as QUEUE;
 use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
 use autoscaler_promql::PlannedQuery;
 use jiff::SignedDuration;
@@ -15,8 +16,8 @@ use super::choose::Choice;
 use super::forecasts::{history_points, is_total_load};
 use super::queries::{Hints, Installation, Queries};
 use super::ranges::Ranges;
-use super::record;
 use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline};
+use super::{queue, record};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 
@@ -147,7 +148,10 @@ impl<'a> Gatherer<'a> {
     /// value. A missing series counts as data (zero load) only once the workload exists.
     fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
         let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
-        let measured: Vec<_> = measured.map(|metric| &loads[metric.name()].totals).collect();
+        let names = measured
+            .map(Metric::name)
+            .chain(present.spec.queue.iter().map(|_| QUEUE));
+        let measured: Vec<_> = names.map(|name| &loads[name].totals).collect();
         let is_recorded = |step: usize| {
             self.record
                 .as_ref()
@@ -188,10 +192,36 @@ impl<'a> Gatherer<'a> {
             }
             loads.insert(metric.name().to_owned(), load);
         }
+        if let Some(slots) = self.queue(autoscaler).await? {
+            loads.insert(QUEUE.to_owned(), slots);
+        }
         if let Some(cap) = &autoscaler.spec.max_replicas_from {
             loads.insert(CAP.to_owned(), self.cap(&cap.query).await.context(CAP)?);
         }
         Ok(loads)
+    }
+
+    /// Returns the slots of `spec.queue`, if the autoscaler has one.
+    async fn queue(&mut self, autoscaler: &Autoscaler) -> Result<Option<Load>> {
+        let (Some(settings), Some(metric)) = (autoscaler.spec.queue_policy()?, autoscaler.policy.metrics.last()) else {
+            return Ok(None);
+        };
+        let mut parts = Vec::new();
+        for part in &autoscaler.queue_parts {
+            let about = format!("{} of {} {}", part.name(), autoscaler.kind, autoscaler.name);
+            let load = self.load(autoscaler, part).await.context(about.clone())?;
+            if load.totals.iter().all(|total| total.number().is_none()) {
+                let why = "its query never returns exactly one number in that period: check it, --since and --until";
+                let may_be_empty = part.may_be_empty() || part.policy.when_missing != WhenMissing::Hold;
+                ensure!(
+                    may_be_empty && !load.totals.contains(&Sample::Several),
+                    "{about}: {why}"
+                );
+                self.missing.push(format!("There is no data for {about}: {why}."));
+            }
+            parts.push((part.name(), load));
+        }
+        Ok(Some(queue::slots(settings, metric, &parts, self.record.as_ref())))
     }
 
     async fn cap(&mut self, query: &str) -> Result<Load> {

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
+use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Queue, Spec};
 use autoscaler_api::{Mode, SpecError};
+use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
@@ -46,7 +47,8 @@ impl EffectiveMode {
 pub(crate) struct CompiledSpec {
     /// The input for the core's decision.
     pub policy: Policy,
-    /// The metrics, in the order of the spec. Shared, because every evaluation clones the spec.
+    /// The metrics in the order of the spec, followed by the queries of the queue. Shared, because every evaluation
+    /// clones the spec.
     pub metrics: Arc<[CompiledMetric]>,
     /// The evaluation interval, raised to the operator's minimum if necessary.
     pub interval: Duration,
@@ -60,6 +62,8 @@ pub(crate) struct CompiledSpec {
     pub busy_pods: Option<Arc<BusyPodsSpec>>,
     /// The query of `spec.maxReplicasFrom`.
     pub cap: Option<Arc<QueryMetric>>,
+    /// The settings of `spec.queue`.
+    pub queue: Option<Arc<QueuePolicy>>,
 }
 
 /// The compiled `spec.busyPods`.
@@ -87,11 +91,18 @@ impl Planning {
         let has_forecast = spec.forecast.is_some();
         let obstacle =
             |(name, metric): (String, Metric)| Some((name, metric.forecast_obstacle().filter(|_| has_forecast)?));
+        let of_queue =
+            (has_forecast && spec.queue.is_some()).then(|| (queue::NAME.to_owned(), Queue::FORECAST_OBSTACLE));
         (has_times || has_forecast).then(|| Self {
             calendar: Calendar::new(spec),
             has_times,
             has_forecast,
-            obstacles: spec.named_metrics().into_iter().filter_map(obstacle).collect(),
+            obstacles: spec
+                .named_metrics()
+                .into_iter()
+                .filter_map(obstacle)
+                .chain(of_queue)
+                .collect(),
         })
     }
 
@@ -137,7 +148,8 @@ impl CompiledSpec {
         // Share a response for less than half an interval, so that no evaluation gets the response of the previous one.
         let shared_for = MAX_SHARED_AGE.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
         let compile = |metric| CompiledMetric::new(metric, spec.membership.is_some(), shared_for);
-        let metrics: Arc<[CompiledMetric]> = spec.named_metrics().iter().map(compile).collect();
+        let written = [spec.named_metrics(), spec.queue_parts()];
+        let metrics: Arc<[CompiledMetric]> = written.iter().flatten().map(compile).collect();
         let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
         let look_back = |name: &str| {
             let metric = queries().find(|metric| metric.name == name);
@@ -151,7 +163,8 @@ impl CompiledSpec {
             let seconds = interval.as_secs_f32();
             format!("intervalSeconds is below the operator's minimum, so evaluations run every {seconds} s")
         });
-        let source = queries().next().map_or(DEFAULT, |first| &first.source);
+        let waiting = queries().find(|query| query.name == QueuePart::Waiting.name());
+        let source = waiting.or(queries().next()).map_or(DEFAULT, |first| &first.source);
         let busy_pods = spec.busy_pods.as_ref().map(|busy| BusyPodsSpec {
             query: QueryMetric::limiting(spec, "busyPods", &busy.query, source, Some(PodLabels::default())),
             max_wait: Seconds::new(busy.max_wait_seconds.unsigned_abs()),
@@ -161,6 +174,7 @@ impl CompiledSpec {
         Ok(Self {
             busy_pods: busy_pods.map(Arc::new),
             cap: cap.map(Arc::new),
+            queue: spec.queue_policy()?.map(Arc::new),
             flaws: queries().filter_map(counter_warning).collect(),
             policy,
             metrics,
@@ -196,7 +210,7 @@ impl CompiledSpec {
         busy.chain(self.cap.as_deref())
     }
 
-    /// Returns the source name of each metric's query. The limiting queries share the first source, if there is one.
+    /// Returns the source name of each metric's query. The limiting queries share one of these, if there is any.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
         let own = self
             .limiting_queries()
@@ -293,6 +307,16 @@ impl CompiledMetric {
 }
 
 impl QueryMetric {
+    /// Returns whether the query is meant to show work while the target has no pods (R25, R36).
+    pub(crate) fn may_wake(&self) -> bool {
+        self.checks.per_pod.is_none() && self.is_backlog_or_metric()
+    }
+
+    /// Returns false for the queries of a queue other than `waiting`.
+    pub(crate) fn is_backlog_or_metric(&self) -> bool {
+        QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
+    }
+
     /// Compiles the query of `busyPods` or `maxReplicasFrom`.
     fn limiting(spec: &Spec, field: &str, text: &str, source: &str, per_pod: Option<PodLabels>) -> Self {
         let query = PlannedQuery::new(text, None);

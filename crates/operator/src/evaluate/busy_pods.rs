@@ -110,14 +110,22 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
     }
     // Use less than half of the interval, so that a hanging query does not delay the next evaluation.
     let timeout = QueryDeadline::begin(context, (seen.spec.interval / 2).max(Duration::from_secs(1)));
-    let (QueryResult { reading, amounts }, is_infinite) = read(seen, &spec.query, timeout, |_| true).await;
-    if is_infinite {
+    let measured = read(seen, &spec.query, timeout, |_| true).await;
+    let QueryResult { reading, amounts } = measured.checked.into_result();
+    if measured.is_infinite {
         return unusable("the query of busyPods returns +Inf for a pod".to_owned());
     }
     let problem = match reading {
         Reading::Fresh { .. } => None,
         Reading::Missing { .. } => (seen.observation.ready != Some(Replicas::ZERO)).then(|| {
-            "all Ready pods count as busy, because the query of busyPods has no series for any of them".to_owned()
+            let problem = "all Ready pods count as busy, because the query of busyPods has no series for any of them";
+            match measured.other_pod {
+                Some(pod) => format!(
+                    "{problem}, but only for other pods such as {pod}: if that is an exporter, copy the worker's name \
+                     to the label pod with label_replace"
+                ),
+                None => problem.to_owned(),
+            }
         }),
         Reading::Partial { .. }
         | Reading::Stale { .. }

@@ -1,7 +1,7 @@
 //! Calls the core to compute the desired replicas. Does no I/O.
 
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, Inputs, MetricReading, decide_with};
+use autoscaler_core::{Decision, Finding, Inputs, MetricPolicy, MetricReading, Reading};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::Autoscaler;
@@ -47,6 +47,7 @@ impl Decided {
         let mut inputs = Inputs::new(policy, &seen.observation, history, now);
         inputs.schedules = seen.spec.schedules();
         inputs.cap_reading = seen.cap_reading.as_ref();
+        inputs.queue = seen.spec.queue.as_deref().copied();
         seen.details.cap = autoscaler.memory.cap;
         seen.missing_forecasts.clear();
         let decision = inputs.decide(&mut seen.details, |metric, reading| {
@@ -59,7 +60,10 @@ impl Decided {
         autoscaler.memory.cap = seen.details.cap;
         let free = autoscaler.membership.goal().map(|_| {
             let policy = policy.at_any_pace();
-            Box::new(decide_with(&policy, &seen.observation, &seen.details, history, now))
+            let mut inputs = inputs;
+            inputs.policy = &policy;
+            let forecast = |metric: &MetricPolicy, _: &Reading| seen.details.forecasts.get(&metric.name).copied();
+            Box::new(inputs.decide(&mut seen.details.clone(), forecast))
         });
         Self { decision, free, seen }
     }

@@ -10,7 +10,7 @@ pub(crate) fn fetch_histories(seen: &Seen, forecasts: &mut Forecasts) {
         let metric = metric.as_query()?;
         let planning = seen.spec.planning.as_deref()?;
         let horizon = planning.calendar.horizon(metric.query.spans())?;
-        planning.obstacle(&metric.name).is_none().then(|| Request {
+        planning.obstacle(&policy.name).is_none().then(|| Request {
             policy,
             query: &metric.query,
             horizon,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use autoscaler_core::cap::Cap;
 use autoscaler_core::{Quantity, Reading};
-use autoscaler_promql::{Measured, QueryResult};
+use autoscaler_promql::Measured;
 
 use super::observe::Seen;
 use super::probe::probe_context;
@@ -17,25 +17,24 @@ pub(super) async fn read_cap(context: &Context, seen: &Seen, last: Option<Cap>) 
     let query = seen.spec.cap.as_ref()?;
     let needs_probe = |result| Cap::needs_probe(last, result, seen.observation.replicas, seen.spec.policy.bounds);
     let timeout = QueryDeadline::begin(context, seen.spec.interval);
-    let (result, is_infinite) = Box::pin(read(seen, query, timeout, needs_probe)).await;
-    Some(if is_infinite {
+    let measured = Box::pin(read(seen, query, timeout, needs_probe)).await;
+    Some(if measured.is_infinite {
         Reading::Missing { source_proven: false }
     } else {
-        result.reading
+        measured.checked.reading
     })
 }
 
-/// Sends a query, and runs the data checks if `needs_probe` is true for its value. Also returns whether a value is
-/// +Inf.
+/// Sends a query, and runs the data checks if `needs_probe` is true for its value.
 pub(super) async fn read(
     seen: &Seen,
     metric: &QueryMetric,
     timeout: QueryDeadline,
     needs_probe: impl Fn(Quantity) -> bool,
-) -> (QueryResult, bool) {
+) -> Measured {
     let prometheus = match seen.sources.client(&metric.source) {
         Ok(prometheus) => prometheus,
-        Err(failure) => return (Reading::Failed(failure).into(), false),
+        Err(failure) => return Reading::Failed(failure).into(),
     };
     let pods = seen.observation.pods.iter().flatten();
     let pods: BTreeSet<&str> = pods.map(|pod| pod.name.as_str()).collect();
@@ -44,14 +43,13 @@ pub(super) async fn read(
         .as_deref()
         .expect("a spec with these queries needs the history");
     let checks = probe_context(seen, metric, history);
-    let Measured { checked, is_infinite } = prometheus
+    let mut measured = prometheus
         .measure(&metric.query, &pods, &checks, timeout.deadline)
         .await;
-    let mut result = checked.into_result();
-    if result.reading.value().is_some_and(needs_probe) {
-        let probed = prometheus.probe(&metric.query, result, &checks, timeout.deadline);
-        result = probed.await.into_result();
+    if measured.checked.reading.value().is_some_and(needs_probe) {
+        let result = measured.checked.into_result();
+        measured.checked = prometheus.probe(&metric.query, result, &checks, timeout.deadline).await;
     }
-    result.reading = timeout.explain(result.reading);
-    (result, is_infinite)
+    measured.checked.reading = timeout.explain(measured.checked.reading);
+    measured
 }

@@ -103,7 +103,7 @@ async fn would_wake(seen: &Seen, decision: &Decision, deadline: Instant) -> (Opt
     if is_due.is_none_or(|(idle_for, after)| idle_for < after.duration()) || seen.spec.is_trusted_to_wake() {
         return (None, Vec::new());
     }
-    let totals: Vec<_> = seen.spec.queries().filter(|it| it.checks.per_pod.is_none()).collect();
+    let totals: Vec<_> = seen.spec.queries().filter(|it| it.may_wake()).collect();
     let outcomes = join_all(totals.iter().map(|metric| wake_check(seen, metric, deadline))).await;
     let would_wake = outcomes.iter().any(Result::is_ok);
     let findings = totals.iter().zip(outcomes).filter_map(|(metric, outcome)| {

@@ -4,7 +4,9 @@
 use std::borrow::Cow;
 
 use autoscaler_core::cap::Cap;
-use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind};
+use autoscaler_core::{
+    Cause, Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind, WhenMissing,
+};
 use futures::future::{join, join_all};
 
 use super::limiting_query::read_cap;
@@ -24,6 +26,28 @@ pub(crate) async fn read_all(
 ) -> (Vec<MetricReading>, Details, Option<Reading>) {
     let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen, last_cap)).await;
     (readings, details, cap)
+}
+
+/// Adds a finding for each empty query result that a mistake in the query does not explain. `had_value` has a bit for
+/// each metric, which is set once it has had a value.
+pub(crate) fn explain_empty_results(seen: &mut Seen, had_value: &mut u16) {
+    let observed = &seen.observation;
+    let is_starting = observed.replicas > Replicas::ZERO && observed.ready == Some(Replicas::ZERO);
+    for (index, (metric, read)) in seen.spec.metrics.iter().zip(&observed.readings).enumerate() {
+        if read.reading.value().is_some() {
+            *had_value |= 1 << index;
+        }
+        let Some(query) = metric.as_query() else { continue };
+        let holds = query.checks.when_missing.unwrap_or_default() == WhenMissing::Hold && query.is_backlog_or_metric();
+        if !holds || !matches!(read.reading, Reading::Missing { .. }) || query.checks.per_pod.is_some() {
+            continue;
+        }
+        if *had_value & (1 << index) != 0 {
+            seen.details.findings.push(Finding::new(&read.name, Cause::SeriesEnded));
+        } else if is_starting {
+            seen.details.findings.push(Finding::new(&read.name, Cause::NoReadyPod));
+        }
+    }
 }
 
 /// Reads all metrics, and adds the pods' resource requests for `Utilization` targets.

@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use autoscaler_core::forecast::Forecast;
+use autoscaler_core::queue::QueueLoad;
 use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Bounds, Replicas};
 use jiff::Timestamp;
@@ -67,6 +68,8 @@ pub(crate) struct ReadingGauges {
     pub target: Option<f64>,
     /// The metric's forecast. It is boxed, because most metrics have none.
     pub forecast: Option<Box<Forecast>>,
+    /// The jobs, if this is the metric of `spec.queue`.
+    pub queue: Option<Box<QueueLoad>>,
 }
 
 /// A condition of an autoscaler.
@@ -190,22 +193,9 @@ impl Collector for Live {
         }
         let help = "1 for the current state of a metric's reading";
         states(gauge(&mut encoder, "reading_state", help)?, &objects)?;
-        let help = "Value of a metric, as it is compared with its target value. Absent if the reading has no value";
-        numbers(gauge(&mut encoder, "reading_value", help)?, &objects, |reading| {
-            reading.value
-        })?;
-        let help = "Target value that the value of a metric is compared with";
-        numbers(gauge(&mut encoder, "reading_target", help)?, &objects, |reading| {
-            reading.target
-        })?;
-        let help = "Forecast of a query's total, including its margin. Absent if the metric has no forecast";
-        numbers(gauge(&mut encoder, "forecast_value", help)?, &objects, |reading| {
-            Some(reading.forecast.as_ref()?.total().as_f64())
-        })?;
-        let help = "Median error of the forecasts of the last two hours, in the unit of the query";
-        numbers(gauge(&mut encoder, "forecast_error", help)?, &objects, |reading| {
-            Some(reading.forecast.as_ref()?.margin.as_f64())
-        })?;
+        for (name, help, number) in NUMBERS {
+            numbers(gauge(&mut encoder, name, help)?, &objects, number)?;
+        }
         let help = "1 for the current status and reason of a condition";
         conditions(gauge(&mut encoder, "condition", help)?, &objects)?;
         let help = "1 for the current phase of a membership operation";
@@ -244,6 +234,47 @@ const COUNTS: [(&str, &str, Count); 4] = [
     ),
 ];
 
+type Number = fn(&ReadingGauges) -> Option<f64>;
+
+/// The name, help text and accessor of each gauge about a metric's reading.
+const NUMBERS: [(&str, &str, Number); 7] = [
+    (
+        "reading_value",
+        "Value of a metric, as it is compared with its target value. Absent if the reading has no value",
+        |reading| reading.value,
+    ),
+    (
+        "reading_target",
+        "Target value that the value of a metric is compared with",
+        |reading| reading.target,
+    ),
+    (
+        "forecast_value",
+        "Forecast of a query's total, including its margin. Absent if the metric has no forecast",
+        |reading| Some(reading.forecast.as_ref()?.total().as_f64()),
+    ),
+    (
+        "forecast_error",
+        "Median error of the forecasts of the last two hours, in the unit of the query",
+        |reading| Some(reading.forecast.as_ref()?.margin.as_f64()),
+    ),
+    (
+        "queue_waiting_jobs",
+        "Jobs that wait in the queue. Only with spec.queue",
+        |reading| Some(reading.queue.as_ref()?.waiting?.as_f64()),
+    ),
+    (
+        "queue_busy_slots",
+        "Jobs in progress, or with arrivals the slots that these keep busy. Only with spec.queue",
+        |reading| Some(reading.queue.as_ref()?.busy?.as_f64()),
+    ),
+    (
+        "queue_job_seconds",
+        "Duration of a job, as measured or else as configured. Only with spec.queue",
+        |reading| Some(reading.queue.as_ref()?.job_seconds?.as_f64()),
+    ),
+];
+
 fn gauge<'a>(
     encoder: &'a mut DescriptorEncoder<'_>,
     name: &'a str,
@@ -275,7 +306,7 @@ fn states(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectS
 fn numbers(
     mut encoder: MetricEncoder<'_>,
     objects: &BTreeMap<ObjectName, ObjectSeries>,
-    number: fn(&ReadingGauges) -> Option<f64>,
+    number: Number,
 ) -> fmt::Result {
     for (object, series) in objects {
         let [namespace, name] = object.labels();

@@ -143,6 +143,8 @@ fn record_one_of_each(metrics: &Metrics) {
         name: text("web"),
     };
     let one = Replicas::new(1);
+    let policy = autoscaler_core::queue::QueuePolicy::new(autoscaler_core::Seconds::new(60));
+    let queue = policy.load(|_| Some(autoscaler_core::Quantity::from_units(1)), one);
     let gauges = Gauges {
         bounds: autoscaler_core::Bounds::new(one, one).ok(),
         current: Some(one),
@@ -153,6 +155,7 @@ fn record_one_of_each(metrics: &Metrics) {
             value: Some(1.0),
             target: Some(1.0),
             forecast: Some(Box::default()),
+            queue: Some(Box::new(queue)),
         }],
     };
     let ready = ConditionGauge {

@@ -32,6 +32,7 @@ fn reading(metric: &str, class: ReadingClass, value: Option<f64>) -> ReadingGaug
         value,
         target: Some(100.0),
         forecast: None,
+        queue: None,
     }
 }
 

@@ -194,8 +194,9 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
             let mut findings = decision.findings(&step.metric);
             let findings = findings.find(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
             let estimated_since = decision.history.estimated_since.get(&step.metric);
+            let is_explained = findings.is_some() || decision.queue_of(step).is_some();
             (
-                findings.map(|_| explain::metric_of(decision, step)),
+                is_explained.then(|| explain::metric_of(decision, step)),
                 estimated_since.copied().map(time),
             )
         }

@@ -164,7 +164,9 @@ pub(super) async fn for_double_count<S: Store>(
     // earlier times are read, because one of them may fall between the end of a replaced pod and the start of its
     // successor.
     let window = selectors.iter().filter_map(living_window).max();
-    if let Some(window) = window.filter(|_| lingering.is_some() && corrected <= result) {
+    // Only a delay justifies a corrected value above the result. Otherwise a scrape has raised it since the query.
+    let is_raised_by_delay = corrected > result && selectors.iter().any(|selected| !selected.delay.is_zero());
+    if let Some(window) = window.filter(|_| lingering.is_some() && !is_raised_by_delay) {
         let silence = selectors
             .iter()
             .filter_map(|it| Some(it.rounded_up(it.silence()?)))

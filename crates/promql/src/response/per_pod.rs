@@ -112,6 +112,23 @@ impl Answer {
         }
     }
 
+    /// Returns the first pod that the result names, as `namespace/name`. Skips label values that are not such names,
+    /// because a response must not put arbitrary text into the status.
+    pub(crate) fn first_pod(&self, labels: &PodLabels) -> Option<String> {
+        let Value::Vector(series) = &self.value else {
+            return None;
+        };
+        let is_name = |text: &&str| {
+            let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._@:".contains(&byte);
+            text.len() <= 253 && text.bytes().all(is_allowed)
+        };
+        let pods = series.iter().filter_map(|one| {
+            let namespace = one.labels.get(&labels.namespace).filter(is_name)?;
+            Some((namespace, one.labels.get(&labels.pod).filter(is_name)?))
+        });
+        pods.min().map(|(namespace, pod)| format!("{namespace}/{pod}"))
+    }
+
     fn sum(&self, amounts: BTreeMap<String, Quantity>, evidence: Evidence) -> QueryResult {
         let value = Quantity::from_nanos(amounts.values().map(|amount| amount.nanos()).sum());
         let reading = self.number(value, evidence);

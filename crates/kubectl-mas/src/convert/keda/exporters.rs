@@ -1,10 +1,11 @@
-//! Writes the queries that replace KEDA's `kafka`, `rabbitmq` and `redis` triggers, for each system's usual exporter.
+//! Writes the queries that replace KEDA's queue triggers, for each system's usual exporter.
 
 use anyhow::{Result, bail, ensure};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use super::fields::{amount, count, flag, optional, text};
+use super::kafka::{self, Consumers};
 
 /// The query for a trigger, with the trigger's target value and activation value.
 #[derive(Debug)]
@@ -14,59 +15,20 @@ pub(super) struct ExporterQuery {
     pub(super) activation: Option<String>,
     /// The exporter that the query needs, and what to check.
     pub(super) needs: String,
+    /// Set for a Kafka trigger.
+    pub(super) consumers: Option<Consumers>,
 }
 
 /// Returns `None` for a kind of trigger without a known exporter. Fails if the trigger has a setting that changes its
 /// value and that the query cannot express. All other settings concern only KEDA's connection.
 pub(super) fn query(kind: &str, metadata: &Value) -> Option<Result<ExporterQuery>> {
     Some(match kind {
-        "kafka" => kafka(metadata),
+        "kafka" | "apache-kafka" => kafka::query(kind, metadata),
         "rabbitmq" => rabbitmq(metadata),
         "redis" => redis(metadata),
+        "redis-streams" => redis_streams(metadata),
+        "aws-sqs-queue" => sqs(metadata),
         _ => return None,
-    })
-}
-
-fn kafka(metadata: &Value) -> Result<ExporterQuery> {
-    for field in ["excludePersistentLag", "ensureEvenDistributionOfPartitions"] {
-        ensure!(
-            flag(metadata, field) != Some(true),
-            "{field} has no equivalent in a query"
-        );
-    }
-    for field in ["partitionLimitation", "topicFromEnv"] {
-        ensure!(
-            optional(metadata, field).is_none(),
-            "it has {field}, so write the query yourself"
-        );
-    }
-    let labels = [
-        ("consumergroup=", Some(text(metadata, "consumerGroup")?)),
-        ("topic=", optional(metadata, "topic")),
-    ];
-    // `max` counts a partition once if several exporters report it.
-    let partitions = format!(
-        "max by (topic, partition) ({})",
-        selector("kafka_consumergroup_lag", &labels)
-    );
-    let threshold = count(metadata, "lagThreshold")?.unwrap_or(10);
-    // The exporter reports -1 for a partition without a committed offset. KEDA counts that as 1 by default.
-    let lag = match flag(metadata, "scaleToZeroOnInvalidOffset") {
-        Some(true) => format!("sum(clamp_min({partitions}, 0))"),
-        _ => format!("sum(abs({partitions}))"),
-    };
-    // Like KEDA, ask for no more consumers than can get a partition.
-    let capped = |consumers: String| format!("clamp_max({lag}, {threshold} * scalar({consumers}))");
-    let query = match ["limitToPartitionsWithLag", "allowIdleConsumers"].map(|field| flag(metadata, field)) {
-        [Some(true), _] => capped(format!("sum({partitions} > bool 0)")),
-        [_, Some(true)] => lag,
-        _ => capped(format!("count({partitions})")),
-    };
-    Ok(ExporterQuery {
-        query,
-        threshold: threshold.to_string(),
-        activation: amount(metadata, "activationLagThreshold")?,
-        needs: "kafka_exporter (danielqsj/kafka_exporter). It has no series for a consumer group that has never run, so such a group cannot wake the target from zero".to_owned(),
     })
 }
 
@@ -99,28 +61,27 @@ fn rabbitmq(metadata: &Value) -> Result<ExporterQuery> {
         ["sum", "max", "avg"].contains(&operation),
         "the operation {operation} is unknown"
     );
-    let series = selector(
-        name,
-        &[
-            (
-                "vhost=",
-                optional(metadata, "vhostName").or_else(|| virtual_host(&host)),
-            ),
-            queue,
-        ],
+    let vhost = optional(metadata, "vhostName").or_else(|| virtual_host(&host));
+    let detailed = name.replace("rabbitmq_", "rabbitmq_detailed_");
+    let mut needs = format!(
+        "RabbitMQ's plugin rabbitmq_prometheus, at the path /metrics/per-object. At /metrics/detailed, which \
+         RabbitMQ's own ServiceMonitor scrapes, the metric is named {detailed}"
     );
-    let guess = (protocol.is_none() && !is_ready_only)
-        .then_some(". If KEDA connects by AMQP, use rabbitmq_queue_messages_ready");
+    if protocol.is_none() && !is_ready_only {
+        needs.push_str(". If KEDA connects by AMQP, use rabbitmq_queue_messages_ready");
+    }
+    if vhost.is_none() {
+        needs.push_str(". The trigger does not show its virtual host, so the query reads all of them: add vhost=\"…\"");
+    }
+    let series = selector(name, &[("vhost=", vhost), queue]);
     Ok(ExporterQuery {
         query: format!("{operation}(max by (vhost, queue) ({series}))"),
         threshold: amount(metadata, "value")?
             .or(amount(metadata, "queueLength")?)
             .unwrap_or_else(|| "20".to_owned()),
         activation: amount(metadata, "activationValue")?,
-        needs: format!(
-            "RabbitMQ's plugin rabbitmq_prometheus, at the path /metrics/per-object{}",
-            guess.unwrap_or_default()
-        ),
+        needs,
+        consumers: None,
     })
 }
 
@@ -135,21 +96,78 @@ fn virtual_host(url: &str) -> Option<String> {
 }
 
 fn redis(metadata: &Value) -> Result<ExporterQuery> {
-    let database = format!("db{}", count(metadata, "databaseIndex")?.unwrap_or(0));
     let series = selector(
         "redis_key_size",
-        &[("db=", Some(database)), ("key=", Some(text(metadata, "listName")?))],
+        &[database(metadata)?, ("key=", Some(text(metadata, "listName")?))],
     );
     Ok(ExporterQuery {
         query: format!("max({series})"),
         threshold: amount(metadata, "listLength")?.unwrap_or_else(|| "5".to_owned()),
         activation: amount(metadata, "activationListLength")?,
-        needs: "redis_exporter (oliver006/redis_exporter), with the list in --check-single-keys. Check that it reports 0 for an empty list".to_owned(),
+        needs: "redis_exporter (oliver006/redis_exporter), with the list in --check-single-keys".to_owned(),
+        consumers: None,
+    })
+}
+
+fn redis_streams(metadata: &Value) -> Result<ExporterQuery> {
+    let stream = [database(metadata)?, ("stream=", Some(text(metadata, "stream")?))];
+    let group = optional(metadata, "consumerGroup");
+    let of_group = [stream[0].clone(), stream[1].clone(), ("group=", group.clone())];
+    let length = format!("max({})", selector("redis_stream_length", &stream));
+    let mut needs = "redis_exporter (oliver006/redis_exporter), with the stream in --check-single-streams".to_owned();
+    let (query, field) = if group.is_none() {
+        (length, "streamLength")
+    } else if count(metadata, "lagCount")?.is_some_and(|lag| lag > 0) {
+        // Like KEDA, count the whole stream until the consumer group exists.
+        let lag = selector("redis_stream_group_lag", &of_group);
+        needs.push_str(". Check that its version exports redis_stream_group_lag");
+        (format!("max({lag}) or {length}"), "lagCount")
+    } else {
+        let pending = selector("redis_stream_group_messages_pending", &of_group);
+        needs.push_str(". Only a running consumer makes an entry pending, so new entries do not wake the target");
+        (format!("max({pending})"), "pendingEntriesCount")
+    };
+    Ok(ExporterQuery {
+        query,
+        threshold: count(metadata, field)?.unwrap_or(5).to_string(),
+        activation: amount(metadata, "activationLagCount")?,
+        needs,
+        consumers: None,
+    })
+}
+
+fn database(metadata: &Value) -> Result<(&'static str, Option<String>)> {
+    let index = count(metadata, "databaseIndex")?.unwrap_or(0);
+    Ok(("db=", Some(format!("db{index}"))))
+}
+
+fn sqs(metadata: &Value) -> Result<ExporterQuery> {
+    // KEDA also accepts the bare name of the queue.
+    let url = text(metadata, "queueURL")?;
+    let name = url.trim_end_matches('/').rsplit('/').next().map(str::to_owned);
+    let states = [
+        ("visible", true),
+        ("not_visible", flag(metadata, "scaleOnInFlight").unwrap_or(true)),
+        ("delayed", flag(metadata, "scaleOnDelayed").unwrap_or(false)),
+    ];
+    let labels = [("dimension_QueueName=", name)];
+    let counted = states.iter().filter(|(_, is_counted)| *is_counted).map(|(state, _)| {
+        let metric = format!("aws_sqs_approximate_number_of_messages_{state}_maximum");
+        format!("max({})", selector(&metric, &labels))
+    });
+    Ok(ExporterQuery {
+        query: counted.collect::<Vec<_>>().join(" + "),
+        threshold: count(metadata, "queueLength")?.unwrap_or(5).to_string(),
+        activation: amount(metadata, "activationQueueLength")?,
+        needs: "YACE (prometheus-community/yet-another-cloudwatch-exporter), with the statistic Maximum of these \
+                metrics. KEDA asks SQS itself, but CloudWatch is minutes late, so scaling and waking are too"
+            .to_owned(),
+        consumers: None,
     })
 }
 
 /// Builds a selector. Each label is given with its operator, and is left out if it has no value.
-fn selector(metric: &str, labels: &[(&str, Option<String>)]) -> String {
+pub(super) fn selector(metric: &str, labels: &[(&str, Option<String>)]) -> String {
     let matchers = labels
         .iter()
         .filter_map(|(label, value)| Some(format!("{label}{}", json!(value.as_ref()?))));

@@ -4,10 +4,11 @@ use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::limits::MAX_METRIC_NAME;
 use serde_json::{Value, json};
 
-use super::exporters::{self, ExporterQuery};
+use super::exporters;
 use super::fields::{amount, count, flag, optional, text};
+use super::kafka::Consumers;
 use crate::convert::cron;
-use crate::convert::draft::{Draft, Effect, is_label};
+use crate::convert::draft::{Draft, Effect};
 use crate::prometheus::split_url;
 
 /// The known metadata keys of the triggers that need no exporter. KEDA itself no longer reads `metricName`.
@@ -29,24 +30,25 @@ const METADATA: [&str; 15] = [
     "desiredReplicas",
 ];
 
+/// The type of the trigger that stands in for one that cannot be converted.
+const PLACEHOLDER: &str = "<placeholder>";
+
 /// A converted trigger.
 pub(super) struct Converted {
     /// The metric. Its `name` is null, and is set later. The key exists so that it comes first in the YAML.
-    metric: Value,
+    pub(super) metric: Value,
+    /// Set for a Kafka trigger.
+    pub(super) consumers: Option<Consumers>,
     notes: Vec<String>,
     needs_exporter: bool,
 }
 
 /// Converts the supported triggers to metrics. Also returns whether all triggers are supported.
-pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Value>, bool)> {
+pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Converted>, bool)> {
     let (mut metrics, mut unsupported) = (Vec::new(), Vec::new());
     for trigger in triggers {
         let place = format!("/spec/metrics/{}", metrics.len());
-        let Converted {
-            mut metric,
-            notes,
-            needs_exporter,
-        } = match convert(trigger) {
+        let mut converted = match convert(trigger) {
             Ok(converted) => converted,
             Err(why) => {
                 let kind = trigger["type"].as_str().unwrap_or("without a type");
@@ -54,23 +56,16 @@ pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Val
                 continue;
             }
         };
-        metric["name"] = trigger["name"]
-            .as_str()
-            .filter(|name| is_label(name) && name.len() <= MAX_METRIC_NAME)
-            .into();
-        metrics.push(metric);
-        for note in notes {
-            draft.note_effect(
-                if needs_exporter {
-                    Effect::Uncertain
-                } else {
-                    Effect::None
-                },
-                &place,
-                note,
-            );
+        converted.metric["name"] = name(trigger, &metrics).into();
+        let effect = if converted.needs_exporter {
+            Effect::Uncertain
+        } else {
+            Effect::None
+        };
+        for note in &converted.notes {
+            draft.note_effect(effect, &place, note);
         }
-        if !needs_exporter {
+        if !converted.needs_exporter {
             draft.note_others(&place, "", &trigger["metadata"], &METADATA);
         }
         draft.note_others(
@@ -79,6 +74,7 @@ pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Val
             trigger,
             &["type", "name", "metricType", "metadata", "authenticationRef"],
         );
+        metrics.push(converted);
     }
     ensure!(!metrics.is_empty(), unsupported.join("; "));
     let is_complete = unsupported.is_empty();
@@ -86,6 +82,45 @@ pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Val
         draft.note_effect(Effect::DroppedTrigger, "/spec/metrics", why);
     }
     Ok((metrics, is_complete))
+}
+
+/// Returns a unique DNS label from the trigger's name, or else from its type. Returns `None` if the operator derives
+/// that name itself.
+fn name(trigger: &Value, earlier: &[Converted]) -> Option<String> {
+    let kind = optional(trigger, "type").filter(|kind| !["prometheus", "cpu", "memory"].contains(&kind.as_str()));
+    let label = |text: String| {
+        let text = text.to_ascii_lowercase();
+        let mut label = text.replace(|character: char| !character.is_ascii_alphanumeric(), "-");
+        // Leave room for the number that makes it unique.
+        if label.len() > MAX_METRIC_NAME {
+            label.truncate(MAX_METRIC_NAME - 3);
+        }
+        Some(label.trim_matches('-').to_owned()).filter(|label| !label.is_empty())
+    };
+    let name = optional(trigger, "name").and_then(label).or(kind.and_then(label))?;
+    let numbered = (2..).map(|number| format!("{name}-{number}"));
+    let mut candidates = [name.clone()].into_iter().chain(numbered);
+    candidates.find(|name| earlier.iter().all(|other| other.metric["name"] != *name))
+}
+
+/// Returns a trigger that converts to a metric whose query the user must fill in.
+pub(super) fn placeholder(trigger: &Value) -> Value {
+    // Each scaler has its own name for the threshold, such as `targetValue` or `activationMessageCount`.
+    const WORDS: [&str; 6] = ["target", "threshold", "value", "length", "count", "size"];
+    let metadata = &trigger["metadata"];
+    let find = |is_activation: bool| {
+        let mut fields = metadata.as_object().into_iter().flatten().filter_map(|(field, _)| {
+            let lower = field.to_ascii_lowercase();
+            let fits =
+                lower.starts_with("activation") == is_activation && WORDS.iter().any(|word| lower.contains(word));
+            amount(metadata, field).ok()?.filter(|_| fits)
+        });
+        fields.next()
+    };
+    json!({
+        "type": PLACEHOLDER, "name": optional(trigger, "name").or(optional(trigger, "type")),
+        "metricType": trigger["metricType"], "metadata": {"threshold": find(false), "activationThreshold": find(true)},
+    })
 }
 
 pub(super) fn convert(trigger: &Value) -> Result<Converted> {
@@ -100,24 +135,28 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
     };
     let exported = exporters::query(kind, metadata).transpose()?;
     let needs_exporter = exported.is_some();
+    let mut consumers = None;
     let (metric, notes) = match (kind, exported) {
-        (
-            _,
-            Some(ExporterQuery {
-                query,
-                threshold,
-                activation,
-                needs,
-            }),
-        ) => {
+        (_, Some(exported)) => {
             let metric = json!({
-                "name": null, "prometheus": {"query": query}, "target": {field: threshold},
-                "activationValue": activation, "whenMissing": "Hold",
+                "name": null, "prometheus": {"query": exported.query}, "target": {field: exported.threshold},
+                "activationValue": exported.activation, "whenMissing": "Hold",
             });
             let note = format!(
-                "the trigger {kind} became a query, so Prometheus must scrape {needs}. If it scrapes several {kind} clusters, add a label matcher"
+                "the trigger {kind} became a query, so Prometheus must scrape {}. If it scrapes several {kind} clusters, add a label matcher",
+                exported.needs
             );
+            consumers = exported.consumers;
             (metric, vec![note])
+        }
+        (PLACEHOLDER, _) => {
+            let metric = json!({
+                "name": null, "prometheus": {"query": "<the query for the trigger's value>"},
+                "target": {field: amount(metadata, "threshold")?.unwrap_or("1".to_owned())},
+                "activationValue": amount(metadata, "activationThreshold")?,
+            });
+            let note = "fill in the query, and check the target value against the trigger";
+            (metric, vec![note.to_owned()])
         }
         ("prometheus", _) => {
             let zero = flag(metadata, "ignoreNullValues").unwrap_or(true).then_some("Zero");
@@ -144,6 +183,7 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
     };
     Ok(Converted {
         metric,
+        consumers,
         notes,
         needs_exporter,
     })

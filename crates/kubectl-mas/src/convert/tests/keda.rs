@@ -8,8 +8,8 @@ use super::{QUEUE, file, scaled_object, spec_of};
 #[rstest]
 #[case::kafka(
     "kafka",
-    "consumerGroup: g, allowIdleConsumers: 'true'",
-    r#"sum(abs(max by (topic, partition) (kafka_consumergroup_lag{consumergroup="g"})))"#,
+    "consumerGroup: g, allowIdleConsumers: 'true', scaleToZeroOnInvalidOffset: 'true'",
+    r#"sum(clamp_min(max by (topic, partition) (kafka_consumergroup_lag{consumergroup="g"}), 0))"#,
     "10"
 )]
 #[case::amqp(
@@ -37,8 +37,7 @@ fn queue_trigger_becomes_a_query_of_its_exporter_that_holds_without_data(
     #[case] threshold: &str,
 ) {
     let text = scaled_object("", &[&format!("{{type: {kind}, metadata: {{{metadata}}}}}")]);
-    let expected =
-        json!([{"prometheus": {"query": query}, "target": {"averageValue": threshold}, "whenMissing": "Hold"}]);
+    let expected = json!([{"name": kind, "prometheus": {"query": query}, "target": {"averageValue": threshold}, "whenMissing": "Hold"}]);
     assert_eq!(spec_of(&text)["metrics"], expected);
     let out = file(&text);
     assert!(
@@ -51,12 +50,68 @@ fn queue_trigger_becomes_a_query_of_its_exporter_that_holds_without_data(
 #[case("{type: kafka, metadata: {consumerGroup: g, excludePersistentLag: 'true'}}")]
 #[case("{type: rabbitmq, metadata: {queueName: q, mode: MessageRate}}")]
 #[case("{type: aws-sqs-queue, metadata: {}}")]
-fn trigger_that_no_query_equals_is_dropped_with_an_error(#[case] trigger: &str) {
-    let out = file(&scaled_object("", &[QUEUE, trigger]));
-    assert!(
-        out.errors.len() == 1 && out.output.contains("kind: MetricAutoscaler"),
+#[case("{type: kafka, metadata: {consumerGroup: g, offsetResetPolicy: oldest}}")]
+#[case("{type: nats-jetstream}")]
+fn trigger_that_no_query_equals_is_an_error_with_a_draft(#[case] trigger: &str) {
+    for triggers in [&[trigger][..], &[QUEUE, trigger]] {
+        let original = scaled_object("", triggers);
+        let out = file(&original);
+        assert!(out.errors.len() == 1 && out.output.starts_with(&original), "{out:?}");
+        assert!(out.output.contains("\n# kind: MetricAutoscaler\n"), "{out:?}");
+    }
+}
+
+#[test]
+fn metrics_are_named_after_their_triggers() {
+    let redis = |name: &str| format!("{{type: redis, name: '{name}', metadata: {{listName: a}}}}");
+    let triggers = [redis(""), redis(""), redis("Slow_Jobs"), redis("slow-jobs")];
+    let spec = spec_of(&scaled_object("", &triggers.each_ref().map(String::as_str)));
+    let names: Vec<_> = spec["metrics"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["name"])
+        .collect();
+    assert_eq!(names, ["redis", "redis-2", "slow-jobs", "slow-jobs-2"]);
+}
+
+#[rstest]
+#[case("", "{type: redis, metadata: {listName: a}}", true)]
+#[case("", "{type: rabbitmq, metadata: {queueName: q, host: 'amqp://mq'}}", true)]
+#[case(
+    "",
+    "{type: redis-streams, metadata: {stream: s, consumerGroup: g, lagCount: '5'}}",
+    true
+)]
+#[case("", "{type: aws-sqs-queue, metadata: {queueURL: q, scaleOnInFlight: 'false'}}", true)]
+#[case(
+    "",
+    "{type: redis, metadata: {listName: a}}, {type: cpu, metricType: Utilization, metadata: {value: '5'}}",
+    true
+)]
+#[case("minReplicaCount: 1", "{type: redis, metadata: {listName: a}}", false)]
+#[case(
+    "",
+    "{type: redis, metadata: {listName: a}}, {type: redis, metadata: {listName: unacked}}",
+    false
+)]
+#[case("", "{type: rabbitmq, metadata: {queueName: q, host: 'http://mq'}}", false)]
+#[case("", "{type: aws-sqs-queue, metadata: {queueURL: q}}", false)]
+#[case("", "{type: kafka, metadata: {consumerGroup: g}}", false)]
+fn scale_to_zero_on_only_waiting_jobs_has_a_warning(#[case] fields: &str, #[case] trigger: &str, #[case] warns: bool) {
+    let out = file(&scaled_object(fields, &[trigger]));
+    assert_eq!(out.errors, [""; 0]);
+    assert_eq!(
+        out.warnings.iter().any(|it| it.contains("spec.queue")),
+        warns,
         "{out:?}"
     );
+}
+
+#[test]
+fn kafka_trigger_has_its_cap_and_its_fallback_outside_the_query() {
+    let trigger = "{type: kafka, metadata: {consumerGroup: g, topic: t, activationLagThreshold: '50'}}";
+    insta::assert_snapshot!(file(&scaled_object("", &[trigger])).output);
 }
 
 #[rstest]

@@ -65,8 +65,8 @@ fn forecast_available(seen: &Seen) -> Option<(FeatureReason, String)> {
         None if seen.details.forecasts.is_empty() => feature::NO_FORECASTABLE_METRIC,
         None => feature::FORECAST_COMPUTED,
     };
-    let parts = seen.spec.metrics.iter().map(|metric| {
-        no_forecast(seen, metric.name()).unwrap_or_else(|| format!("metric {} has a forecast", metric.name()))
+    let parts = seen.spec.policy.metrics.iter().map(|metric| {
+        no_forecast(seen, &metric.name).unwrap_or_else(|| format!("metric {} has a forecast", metric.name))
     });
     Some((reason, parts.collect::<Vec<_>>().join("; ")))
 }

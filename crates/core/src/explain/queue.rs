@@ -1,0 +1,76 @@
+//! Describes the load of `spec.queue` in jobs and seconds (R36).
+
+use crate::Quantity;
+use crate::queue::QueueLoad;
+
+const ONE: Quantity = Quantity::from_units(1);
+
+/// Describes the jobs and their slots, such as "12 jobs run and 600 wait; at 0.4 s each, 16 slots clear them in 60 s".
+pub(super) fn load(load: &QueueLoad) -> String {
+    let (jobs, drain) = (jobs(load), load.policy.drain.get());
+    if load.slots == Quantity::ZERO {
+        return jobs;
+    }
+    let Some(seconds) = load.job_seconds else {
+        return format!("{jobs}; their duration is unknown, so each gets a slot");
+    };
+    let each = number(seconds);
+    if load.arrivals.is_none() && seconds >= Quantity::from_units(drain.into()) {
+        return format!("{jobs}; at {each} s each, they outlast drainSeconds ({drain}), so each gets a slot");
+    }
+    let slots = counted(load.slots, "slot clears", "slots clear");
+    format!("{jobs}; at {each} s each, {slots} them in {drain} s")
+}
+
+/// Describes the load of a target that stays at zero replicas.
+pub(super) fn asleep(load: &QueueLoad) -> String {
+    if load.policy.activation == Quantity::ZERO {
+        return format!("{}, and the next job wakes the target", jobs(load));
+    }
+    let above = number(load.policy.activation);
+    format!("{}, and more than {above} waiting jobs wake the target", jobs(load))
+}
+
+/// Formats the jobs for the TARGETS column, such as `600 waiting/12 running`.
+pub(super) fn target(load: &QueueLoad) -> String {
+    let waiting = load.waiting.map_or("<unknown>".to_owned(), number);
+    match (load.running, load.arrivals) {
+        (Some(running), _) => format!("{waiting} waiting/{} running", number(running)),
+        (None, Some(arrivals)) => format!("{waiting} waiting/{} per second", number(arrivals)),
+        (None, None) => format!("{waiting} waiting"),
+    }
+}
+
+fn jobs(load: &QueueLoad) -> String {
+    let flow = match (load.running, load.arrivals) {
+        (Some(running), _) => Some(counted(running, "job runs", "jobs run")),
+        (None, Some(arrivals)) => Some(counted(arrivals, "job arrives", "jobs arrive") + " per second"),
+        (None, None) => None,
+    };
+    match (flow, load.waiting) {
+        (Some(flow), Some(waiting)) => format!("{flow} and {}", counted(waiting, "waits", "wait")),
+        (Some(flow), None) => flow,
+        (None, Some(waiting)) => counted(waiting, "job waits", "jobs wait"),
+        (None, None) => "jobs have just ended".to_owned(),
+    }
+}
+
+fn counted(amount: Quantity, singular: &str, plural: &str) -> String {
+    let number = number(amount);
+    format!("{number} {}", if number == "1" { singular } else { plural })
+}
+
+/// Formats a decimal number with at least two significant digits. A quantity's `400m` would read as minutes.
+fn number(amount: Quantity) -> String {
+    let mut decimals = 0;
+    let mut limit = ONE.nanos() * 100;
+    while amount.nanos() < limit && decimals < 9 {
+        decimals += 1;
+        limit /= if decimals == 1 { 100 } else { 10 };
+    }
+    let text = format!("{:.decimals$}", amount.as_f64());
+    if decimals == 0 {
+        return text;
+    }
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
