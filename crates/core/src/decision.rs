@@ -286,6 +286,12 @@ impl Decision {
         })
     }
 
+    /// Returns whether the `arrivals` of `spec.queue` are known. They wake the target even if no metric is usable.
+    pub fn has_arrivals(&self) -> bool {
+        let mut loads = self.metrics().filter_map(|step| self.queue_of(step));
+        loads.any(|load| load.arrivals.is_some())
+    }
+
     /// Returns the scheduled bound that was applied last, if any.
     pub fn schedule(&self) -> Option<&ScheduledBound> {
         self.trail

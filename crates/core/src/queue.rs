@@ -1,7 +1,7 @@
 //! Computes how many job slots a queue needs, from the readings of its queries (R36).
 //!
-//! The slots are the reading of an ordinary `averageValue` metric named [`NAME`], whose target value is the slots of one
-//! replica. So every later step of a decision treats a queue like any other metric.
+//! The slots are the reading of an ordinary `averageValue` metric named [`NAME`], whose target value is the slots of
+//! one replica. So every later step of a decision treats a queue like any other metric.
 
 use crate::{
     Cause, Details, Evidence, Finding, MetricPolicy, MetricReading, PartialCause, Quantity, Reading, Replicas, Seconds,
@@ -81,6 +81,8 @@ pub struct QueueLoad {
     pub waiting: Option<Quantity>,
     /// The number of jobs in progress.
     pub running: Option<Quantity>,
+    /// The jobs that end per second.
+    pub completed: Option<Quantity>,
     /// The jobs that arrive per second.
     pub arrivals: Option<Quantity>,
     /// The duration of a job in seconds, as measured or else as configured.
@@ -112,61 +114,74 @@ impl QueuePolicy {
         replicas: Replicas,
         details: &mut Details,
     ) -> Reading {
-        let named = readings.iter();
-        let parts = named.filter_map(|read| Some((QueuePart::from_name(&read.name)?, &read.reading)));
-        let mut values = Vec::new();
-        let mut unusable = Vec::new();
-        for (part, reading) in parts.clone() {
-            match value(part, reading, metric, replicas) {
-                Some(value) => values.push((part, value, corrected(reading).unwrap_or(value))),
-                None if part == QueuePart::Waiting && is_ignored(reading, metric) => {}
-                None => unusable.push((part, reading)),
-            }
-        }
-        let find = |part| values.iter().find(|(own, ..)| *own == part);
-        let load = self.load(|part| Some(find(part)?.1), replicas);
-        let corrected_slots = self.load(|part| Some(find(part)?.2), replicas).slots;
-        adopt_findings(details, load);
+        let part = |read| self.part(read, metric, replicas, details);
+        let parts: Vec<Part<'_>> = readings.iter().filter_map(part).collect();
+        let find = |name| parts.iter().find(|part| part.name == name);
+        let load = self.load(|name| find(name)?.value, replicas);
+        let corrected = self.load(|name| find(name)?.corrected(), replicas).slots;
+        adopt_findings(details, &load);
 
-        // Without the backlog, other queries that show no work do not prove that there is none. The metric is then as
-        // unusable as `waiting`, so that the fallback applies.
-        if load.waiting.is_none()
-            && load.slots == Quantity::ZERO
-            && let Some((_, waiting)) = parts.clone().find(|(part, _)| *part == QueuePart::Waiting)
+        // Without the backlog, other queries that show no work do not prove that there is none.
+        let mut least = Quantity::ZERO;
+        if load.slots == Quantity::ZERO
+            && let Some(waiting) = find(QueuePart::Waiting).filter(|waiting| waiting.value.is_none())
         {
-            return waiting.clone();
+            // The metric is as unusable as `waiting`, so that the fallback applies.
+            if waiting.is_unusable || replicas == Replicas::ZERO {
+                return waiting.reading.clone();
+            }
+            // With `whenMissing: Ignore`, the last replica stays.
+            least = LEAST_SLOTS;
         }
-        for (part, reading) in &unusable {
-            let cause = Cause::UnusableQueuePart(*part, (*reading).clone());
+        for part in parts.iter().filter(|part| part.is_unusable) {
+            let cause = Cause::UnusableQueuePart(part.name, part.reading.clone());
             details.findings.push(Finding::new(NAME, cause));
         }
-        let mut cause = (!unusable.is_empty()).then_some(PartialCause::FewerSeries { now: 0, before: 0 });
-        let mut evidence = Evidence::Probed;
-        for (_, reading) in parts {
-            match reading {
-                Reading::Partial { cause: own, .. } => cause = Some(own.clone()),
-                Reading::Fresh {
-                    evidence: own @ (Evidence::Unprobed | Evidence::Unprobeable),
-                    ..
-                } if evidence != Evidence::Unprobed => evidence = *own,
-                _ => {}
+        combine(&parts, load.slots.max(least), corrected.max(least))
+    }
+
+    /// Interprets a reading, if it is that of a part.
+    fn part<'a>(
+        self,
+        read: &'a MetricReading,
+        metric: &MetricPolicy,
+        replicas: Replicas,
+        details: &Details,
+    ) -> Option<Part<'a>> {
+        let (name, reading) = (QueuePart::from_name(&read.name)?, &read.reading);
+        let is_missing = matches!(reading, Reading::Missing { .. });
+        let mut value = match name {
+            QueuePart::Waiting => metric.load(reading),
+            // Workers often export this series themselves.
+            QueuePart::Running if is_missing && replicas == Replicas::ZERO => Some(Quantity::ZERO),
+            // Many clients create a counter on first use.
+            QueuePart::Completed if is_missing => Some(Quantity::ZERO),
+            // A mean duration is 0/0 without jobs.
+            QueuePart::JobSecondsFrom if is_missing || matches!(reading, Reading::NotANumber { .. }) => {
+                Some(Quantity::ZERO)
             }
+            QueuePart::Running | QueuePart::Completed | QueuePart::Arrivals | QueuePart::JobSecondsFrom => {
+                reading.value()
+            }
+        };
+        let is_ignored = name == QueuePart::Waiting && is_missing && metric.when_missing == WhenMissing::Ignore;
+        let is_unusable = value.is_none() && !is_ignored;
+
+        // `completed` is a divisor, so the loss of its data would make the jobs look longer, and add replicas.
+        let is_lost = |finding: &Finding| {
+            let is_own = finding.is_about(NAME) || QueuePart::ALL.iter().any(|part| finding.is_about(part.name()));
+            is_own && finding.cause.missing_pods().is_some()
+        };
+        let is_incomplete = matches!(reading, Reading::Partial { .. }) || details.findings.iter().any(is_lost);
+        if name == QueuePart::Completed && is_incomplete && self.job_seconds.is_some() {
+            value = None;
         }
-        if corrected_slots != load.slots {
-            evidence = Evidence::Lingering {
-                living: corrected_slots,
-            };
-        }
-        match cause {
-            Some(cause) => Reading::Partial {
-                value: load.slots.min(corrected_slots),
-                cause,
-            },
-            None => Reading::Fresh {
-                value: load.slots,
-                evidence,
-            },
-        }
+        Some(Part {
+            name,
+            reading,
+            value: value.map(Quantity::or_zero_if_negative),
+            is_unusable,
+        })
     }
 
     /// Returns the slots of the jobs in progress, plus those that clear the backlog in time. `value` returns the result
@@ -207,6 +222,7 @@ impl QueuePolicy {
             policy: self,
             waiting: value(QueuePart::Waiting),
             running: value(QueuePart::Running),
+            completed: value(QueuePart::Completed),
             arrivals: value(QueuePart::Arrivals),
             job_seconds,
             busy,
@@ -215,37 +231,59 @@ impl QueuePolicy {
     }
 }
 
-/// Returns the number that a part's reading stands for, or `None` if it is unusable.
-fn value(part: QueuePart, reading: &Reading, metric: &MetricPolicy, replicas: Replicas) -> Option<Quantity> {
-    let value = match (part, reading) {
-        (QueuePart::Waiting, _) => metric.load(reading)?,
-        // Workers often export this series themselves.
-        (QueuePart::Running, Reading::Missing { .. }) if replicas == Replicas::ZERO => Quantity::ZERO,
-        // Many clients create a counter on first use, and a mean duration is 0/0 without jobs.
-        (QueuePart::Completed, Reading::Missing { .. })
-        | (QueuePart::JobSecondsFrom, Reading::Missing { .. } | Reading::NotANumber { .. }) => Quantity::ZERO,
-        _ => reading.value()?,
-    };
-    Some(value.or_zero_if_negative())
+/// The reading of one query of the queue.
+struct Part<'a> {
+    name: QueuePart,
+    reading: &'a Reading,
+    /// The number that the formula uses.
+    value: Option<Quantity>,
+    /// Whether the lack of a number blocks a scale-down.
+    is_unusable: bool,
 }
 
-/// Returns the value that a probe has found in place of the query's result (R2, R2a).
-fn corrected(reading: &Reading) -> Option<Quantity> {
-    match reading {
-        Reading::Fresh {
-            evidence: Evidence::Lingering { living },
-            ..
-        } => Some(living.or_zero_if_negative()),
-        _ => None,
+impl Part<'_> {
+    /// Returns the value, or the one that a probe has found in its place (R2, R2a).
+    fn corrected(&self) -> Option<Quantity> {
+        match self.reading {
+            Reading::Fresh {
+                evidence: Evidence::Lingering { living },
+                ..
+            } => self.value.and(Some(living.or_zero_if_negative())),
+            _ => self.value,
+        }
     }
 }
 
-fn is_ignored(reading: &Reading, metric: &MetricPolicy) -> bool {
-    matches!(reading, Reading::Missing { .. }) && metric.when_missing == WhenMissing::Ignore
+/// Returns a reading of the slots that is as good as its worst part.
+fn combine(parts: &[Part<'_>], slots: Quantity, corrected: Quantity) -> Reading {
+    let mut cause = None;
+    let mut evidence = Evidence::Probed;
+    for part in parts {
+        match part.reading {
+            Reading::Partial { cause: own, .. } => cause = Some(own.clone()),
+            // Messages use the finding about the part, because the released enum has no variant for this.
+            _ if part.is_unusable && cause.is_none() => cause = Some(PartialCause::FewerSeries { now: 0, before: 0 }),
+            Reading::Fresh {
+                evidence: own @ (Evidence::Unprobed | Evidence::Unprobeable),
+                ..
+            } if evidence != Evidence::Unprobed => evidence = *own,
+            _ => {}
+        }
+    }
+    if corrected != slots {
+        evidence = Evidence::Lingering { living: corrected };
+    }
+    match cause {
+        Some(cause) => Reading::Partial {
+            value: slots.min(corrected),
+            cause,
+        },
+        None => Reading::Fresh { value: slots, evidence },
+    }
 }
 
 /// Attributes the findings about the parts to the queue's metric, and replaces those of an earlier call with `load`.
-fn adopt_findings(details: &mut Details, load: QueueLoad) {
+fn adopt_findings(details: &mut Details, load: &QueueLoad) {
     let findings = &mut details.findings;
     findings.retain(|finding| !matches!(finding.cause, Cause::Queue(_) | Cause::UnusableQueuePart(..)));
     for name in findings.iter_mut().filter_map(|finding| finding.metric.as_mut()) {
@@ -255,7 +293,7 @@ fn adopt_findings(details: &mut Details, load: QueueLoad) {
     }
     findings.push(Finding {
         metric: None,
-        ..Finding::new(NAME, Cause::Queue(Box::new(load)))
+        ..Finding::new(NAME, Cause::Queue(Box::new(*load)))
     });
     for name in &mut details.infinite {
         if QueuePart::from_name(name).is_some_and(|part| part != QueuePart::JobSecondsFrom) {

@@ -46,9 +46,9 @@ pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut Comma
             .await?;
         for manifest in converter.filter.autoscalers(&manifests)? {
             let place = format!("namespace {}", manifest.identity()[0]);
-            let converted = converter.object(&manifest.object, &place);
-            if converted != Converted::No {
-                converter.append(&converted.or_original(&manifest.object));
+            let outcome = converter.object(&manifest.object, &place);
+            if outcome != Outcome::Unchanged {
+                converter.append(&outcome.into_yaml(&manifest.object));
             }
         }
     }
@@ -60,21 +60,21 @@ pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut Comma
 
 /// The result for one object.
 #[derive(PartialEq)]
-enum Converted {
+enum Outcome {
     /// The YAML of the `MetricAutoscaler`.
-    Yes(String),
+    Converted(String),
     /// The object stays, and this comment with a draft follows it.
     Draft(String),
     /// The object is not selected, or cannot be converted.
-    No,
+    Unchanged,
 }
 
-impl Converted {
-    fn or_original(self, object: &Value) -> String {
+impl Outcome {
+    fn into_yaml(self, object: &Value) -> String {
         match self {
-            Self::Yes(text) => text,
+            Self::Converted(text) => text,
             Self::Draft(comment) => yaml::write(object, &[]) + &comment,
-            Self::No => yaml::write(object, &[]),
+            Self::Unchanged => yaml::write(object, &[]),
         }
     }
 }
@@ -113,11 +113,11 @@ impl Converter<'_> {
         let parsed = document.parse().inspect_err(failed).ok()?;
         let objects: Vec<Value> = documents::objects(parsed).map(|(_, object)| object).collect();
         let converted: Vec<_> = objects.iter().map(|object| self.object(object, &place)).collect();
-        if converted.iter().all(|it| *it == Converted::No) {
+        if converted.iter().all(|it| *it == Outcome::Unchanged) {
             return None;
         }
         // JSON cannot have a comment, so it is written as YAML.
-        if let [Converted::Draft(comment)] = converted.as_slice()
+        if let [Outcome::Draft(comment)] = converted.as_slice()
             && !document.text.trim_end().ends_with("\n}")
             && !document.text.trim_start().starts_with('{')
         {
@@ -125,13 +125,16 @@ impl Converter<'_> {
             return Some(format!("{}{newline}{comment}", document.text));
         }
         let all = converted.into_iter().zip(&objects);
-        let written: Vec<_> = all.map(|(converted, object)| converted.or_original(object)).collect();
+        let written: Vec<_> = all.map(|(converted, object)| converted.into_yaml(object)).collect();
         Some(document.head() + &written.join("---\n"))
     }
 
-    fn object(&mut self, object: &Value, place: &str) -> Converted {
-        let Some(draft) = self.filter.selects(object).then(|| self.complete(object)).flatten() else {
-            return Converted::No;
+    fn object(&mut self, object: &Value, place: &str) -> Outcome {
+        if !self.filter.selects(object) {
+            return Outcome::Unchanged;
+        }
+        let Some(draft) = self.convert_all_triggers(object) else {
+            return Outcome::Unchanged;
         };
         let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
         self.seen.push(json!({"kind": kind, "metadata": {"name": name}}));
@@ -145,23 +148,24 @@ impl Converter<'_> {
                         self.out.warnings.push(format!("{about}: {text}"));
                     }
                 }
-                return Converted::Yes(yaml::write(&draft.object, &draft.notes));
+                return Outcome::Converted(yaml::write(&draft.object, &draft.notes));
             }
             Err(error) => format!("{about} was not converted: {error:#}"),
         };
-        let Some(Ok(draft)) = keda::with_placeholders(object).and_then(|object| self.complete(&object)) else {
+        let Some(Ok(draft)) = keda::with_placeholders(object).and_then(|object| self.convert_all_triggers(&object))
+        else {
             self.out.errors.push(error);
-            return Converted::No;
+            return Outcome::Unchanged;
         };
         self.out
             .errors
             .push(format!("{error}. A draft follows it as a comment"));
         let text = format!("---\n{}", yaml::write(&draft.object, &draft.notes));
-        Converted::Draft(text.lines().flat_map(|line| ["# ", line, "\n"]).collect())
+        Outcome::Draft(text.lines().flat_map(|line| ["# ", line, "\n"]).collect())
     }
 
     /// Converts an object with all of its triggers. Returns `None` for a kind that is not an autoscaler to convert.
-    fn complete(&self, object: &Value) -> Option<Result<Draft>> {
+    fn convert_all_triggers(&self, object: &Value) -> Option<Result<Draft>> {
         Some(draft(object)?.and_then(|mut draft| {
             let dropped = draft.notes.iter().filter(|note| note.effect == Effect::DroppedTrigger);
             let dropped: Vec<_> = dropped.map(|note| note.text.as_str()).collect();

@@ -53,7 +53,7 @@ impl Metric {
         &self.policy.name
     }
 
-    /// Returns whether an empty result is normal at times, because this is such a query of `spec.queue`.
+    /// Returns whether this is a query of `spec.queue` that can be empty in normal operation.
     pub(crate) fn may_be_empty(&self) -> bool {
         use QueuePart::{Completed, JobSecondsFrom, Running};
         matches!(

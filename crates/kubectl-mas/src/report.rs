@@ -120,7 +120,7 @@ impl Report {
         let summary = self.summary.clone().filter(is_new);
         let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));
         let mut lines: Vec<String> = problems.chain(summary).collect();
-        // The summary has the queue only if that decides the replica count.
+        // The summary mentions the queue only if the queue determines the replica count.
         let is_new = |queue: &String| !lines.iter().any(|line| line.contains(queue));
         lines.extend(self.queue.clone().filter(is_new));
         lines.iter().chain(&change).map(|line| one_line(line) + "\n").collect()

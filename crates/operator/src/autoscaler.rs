@@ -50,8 +50,8 @@ pub(crate) struct Autoscaler {
     pub spec: Result<CompiledSpec, SpecError>,
     /// The history and other state that one evaluation passes to the next.
     pub memory: Memory,
-    /// One bit for each metric of `spec`, which is set once the metric has had a value.
-    pub had_value: u16,
+    /// The queries of the spec that have returned a value.
+    pub had_value: Vec<Arc<str>>,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
     /// The forecasts of the metrics, and their range queries in progress.
@@ -114,7 +114,7 @@ impl Autoscaler {
         Self {
             selection: PodSelection::from_status(status, now).map(Box::new),
             spec,
-            had_value: 0,
+            had_value: Vec::new(),
             memory,
             pods: None,
             forecasts: Forecasts::default(),
@@ -189,7 +189,6 @@ impl Autoscaler {
         let changed = self.status.is_gone || !snapshot.has_same_requests(&self.snapshot);
         if changed || self.spec.as_ref().is_ok_and(CompiledSpec::is_unfinished) {
             self.spec = compile(&snapshot, self.min_interval);
-            self.had_value = 0;
         }
         if snapshot.generation != self.snapshot.generation {
             // The spec was edited, so the snapshot's resourceVersion is newer than the one from the last status write.

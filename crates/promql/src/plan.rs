@@ -284,7 +284,8 @@ impl PlannedQuery {
         Seconds::new(u32::try_from(millis.div_ceil(1000)).unwrap_or(u32::MAX))
     }
 
-    pub(crate) fn shared_text(&self) -> Arc<str> {
+    /// Returns the text without copying it.
+    pub fn shared_text(&self) -> Arc<str> {
         Arc::clone(&self.0.text)
     }
 }

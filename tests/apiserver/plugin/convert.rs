@@ -7,8 +7,7 @@ use serde_json::{Value, json};
 use super::{autoscalers, mas, patched};
 use crate::test_env::TestEnv;
 
-#[tokio::test]
-async fn converted_triggers_return_the_value_that_keda_computes() {
+async fn with_series_of_exporters() -> TestEnv {
     let env = TestEnv::new("convert-queries").await;
     // An older exporter can report any negative lag for a busy partition.
     for (partition, lag) in [(0, 70.0), (1, -500.0), (2, -1.0)] {
@@ -21,6 +20,11 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
     }
     for (series, value) in [
         (r#"redis_key_size{db="db0",key="jobs"}"#, 4.0),
+        (
+            r#"kafka_topic_partition_current_offset{topic="u.v",partition="0"}"#,
+            8.0,
+        ),
+        (r#"kafka_topic_partitions{topic="t"}"#, 3.0),
         (r#"redis_stream_length{db="db0",stream="s"}"#, 9.0),
         (r#"redis_stream_group_lag{db="db0",stream="s",group="g"}"#, 5.0),
         (
@@ -41,6 +45,12 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
     env.exporter
         .set(r#"rabbitmq_queue_messages_ready{vhost="/",queue="jobs"}"#, 6.0);
     env.prometheus.wait_for("rabbitmq_queue_messages_ready", |_| true).await;
+    env
+}
+
+#[tokio::test]
+async fn converted_triggers_return_the_value_that_keda_computes() {
+    let env = with_series_of_exporters().await;
     let one = |kind: &str, metadata: Value| json!({"triggers": [{"type": kind, "metadata": metadata}]});
     let query = |name: &str, query: &str| json!({"type": "prometheus", "name": name, "metadata": {"query": query, "threshold": "1"}});
     let operands = [
@@ -73,7 +83,7 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
         ),
         (
             one("apache-kafka", json!({"consumerGroup": "g", "topic": "t, u.v"})),
-            71.0,
+            72.0,
         ),
         (stream(json!({})), 9.0),
         (stream(json!({"consumerGroup": "g"})), 2.0),
@@ -164,5 +174,6 @@ async fn converted_kafka_trigger_wakes_on_the_uncapped_lag_and_without_offsets(#
     set_lag(0.0);
     env.wait_wanted("Deployment", "web", 0).await;
     env.exporter.clear();
+    env.exporter.set(r#"kafka_topic_partitions{topic="orders"}"#, 3.0);
     env.wait_wanted("Deployment", "web", 1).await;
 }

@@ -73,7 +73,11 @@ impl System {
 
     pub(super) fn worker(self) -> Vec<String> {
         self.python(match self {
-            Self::Rq => "rq worker --quiet --url redis://$(BROKER):6379 --name $(POD_NAME)",
+            Self::Rq => {
+                let rq = self.python("rq worker --quiet --url redis://$BROKER:6379").join(" ");
+                let line = format!("exec {rq} --name $POD_NAME.$(date +%s)");
+                return vec!["/bin/sh".to_owned(), "-c".to_owned(), line];
+            }
             Self::Celery => "celery --app celery_jobs worker --concurrency 1 --hostname celery@$(POD_NAME) --without-mingle --without-gossip",
             Self::Rabbitmq => "python @/consume.py rabbitmq",
             Self::Kafka => "python @/consume.py kafka",

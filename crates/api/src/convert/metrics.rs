@@ -19,7 +19,10 @@ pub(super) fn policies(
     let metrics = spec.named_metrics();
     let count = metrics.len() + usize::from(spec.queue.is_some());
     check_count("spec.metrics", count, MAX_METRICS, "metrics")?;
-    let mut names: BTreeSet<&str> = spec.queue.iter().map(|_| autoscaler_core::queue::NAME).collect();
+    let mut names = BTreeSet::new();
+    if spec.queue.is_some() {
+        names.insert(autoscaler_core::queue::NAME);
+    }
     let mut policies = Vec::with_capacity(count);
     for (index, (name, metric)) in metrics.iter().enumerate() {
         let path = format!("spec.metrics[{index}]");

@@ -175,6 +175,10 @@ pub enum DataChecks {
     Disabled,
 }
 
+pub(super) const SOURCE_RULE: &str = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
+pub(super) const SOURCE_MESSAGE: &str =
+    "must be the name that the administrator has given a source, such as team-a, and not a URL";
+
 pub(crate) const SERIES_OR_PER_POD: &str =
     "set series or perPod, not both: perPod picks the series of the target's pods by itself";
 
@@ -191,8 +195,7 @@ pub struct PrometheusMetric {
     /// with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
-    #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
-        .message("must be the name that the administrator has given a source, such as team-a, and not a URL"))]
+    #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
     pub source: Option<String>,
 
     /// Labels that select one series from a result that has many. All autoscalers with the same query then share one

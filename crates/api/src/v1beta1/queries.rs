@@ -36,8 +36,8 @@ pub struct BusyPods {
 #[serde(rename_all = "camelCase")]
 pub struct MaxReplicasFrom {
     /// A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails,
-    /// the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric
-    /// query, or else to the default source. 1 to 4096 characters.
+    /// the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first
+    /// metric query, or else to the default source. 1 to 4096 characters.
     ///
     /// Example: `max(kafka_topic_partitions{topic="orders"})`
     #[schemars(length(min = 1, max = MAX_QUERY))]

@@ -4,15 +4,12 @@
     unreachable_pub,
     reason = "KubeSchema copies each public struct into the body of a function"
 )]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
 
 use autoscaler_core::queue::QueuePart;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
+use super::metric::{SOURCE_MESSAGE, SOURCE_RULE};
 use super::{DataChecks, Metric, PrometheusMetric};
 use crate::limits::{MAX_DAY_SECONDS, MAX_JOBS_PER_REPLICA, MAX_QUERY, MAX_SOURCE_NAME};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
@@ -65,8 +62,8 @@ pub struct Queue {
     #[schemars(with = "f64", range(min = 0, max = MAX_DAY_SECONDS), extend("exclusiveMinimum" = true))]
     pub job_seconds: Option<f64>,
 
-    /// A PromQL query for the mean duration of a job in seconds. Only with arrivals. jobSeconds applies while the result
-    /// is empty, NaN or 0.
+    /// A PromQL query for the mean duration of a job in seconds. Only with arrivals. jobSeconds applies while the
+    /// result is empty, NaN or 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub job_seconds_from: Option<String>,
@@ -97,8 +94,7 @@ pub struct Queue {
     /// named default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
-    #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
-        .message("must be the name that the administrator has given a source, such as team-a, and not a URL"))]
+    #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
     pub source: Option<String>,
 
     /// Whether the operator probes the series behind these queries before it scales, as for a metric. Default:

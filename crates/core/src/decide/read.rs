@@ -238,8 +238,15 @@ impl Pipeline<'_> {
     /// If a query cannot be probed, a gap of more than two intervals blocks scaling down for one lookback afterwards. A
     /// failed request counts as a gap only if the source was down.
     fn note_gap(&mut self, metric: &MetricPolicy, reading: &Reading) {
+        let lacks_part = |finding: &Finding| {
+            finding.is_about(&metric.name)
+                && matches!(finding.cause, Cause::UnusableQueuePart(_, Reading::Missing { .. }))
+        };
         match reading {
             Reading::Missing { .. } => self.begin_gap(metric, Gap::Since(self.now)),
+            Reading::Partial { .. } if self.details.findings.iter().any(lacks_part) => {
+                self.begin_gap(metric, Gap::Since(self.now));
+            }
             // A source that is down may not have scraped its targets either.
             Reading::Failed(failure) if failure.class.is_absence() => self.begin_gap(metric, Gap::Suspected(self.now)),
             Reading::Fresh {

@@ -60,8 +60,10 @@ fn findings(decision: &Decision, step: &MetricStep) -> String {
 /// Describes a metric's reading and the findings of its data checks. Omits its target value.
 pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     let findings = findings(decision, step);
+    if let Some(load) = decision.queue_of(step) {
+        return described(step, Some(load), &findings);
+    }
     match step.reading.value() {
-        _ if decision.queue_of(step).is_some() => described(step, decision.queue_of(step), &findings),
         Some(value) if !findings.is_empty() && !is_warned(&step.reading) => format!("{value}{findings}"),
         _ if decision.findings(&step.metric).any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
         _ => reading_of(step) + &findings,

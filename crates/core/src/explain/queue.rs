@@ -11,12 +11,18 @@ pub(super) fn load(load: &QueueLoad) -> String {
     if load.slots == Quantity::ZERO {
         return jobs;
     }
+    if let Some(completed) = load.completed.filter(|completed| *completed > Quantity::ZERO)
+        && load.running.max(load.waiting) == Some(Quantity::ZERO)
+    {
+        return format!("{jobs}, but {} per second", counted(completed, "ends", "end"));
+    }
     let Some(seconds) = load.job_seconds else {
         return format!("{jobs}; their duration is unknown, so each gets a slot");
     };
     let each = number(seconds);
-    if load.arrivals.is_none() && seconds >= Quantity::from_units(drain.into()) {
-        return format!("{jobs}; at {each} s each, they outlast drainSeconds ({drain}), so each gets a slot");
+    if seconds >= Quantity::from_units(drain.into()) {
+        let slots = number(load.slots);
+        return format!("{jobs}; at {each} s each, longer than drainSeconds, each needs its own slot ({slots} in all)");
     }
     let slots = counted(load.slots, "slot clears", "slots clear");
     format!("{jobs}; at {each} s each, {slots} them in {drain} s")
@@ -62,15 +68,15 @@ fn counted(amount: Quantity, singular: &str, plural: &str) -> String {
 
 /// Formats a decimal number with at least two significant digits. A quantity's `400m` would read as minutes.
 fn number(amount: Quantity) -> String {
-    let mut decimals = 0;
-    let mut limit = ONE.nanos() * 100;
+    if amount >= Quantity::from_units(100) {
+        return format!("{:.0}", amount.as_f64());
+    }
+    let mut decimals = 1;
+    let mut limit = ONE.nanos();
     while amount.nanos() < limit && decimals < 9 {
         decimals += 1;
-        limit /= if decimals == 1 { 100 } else { 10 };
+        limit /= 10;
     }
     let text = format!("{:.decimals$}", amount.as_f64());
-    if decimals == 0 {
-        return text;
-    }
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

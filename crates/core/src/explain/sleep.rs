@@ -18,6 +18,10 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
         return Some(format!("asleep since {since}: {schedule}"));
     }
     Some(match decision.trail.asked {
+        Asked::Unread { .. } if decision.has_arrivals() => format!(
+            "asleep since {since}, and only new arrivals wake the target: {}",
+            reason(decision)?
+        ),
         Asked::Unread { .. } => format!(
             "asleep since {since}, and work would go unnoticed: {}",
             reason(decision)?

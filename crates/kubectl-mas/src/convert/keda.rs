@@ -5,6 +5,7 @@ mod exporters;
 mod fields;
 mod formula;
 mod kafka;
+mod placeholder;
 mod triggers;
 
 use anyhow::{Context, Result};
@@ -13,6 +14,7 @@ use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use self::fields::{count, flag, optional};
+pub(super) use self::placeholder::with_placeholders;
 use self::triggers::Converted;
 use super::cron;
 use super::draft::{Draft, Effect, is_label};
@@ -60,10 +62,9 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
             "an idleReplicaCount above 0 has no equivalent, and was dropped",
         );
     }
-    if would_sleep && !is_complete {
-        draft.note("/spec/minReplicas", "scale to zero is off, and cooldownPeriod and activationThreshold were dropped: a dropped trigger could not wake the target");
-    }
     let sleeps = would_sleep && is_complete && converted.iter().any(|it| it.metric["prometheus"].is_object());
+    // `maxReplicasFrom` and `fallback` apply to the whole autoscaler, so they suit a Kafka trigger only if it gives the only
+    // metric. With a `value` target, a cap on the lag is not a cap on the replicas.
     let is_alone = converted.len() == 1 && !(sleeps && least > 1) && converted[0].metric["target"]["value"].is_null();
     let metrics = all_metrics(draft, &converted, sleeps.then_some(least), is_alone);
     // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
@@ -105,7 +106,7 @@ fn all_metrics(draft: &mut Draft, converted: &[Converted], while_active: Option<
             metric["activationValue"] = Value::Null;
         }
         if !is_alone && let Some(consumers) = consumers {
-            lags.push(metric.clone());
+            lags.push((metric.clone(), consumers));
             kafka::cap_in_query(&mut metric, consumers);
         } else if let Some(least @ 2..) = while_active {
             floors.extend(floor(&metric, least));
@@ -125,22 +126,6 @@ fn all_metrics(draft: &mut Draft, converted: &[Converted], while_active: Option<
         metrics.push(kafka::wake_metric(&lags, least.max(1)));
     }
     metrics
-}
-
-/// Returns a copy of a `ScaledObject` in which a placeholder replaces each trigger that cannot be converted.
-pub(super) fn with_placeholders(object: &Value) -> Option<Value> {
-    let mut copy = object.clone();
-    for trigger in copy.pointer_mut("/spec/triggers")?.as_array_mut()? {
-        if exact_cron(trigger).is_none() && triggers::convert(trigger).is_err() {
-            // A trigger that needs no exporter has a mistake, which a query would not repair.
-            let kind = optional(trigger, "type")?;
-            if ["prometheus", "cpu", "memory", "cron"].contains(&kind.as_str()) {
-                return None;
-            }
-            *trigger = triggers::placeholder(trigger);
-        }
-    }
-    (copy != *object).then_some(copy)
 }
 
 fn set_schedules(draft: &mut Draft, schedules: Option<Schedules>) {

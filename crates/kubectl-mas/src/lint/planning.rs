@@ -36,8 +36,12 @@ pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mis
         Some(format!("metric {} has no forecast, because {obstacle}", metric.name()))
     };
     if let Some(mut reasons) = metrics.iter().map(why).collect::<Option<Vec<_>>>() {
-        let of_queue = format!("metric queue has no forecast, because {}", Queue::FORECAST_OBSTACLE);
-        reasons.extend(spec.queue.is_some().then_some(of_queue));
+        if spec.queue.is_some() {
+            reasons.push(format!(
+                "metric queue has no forecast, because {}",
+                Queue::FORECAST_OBSTACLE
+            ));
+        }
         let better = "add a query of the total load with averageValue, as docs/guide/forecast.md shows";
         mistakes.push(Mistake::new(Rule::NoForecast, "/spec/forecast", reasons.join("; ")).better(better.to_owned()));
     }

@@ -148,10 +148,10 @@ impl<'a> Gatherer<'a> {
     /// value. A missing series counts as data (zero load) only once the workload exists.
     fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
         let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
-        let names = measured
-            .map(Metric::name)
-            .chain(present.spec.queue.iter().map(|_| QUEUE));
-        let measured: Vec<_> = names.map(|name| &loads[name].totals).collect();
+        let mut measured: Vec<_> = measured.map(|metric| &loads[metric.name()].totals).collect();
+        if present.spec.queue.is_some() {
+            measured.push(&loads[QUEUE].totals);
+        }
         let is_recorded = |step: usize| {
             self.record
                 .as_ref()

@@ -210,7 +210,7 @@ impl CompiledSpec {
         busy.chain(self.cap.as_deref())
     }
 
-    /// Returns the source name of each metric's query. The limiting queries share one of these, if there is any.
+    /// Returns the source name of each metric's query. The limiting queries use the queue's or the first one.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &str> {
         let own = self
             .limiting_queries()
@@ -309,12 +309,7 @@ impl CompiledMetric {
 impl QueryMetric {
     /// Returns whether the query is meant to show work while the target has no pods (R25, R36).
     pub(crate) fn may_wake(&self) -> bool {
-        self.checks.per_pod.is_none() && self.is_backlog_or_metric()
-    }
-
-    /// Returns false for the queries of a queue other than `waiting`.
-    pub(crate) fn is_backlog_or_metric(&self) -> bool {
-        QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
+        self.checks.per_pod.is_none() && QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
     }
 
     /// Compiles the query of `busyPods` or `maxReplicasFrom`.

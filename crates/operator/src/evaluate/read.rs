@@ -2,6 +2,7 @@
 //! queries wait.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use autoscaler_core::cap::Cap;
 use autoscaler_core::{
@@ -28,25 +29,28 @@ pub(crate) async fn read_all(
     (readings, details, cap)
 }
 
-/// Adds a finding for each empty query result that a mistake in the query does not explain. `had_value` has a bit for
-/// each metric, which is set once it has had a value.
-pub(crate) fn explain_empty_results(seen: &mut Seen, had_value: &mut u16) {
+/// Adds a finding for each empty query result that a mistake in the query does not explain. `had_value` lists the
+/// queries that have returned a value.
+pub(crate) fn explain_empty_results(seen: &mut Seen, had_value: &mut Vec<Arc<str>>) {
+    had_value.retain(|text| seen.spec.queries().any(|metric| metric.query.text() == &**text));
     let observed = &seen.observation;
     let is_starting = observed.replicas > Replicas::ZERO && observed.ready == Some(Replicas::ZERO);
-    for (index, (metric, read)) in seen.spec.metrics.iter().zip(&observed.readings).enumerate() {
-        if read.reading.value().is_some() {
-            *had_value |= 1 << index;
-        }
-        let Some(query) = metric.as_query() else { continue };
-        let holds = query.checks.when_missing.unwrap_or_default() == WhenMissing::Hold && query.is_backlog_or_metric();
-        if !holds || !matches!(read.reading, Reading::Missing { .. }) || query.checks.per_pod.is_some() {
+    for (metric, read) in seen.spec.metrics.iter().zip(&observed.readings) {
+        let Some(metric) = metric.as_query().filter(|metric| metric.may_wake()) else {
             continue;
-        }
-        if *had_value & (1 << index) != 0 {
-            seen.details.findings.push(Finding::new(&read.name, Cause::SeriesEnded));
-        } else if is_starting {
-            seen.details.findings.push(Finding::new(&read.name, Cause::NoReadyPod));
-        }
+        };
+        let text = metric.query.shared_text();
+        let holds = metric.checks.when_missing.unwrap_or_default() == WhenMissing::Hold;
+        let cause = match read.reading {
+            Reading::Missing { .. } if holds && had_value.contains(&text) => Cause::SeriesEnded,
+            Reading::Missing { .. } if holds && is_starting => Cause::NoReadyPod,
+            Reading::Fresh { .. } if !had_value.contains(&text) => {
+                had_value.push(text);
+                continue;
+            }
+            _ => continue,
+        };
+        seen.details.findings.push(Finding::new(&read.name, cause));
     }
 }
 

@@ -265,7 +265,7 @@ const NUMBERS: [(&str, &str, Number); 7] = [
     ),
     (
         "queue_busy_slots",
-        "Jobs in progress, or with arrivals the slots that these keep busy. Only with spec.queue",
+        "Jobs in progress, or the arrival rate times the job duration. Only with spec.queue",
         |reading| Some(reading.queue.as_ref()?.busy?.as_f64()),
     ),
     (

@@ -10,6 +10,7 @@ use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
 use autoscaler_core::history::Readiness;
+use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Reading, Replicas, TargetKind, explain};
 use autoscaler_promql::Pick;
 use jiff::Timestamp;
@@ -261,10 +262,9 @@ fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
 fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     /// The maximum length of the cause, which can contain a selector of any length.
     const MAX_SENTENCE: usize = 256;
-    let metric = seen
-        .spec
-        .query(&step.metric)
-        .filter(|metric| metric.checks.is_checked)?;
+    let is_own = |name: &str| name == step.metric || step.metric == queue::NAME && QueuePart::from_name(name).is_some();
+    let mut queries = seen.spec.queries();
+    let metric = queries.find(|it| is_own(&it.name) && it.checks.is_checked && it.query.plan().is_err())?;
     let query = &metric.query;
     let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
     match step.reading {

@@ -13,10 +13,11 @@ from confluent_kafka.admin import AdminClient, OffsetSpec
 
 TOPIC = "orders"
 GROUP = "billing"
-admin = AdminClient({"bootstrap.servers": os.environ["BROKER"], "reconnect.backoff.max.ms": 1000})
 
 
 def lines() -> Iterator[str]:
+    # A client that has lost the broker can hang after its restart, so each scrape has a new one.
+    admin = AdminClient({"bootstrap.servers": os.environ["BROKER"]})
     partitions = [TopicPartition(TOPIC, number) for number in admin.list_topics(timeout=1).topics[TOPIC].partitions]
     group = ConsumerGroupTopicPartitions(GROUP, partitions)
     offsets = admin.list_consumer_group_offsets([group], request_timeout=1)[GROUP].result().topic_partitions

@@ -92,6 +92,10 @@ fn r36_replicas_follow_the_jobs_in_progress_and_the_backlog(#[case] from: u32, #
 #[case::failed_duration_holds(5, "waiting=0 arrivals=4 jobSeconds=1 jobSecondsFrom=failed", 5)]
 #[case::incomplete_part_holds(5, "waiting=0 running=4!", 5)]
 #[case::infinite_backlog_holds(5, "waiting=+Inf running=0", 5)]
+#[case::incomplete_divisor_adds_no_replica(4, "waiting=600 running=12 completed=3! jobSeconds=0.4", 4)]
+#[case::ignored_backlog_keeps_one_replica(5, "whenMissing=Ignore waiting=empty running=0", 1)]
+#[case::ignored_backlog_does_not_excuse_running(5, "whenMissing=Ignore waiting=empty running=failed", 5)]
+#[case::ignored_backlog_wakes_nothing(0, "whenMissing=Ignore waiting=empty running=empty", 0)]
 #[case::empty_completed_is_zero(5, "waiting=0 running=4 completed=empty", 1)]
 #[case::empty_waiting_counts_as_zero(5, "whenMissing=Zero waiting=empty running=4", 1)]
 #[case::empty_waiting_does_not_excuse_running(5, "whenMissing=Zero waiting=empty running=failed", 5)]
@@ -133,6 +137,8 @@ fn r36_summary_explains_the_queue_in_jobs_and_seconds() {
         (2, "waiting=600 running=12 completed=30"),
         (2, "waiting=1234.56 arrivals=0.0123 jobSeconds=0.025"),
         (1, "waiting=1 running=1"),
+        (1, "waiting=0 running=0 completed=0.14 jobSeconds=2.5"),
+        (1, "waiting=3 arrivals=0.01 jobSeconds=300"),
         (2, "waiting=5 running=8 completed=0.02"),
         (5, "waiting=3 running=empty jobSeconds=2"),
         (5, "waiting=failed running=0"),

@@ -13,7 +13,11 @@ pub(super) fn optional(of: &Value, field: &str) -> Option<String> {
 }
 
 pub(super) fn text(of: &Value, field: &str) -> Result<String> {
-    optional(of, field).with_context(|| format!("it has no {field}"))
+    let from_env = format!("{field}FromEnv");
+    optional(of, field).with_context(|| match optional(of, &from_env) {
+        Some(variable) => format!("it has {from_env}, so replace that with {field} and the value of {variable}"),
+        None => format!("it has no {field}"),
+    })
 }
 
 pub(super) fn flag(of: &Value, field: &str) -> Option<bool> {

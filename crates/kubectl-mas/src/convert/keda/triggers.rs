@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::exporters;
 use super::fields::{amount, count, flag, optional, text};
 use super::kafka::Consumers;
+use super::placeholder;
 use crate::convert::cron;
 use crate::convert::draft::{Draft, Effect};
 use crate::prometheus::split_url;
@@ -29,9 +30,6 @@ const METADATA: [&str; 15] = [
     "end",
     "desiredReplicas",
 ];
-
-/// The type of the trigger that stands in for one that cannot be converted.
-const PLACEHOLDER: &str = "<placeholder>";
 
 /// A converted trigger.
 pub(super) struct Converted {
@@ -103,26 +101,6 @@ fn name(trigger: &Value, earlier: &[Converted]) -> Option<String> {
     candidates.find(|name| earlier.iter().all(|other| other.metric["name"] != *name))
 }
 
-/// Returns a trigger that converts to a metric whose query the user must fill in.
-pub(super) fn placeholder(trigger: &Value) -> Value {
-    // Each scaler has its own name for the threshold, such as `targetValue` or `activationMessageCount`.
-    const WORDS: [&str; 6] = ["target", "threshold", "value", "length", "count", "size"];
-    let metadata = &trigger["metadata"];
-    let find = |is_activation: bool| {
-        let mut fields = metadata.as_object().into_iter().flatten().filter_map(|(field, _)| {
-            let lower = field.to_ascii_lowercase();
-            let fits =
-                lower.starts_with("activation") == is_activation && WORDS.iter().any(|word| lower.contains(word));
-            amount(metadata, field).ok()?.filter(|_| fits)
-        });
-        fields.next()
-    };
-    json!({
-        "type": PLACEHOLDER, "name": optional(trigger, "name").or(optional(trigger, "type")),
-        "metricType": trigger["metricType"], "metadata": {"threshold": find(false), "activationThreshold": find(true)},
-    })
-}
-
 pub(super) fn convert(trigger: &Value) -> Result<Converted> {
     let (kind, metadata) = (
         trigger["type"].as_str().unwrap_or_default().trim(),
@@ -149,15 +127,7 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
             consumers = exported.consumers;
             (metric, vec![note])
         }
-        (PLACEHOLDER, _) => {
-            let metric = json!({
-                "name": null, "prometheus": {"query": "<the query for the trigger's value>"},
-                "target": {field: amount(metadata, "threshold")?.unwrap_or("1".to_owned())},
-                "activationValue": amount(metadata, "activationThreshold")?,
-            });
-            let note = "fill in the query, and check the target value against the trigger";
-            (metric, vec![note.to_owned()])
-        }
+        (placeholder::TYPE, _) => (placeholder::metric(metadata, field), vec![placeholder::NOTE.to_owned()]),
         ("prometheus", _) => {
             let zero = flag(metadata, "ignoreNullValues").unwrap_or(true).then_some("Zero");
             let threshold = amount(metadata, "threshold")?.context("it has no threshold")?;

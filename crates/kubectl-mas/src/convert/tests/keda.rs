@@ -61,6 +61,26 @@ fn trigger_that_no_query_equals_is_an_error_with_a_draft(#[case] trigger: &str) 
     }
 }
 
+#[rstest]
+#[case("aws-cloudwatch", "minMetricValue: '0', targetMetricValue: '50'", "50")]
+#[case("rabbitmq", "mode: MessageRate, pageSize: '50', value: '100'", "100")]
+#[case("kafka", "excludePersistentLag: 'true'", "10")]
+#[case(
+    "aws-sqs-queue",
+    "queueURLFromEnv: URL, activationQueueLength: '9', queueLength: '3'",
+    "3"
+)]
+fn draft_has_the_threshold_of_its_trigger(#[case] kind: &str, #[case] metadata: &str, #[case] threshold: &str) {
+    let out = file(&scaled_object(
+        "",
+        &[&format!("{{type: {kind}, metadata: {{{metadata}}}}}")],
+    ));
+    assert!(
+        out.output.contains(&format!("averageValue: \"{threshold}\"")),
+        "{out:?}"
+    );
+}
+
 #[test]
 fn metrics_are_named_after_their_triggers() {
     let redis = |name: &str| format!("{{type: redis, name: '{name}', metadata: {{listName: a}}}}");

@@ -202,7 +202,7 @@ fn ready(decided: &Decided) -> Finding {
 
 /// Explains why each metric is unusable. Mistakes in the queries come first, because they are the likely cause.
 fn no_usable_metric(Decided { decision, seen, .. }: &Decided) -> String {
-    let consequence = if decision.stays_asleep() {
+    let consequence = if decision.stays_asleep() && !decision.has_arrivals() {
         ", so the target cannot wake"
     } else {
         ""
