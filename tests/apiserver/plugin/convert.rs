@@ -1,6 +1,7 @@
 //! Runs the queries that `kubectl mas convert` writes against a real Prometheus. The series have the names and labels
 //! that the exporters document.
 
+use autoscaler_testkit::prometheus::PrometheusOptions;
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -135,7 +136,7 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
 #[case::with_another_trigger(json!([{"type": "prometheus", "metadata": {"query": "vector(0)", "threshold": "1"}}]))]
 #[tokio::test]
 async fn converted_kafka_trigger_wakes_on_the_uncapped_lag_and_without_offsets(#[case] mut triggers: Value) {
-    let env = TestEnv::new("convert-kafka").await;
+    let env = TestEnv::with_prometheus("convert-kafka", PrometheusOptions::default()).await;
     let group = &env.namespace;
     let set_lag = |lag: f64| {
         for partition in 0..3 {
