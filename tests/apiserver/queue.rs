@@ -6,12 +6,12 @@ use std::time::Duration;
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use jiff::{Timestamp, ToSpan};
-use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
 use crate::busy_pods::workers::{JOBS, Workers};
 use crate::plugin::as_admin;
 use crate::shared::plane;
+use crate::targets::rollout::set_node_selector;
 use crate::test_env::{Operator, TestEnv, assert_contains, assert_mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
@@ -158,22 +158,15 @@ async fn r36_queue_is_limited_by_a_cap_and_by_schedules() {
 async fn r36_rollout_blocks_only_the_scale_down_of_a_queue() {
     let env = started("queue-rollout", 4, 0.0, 4.0).await;
     let _operator = autoscale(&env, json!({})).await;
-    let select = async |nodes: Value| {
-        let patch = Patch::Merge(json!({"spec": {"template": {"spec": {"nodeSelector": nodes}}}}));
-        env.api("Deployment")
-            .patch("web", &PatchParams::default(), &patch)
-            .await
-            .unwrap();
-    };
     // No node has that label, so the rollout hangs.
-    select(json!({"nowhere": "to-be-found"})).await;
+    set_node_selector(&env, "Deployment", json!({"nowhere": "to-be-found"})).await;
     set(&env, "running", 1.0).await;
     env.wait_condition("web", "ScalingLimited", "True", "RolloutInProgress")
         .await;
     set(&env, "waiting", 600.0).await;
     env.wait_wanted("Deployment", "web", 6).await;
     set(&env, "waiting", 0.0).await;
-    select(Value::Null).await;
+    set_node_selector(&env, "Deployment", Value::Null).await;
     env.wait_wanted("Deployment", "web", 1).await;
 }
 

@@ -4,4 +4,4 @@ mod crds;
 mod identity;
 mod kinds;
 mod modes;
-mod rollout;
+pub(crate) mod rollout;

@@ -80,7 +80,7 @@ async fn r18_statefulset_rollout_that_reached_its_partition_does_not_block_scale
     env.wait_wanted("StatefulSet", "web", 3).await;
 }
 
-async fn set_node_selector(env: &TestEnv, kind: &str, selector: Value) {
+pub(crate) async fn set_node_selector(env: &TestEnv, kind: &str, selector: Value) {
     let template = Patch::Merge(json!({"spec": {"template": {"spec": {"nodeSelector": selector}}}}));
     let parameters = PatchParams::default();
     env.api(kind).patch("web", &parameters, &template).await.unwrap();

@@ -52,10 +52,11 @@ pub(super) fn query(kind: &str, metadata: &Value) -> Result<ExporterQuery> {
         // A topic in which the group has no offset at all has no lag series.
         reported = format!("({reported} or (0 * {messages} - 1 and on() {reported}))");
     }
+    let ignores_missing_offsets = flag(metadata, "scaleToZeroOnInvalidOffset") == Some(true);
     // The exporter reports -1 for a partition without a committed offset. Up to version 1.8, a busy partition can
     // also have another negative lag.
     let lags = match optional(metadata, "offsetResetPolicy").as_deref() {
-        _ if flag(metadata, "scaleToZeroOnInvalidOffset") == Some(true) => format!("clamp_min({reported}, 0)"),
+        _ if ignores_missing_offsets => format!("clamp_min({reported}, 0)"),
         None | Some("latest") => format!("clamp_min({reported}, 0) + ({reported} == bool -1)"),
         Some("earliest") => format!("clamp_min({reported} != -1, 0) or ({messages} and {reported})"),
         Some(other) => bail!("offsetResetPolicy is {other:?}, but must be earliest or latest"),
@@ -66,7 +67,7 @@ pub(super) fn query(kind: &str, metadata: &Value) -> Result<ExporterQuery> {
         _ => Some(format!("count({reported})")),
     };
     let mut needs = "kafka_exporter (danielqsj/kafka_exporter), version 1.9 or newer".to_owned();
-    if flag(metadata, "scaleToZeroOnInvalidOffset") == Some(true) {
+    if ignores_missing_offsets {
         needs.push_str(". A group without any offset gets a consumer, although KEDA would never wake it");
     }
     let is_up = format!("group({})", selector("kafka_topic_partitions", &topic));
