@@ -23,7 +23,7 @@ pub use causes::cause;
 pub use limits::{cap, limit};
 pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading, reading_in, reading_of, target, targets,
-    why_failed,
+    unusable_metrics, why_failed,
 };
 pub use planned::{forecast, next_schedule, schedule, scheduled};
 pub use removal::{busy_pods_removed, pod_delay};
@@ -274,14 +274,24 @@ pub fn asked(decision: &Decision) -> String {
     }
 }
 
+/// The remedy for a writer that resets `spec.replicas`.
+const STOP_RESETS: &str =
+    "keep that writer from setting spec.replicas or replacing the workload (docs/guide/gitops.md)";
+
 /// Describes a conflict over `spec.replicas` (R22), with the other writer's name if it is known.
 pub fn contended(contention: Contention, by: Option<&str>) -> String {
     format!(
-        "{} reverted the operator's changes to spec.replicas {} times within ten minutes: scaling on metrics is suspended until {}",
+        "{} reverted the operator's changes to spec.replicas {} times within ten minutes, so scaling on metrics is \
+         suspended until {}: {STOP_RESETS}",
         by.unwrap_or("another writer"),
         contention.reversals,
         time(contention.until)
     )
+}
+
+/// Describes a change of the replica count by a tool that wrote the whole workload (R22).
+pub fn reset(Rescale { from, to }: Rescale, by: &str) -> String {
+    format!("{by} reset spec.replicas from {from} to {to}: if that was not intended, {STOP_RESETS}")
 }
 
 /// Returns the message that announces when the operator will scale up to `minReplicas` despite a conflict (R22). For

@@ -170,9 +170,9 @@ pub enum Cause {
     },
     /// The minimum or the maximum of a schedule applies (R32).
     Schedule(ScheduledBound),
-    /// The jobs of `spec.queue` need these slots (R36).
+    /// The jobs of `spec.queue` need these slots (R39).
     Queue(Box<QueueLoad>),
-    /// A query of `spec.queue` has this unusable reading, so the slots may be too few (R36).
+    /// A query of `spec.queue` has this unusable reading, so the slots may be too few (R39).
     UnusableQueuePart(QueuePart, Reading),
     /// The query's result is empty, but it has had a value before. So its names and labels are right.
     SeriesEnded,

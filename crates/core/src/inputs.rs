@@ -1,5 +1,5 @@
 //! Derives the inputs of a decision that follow from its readings and its time: the state of the schedules (R32), the
-//! forecasts (R33), the cap (R35) and the slots of a queue (R36).
+//! forecasts (R33), the cap (R35) and the slots of a queue (R39).
 //!
 //! The operator, the replay and the scenarios all decide through [`Inputs::decide`]. It derives these inputs again for
 //! every decision, so that none of them rests on a reading that a probe has since corrected.

@@ -131,6 +131,15 @@ impl Bounds {
         })
     }
 
+    /// Returns the part of these bounds that lies within `other`, or `None` if they do not overlap. The target still
+    /// scales to zero if both allow that.
+    pub fn within(self, other: Self) -> Option<Self> {
+        Some(Self {
+            sleeps_after: other.sleeps_after.and(self.sleeps_after),
+            ..Self::new(self.min.max(other.min), self.max.min(other.max)).ok()?
+        })
+    }
+
     /// Returns the idle time after which the target scales to zero, or `None` if it never does.
     pub const fn sleeps_after(self) -> Option<Seconds> {
         self.sleeps_after

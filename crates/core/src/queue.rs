@@ -1,4 +1,4 @@
-//! Computes how many job slots a queue needs, from the readings of its queries (R36).
+//! Computes how many job slots a queue needs, from the readings of its queries (R39).
 //!
 //! The slots are the reading of an ordinary `averageValue` metric named [`NAME`], whose target value is the slots of
 //! one replica. So every later step of a decision treats a queue like any other metric.

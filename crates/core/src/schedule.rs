@@ -15,6 +15,8 @@ pub struct Schedules {
     list: Vec<Schedule>,
     /// The time by which each minimum begins early, so that its pods are Ready at the scheduled start.
     lead: SignedDuration,
+    /// The bound that applies while no minimum does, for a target that only the schedules can wake.
+    otherwise: Option<(BoundKind, Replicas)>,
 }
 
 /// A minimum, a maximum or both, and the periods in which they apply.
@@ -48,13 +50,30 @@ pub enum Periods {
         /// The dates on which no period starts.
         except: Vec<Date>,
     },
+    /// A period that starts on certain days of each month, in local time.
+    Monthly {
+        /// The days of the month on which a period starts: 1 to 31, or [`LAST_DAY`]. A month without such a day has no
+        /// period for it.
+        days: Vec<i8>,
+        /// The days of the week on which a period starts too.
+        weekdays: Vec<Weekday>,
+        /// The start.
+        from: Time,
+        /// The end. If it is not after the start, it is on the next day.
+        until: Time,
+        /// The dates on which no period starts.
+        except: Vec<Date>,
+    },
 }
+
+/// The number that stands for the last day of each month.
+pub const LAST_DAY: i8 = 32;
 
 /// One period of a schedule's minimum or maximum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ScheduledBound {
-    /// The name of the schedule.
+    /// The name of the schedule. It is empty for an [implied](Self::is_implied) bound.
     pub schedule: String,
     /// The kind of bound.
     pub kind: BoundKind,
@@ -64,6 +83,13 @@ pub struct ScheduledBound {
     pub from: Timestamp,
     /// The end of the period.
     pub until: Timestamp,
+    /// For an active maximum, the time at which a larger minimum overrides it, if that is before its end.
+    pub overridden_from: Option<Timestamp>,
+    /// The time zone of the schedules.
+    pub zone: TimeZone,
+    /// Whether the bound applies only because no scheduled minimum does, and no metric can wake the target. It lasts
+    /// until the next minimum starts, or until `Timestamp::MAX`.
+    pub is_implied: bool,
 }
 
 /// The side from which a schedule bounds the replica count.
@@ -100,12 +126,31 @@ impl Schedule {
 impl Schedules {
     /// Creates the schedules of an autoscaler. Each minimum begins `lead` before the start of its period.
     pub const fn new(zone: TimeZone, list: Vec<Schedule>, lead: SignedDuration) -> Self {
-        Self { zone, list, lead }
+        Self {
+            zone,
+            list,
+            lead,
+            otherwise: None,
+        }
+    }
+
+    /// Returns these schedules for a target that is off while no minimum applies.
+    #[must_use]
+    pub fn otherwise_off(self) -> Self {
+        let otherwise = Some((BoundKind::Maximum, Replicas::ZERO));
+        Self { otherwise, ..self }
+    }
+
+    /// Returns these schedules for a target that keeps one replica while no minimum applies, unless a maximum is 0.
+    #[must_use]
+    pub fn otherwise_one(self) -> Self {
+        let otherwise = Some((BoundKind::Minimum, Replicas::new(1)));
+        Self { otherwise, ..self }
     }
 
     /// Returns the bounds that apply at `now`, and the next one.
     pub fn at(&self, now: Timestamp) -> Scheduled {
-        let mut scheduled = Scheduled::default();
+        let (mut scheduled, mut upcoming) = (Scheduled::default(), Vec::new());
         for schedule in &self.list {
             let bounds = [
                 (BoundKind::Minimum, schedule.min, self.lead),
@@ -113,51 +158,80 @@ impl Schedules {
             ];
             for (kind, replicas, lead) in bounds {
                 let Some(replicas) = replicas else { continue };
-                let bound = |(from, until): (Timestamp, Timestamp)| ScheduledBound {
-                    schedule: schedule.name.clone(),
-                    kind,
-                    replicas,
-                    from: from.saturating_sub(lead).unwrap_or(from),
-                    until,
-                };
-                let (mut active, mut next) = (None, None);
-                for bound in schedule.periods.ending_after(now, &self.zone).map(bound) {
-                    if bound.from > now {
-                        next = Some(bound);
+                let mut active = None;
+                for (from, until) in schedule.periods.ending_after(now, &self.zone) {
+                    let from = from.saturating_sub(lead).unwrap_or(from);
+                    let bound = self.bound(&schedule.name, (kind, replicas), (from, until));
+                    if from > now {
+                        upcoming.push(bound);
                         break;
                     }
                     active = Some(bound);
                 }
                 scheduled.active.extend(active);
-                scheduled.next = scheduled.next.into_iter().chain(next).min_by_key(|next| next.from);
             }
         }
+        let next_minimum_above = |replicas: Replicas| {
+            let minimums = upcoming.iter().filter(|next| next.kind == BoundKind::Minimum);
+            minimums
+                .filter(|next| next.replicas > replicas)
+                .map(|next| next.from)
+                .min()
+        };
+        for bound in &mut scheduled.active {
+            if bound.kind == BoundKind::Maximum {
+                bound.overridden_from = next_minimum_above(bound.replicas).filter(|from| *from < bound.until);
+            }
+        }
+        if let Some(otherwise) = self.otherwise
+            && scheduled.minimum().is_none()
+            && !scheduled.is_off()
+        {
+            let until = next_minimum_above(Replicas::ZERO).unwrap_or(Timestamp::MAX);
+            scheduled.active.push(ScheduledBound {
+                is_implied: true,
+                ..self.bound("", otherwise, (Timestamp::MIN, until))
+            });
+        }
+        scheduled.next = upcoming.into_iter().min_by_key(|next| next.from);
         scheduled
+    }
+
+    fn bound(&self, name: &str, (kind, replicas): (BoundKind, Replicas), (from, until): Period) -> ScheduledBound {
+        ScheduledBound {
+            schedule: name.to_owned(),
+            kind,
+            replicas,
+            from,
+            until,
+            overridden_from: None,
+            zone: self.zone.clone(),
+            is_implied: false,
+        }
     }
 }
 
+/// The start and the end of one period.
+type Period = (Timestamp, Timestamp);
+
 impl Periods {
-    /// Returns the start and the end of each period that ends after `now`, the earliest first.
-    fn ending_after<'a>(
-        &'a self,
-        now: Timestamp,
-        zone: &'a TimeZone,
-    ) -> impl Iterator<Item = (Timestamp, Timestamp)> + 'a {
+    /// Returns each period that ends after `now`, the earliest first.
+    fn ending_after<'a>(&'a self, now: Timestamp, zone: &'a TimeZone) -> impl Iterator<Item = Period> + 'a {
         let periods: Box<dyn Iterator<Item = _>> = match self {
             Self::Once { from, until } => Box::new([(*from, *until)].into_iter()),
             Self::Weekly {
-                days,
-                from,
-                until,
-                except,
+                from, until, except, ..
+            }
+            | Self::Monthly {
+                from, until, except, ..
             } => {
                 // A period that started two days ago may still last, if it ends in a repeated or skipped hour. Each
-                // excepted date can delay the next period by one week.
+                // excepted date can delay the next period by up to two months.
                 let first = zone.to_datetime(now).date().saturating_sub(jiff::Span::new().days(2));
                 let dates = std::iter::successors(Some(first), |date| date.tomorrow().ok());
                 let starts = dates
-                    .take(7 * (except.len() + 3))
-                    .filter(|date| days.contains(&date.weekday()) && !except.contains(date));
+                    .take(62 * (except.len() + 2))
+                    .filter(|date| self.starts_on(*date) && !except.contains(date));
                 Box::new(starts.filter_map(move |date| {
                     let last = if until > from { date } else { date.tomorrow().ok()? };
                     resolve(date.to_datetime(*from), last.to_datetime(*until), zone)
@@ -166,11 +240,23 @@ impl Periods {
         };
         periods.filter(move |(_, until)| *until > now)
     }
+
+    /// Returns whether a repeating period starts on this date, unless the date is excepted.
+    fn starts_on(&self, date: Date) -> bool {
+        match self {
+            Self::Once { .. } => false,
+            Self::Weekly { days, .. } => days.contains(&date.weekday()),
+            Self::Monthly { days, weekdays, .. } => {
+                let is_last = date == date.last_of_month();
+                days.contains(&date.day()) || is_last && days.contains(&LAST_DAY) || weekdays.contains(&date.weekday())
+            }
+        }
+    }
 }
 
 /// Converts local times to instants. Where daylight saving time skips or repeats a time, takes the earlier start and
 /// the later end, so that the period is never shorter than written.
-fn resolve(from: DateTime, until: DateTime, zone: &TimeZone) -> Option<(Timestamp, Timestamp)> {
+fn resolve(from: DateTime, until: DateTime, zone: &TimeZone) -> Option<Period> {
     let from = zone.to_ambiguous_timestamp(from).earlier().ok()?;
     Some((from, zone.to_ambiguous_timestamp(until).later().ok()?))
 }

@@ -55,6 +55,10 @@ impl Pipeline<'_> {
                 estimate.lasting = estimate.lasting.max(floor);
             }
         }
+        // An estimate cannot affect a scale-up, during which new pods often wait for their first scrape.
+        if merged > Some(self.current) {
+            self.trail.findings.retain(|it| it.cause.missing_pods().is_none());
+        }
         estimate
     }
 }

@@ -62,6 +62,14 @@ impl Pipeline<'_> {
     }
 
     pub(super) fn read_and_merge(&mut self) -> Merged {
+        if self.policy.metrics.is_empty() {
+            // Only schedules set the count, so it must fall to the minimum that applies now (R32).
+            self.forget_metrics();
+            return Merged {
+                proposal: Some(Replicas::ZERO),
+                may_scale_down: true,
+            };
+        }
         let mut steps = Vec::with_capacity(self.policy.metrics.len());
         for metric in &self.policy.metrics {
             steps.push(self.read_one(metric));
@@ -93,8 +101,8 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Ignores the metrics while a schedule switches the target off. Its pods then export no series, and that must not
-    /// count as an outage.
+    /// Ignores the metrics, as while a schedule switches the target off. Its pods then export no series, and that must
+    /// not count as an outage.
     pub(super) fn forget_metrics(&mut self) {
         self.trail.findings.clear();
         self.history.unread_since = None;

@@ -7,6 +7,9 @@ use crate::{Cause, Finding, Replicas};
 /// the status.
 const LONGEST_SELECTOR: usize = 100;
 
+/// The end of the message of each check that holds a scale-down.
+pub(super) const SKIP: &str = " (dataChecks: Disabled skips this check)";
+
 /// Returns the message for a finding of the data checks, including how the finding limits a scale-down.
 pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
@@ -60,7 +63,7 @@ pub fn cause(cause: &Cause) -> String {
         }
         Cause::UnscrapedPods { selector, count } => hold(
             &format!(
-                "{} should export {}, but cannot be scraped",
+                "{} should export {}, but Prometheus has no successful scrape of them",
                 pods(*count),
                 short(selector)
             ),
@@ -153,7 +156,7 @@ pub fn cause(cause: &Cause) -> String {
 }
 
 fn hold(found: &str, end: &str) -> String {
-    format!("{found}; this ends {end} (dataChecks: Disabled skips this check)")
+    format!("{found}; this ends {end}{SKIP}")
 }
 
 fn pods(count: Replicas) -> String {

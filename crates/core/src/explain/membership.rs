@@ -161,6 +161,11 @@ pub fn ended(operation: &Operation, ended: Ended) -> String {
         (_, Ended::Aborted(AbortCause::Leftover)) => {
             format!("the effects of an earlier operation on {name} are undone")
         }
+        (_, Ended::Aborted(cause @ AbortCause::TargetGoing)) => format!(
+            "the operation on {name} ended in the phase {}, and nothing was undone: {}",
+            operation.work.phase(),
+            cause_of(cause)
+        ),
         (_, Ended::Aborted(cause)) => format!(
             "{} {name} was aborted and fully undone: {}",
             if matches!(operation.work, Work::Join(_)) {

@@ -50,11 +50,15 @@ const fn is_warned(reading: &Reading) -> bool {
 }
 
 /// Returns the messages of a metric's findings, each after a semicolon. Omits `CannotWake`, which `last_replica`
-/// reports.
+/// reports. A check does not delay a scale-up, so the message of one does not say how to skip the check.
 fn findings(decision: &Decision, step: &MetricStep) -> String {
     let findings = decision.findings(&step.metric);
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
-    findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding))
+    let text = findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding));
+    if decision.desired > decision.current {
+        return text.replace(causes::SKIP, "");
+    }
+    text
 }
 
 /// Describes a metric's reading and the findings of its data checks. Omits its target value.
@@ -106,6 +110,18 @@ pub fn metrics(decision: &Decision) -> String {
 pub fn blocking(decision: &Decision) -> Option<String> {
     let blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
     let text = join(blocking.map(|step| metric_of(decision, step)));
+    (!text.is_empty()).then_some(text)
+}
+
+/// Describes the metrics that have no usable reading, if there are any.
+pub fn unusable_metrics(decision: &Decision) -> Option<String> {
+    let is_unusable = |step: &&MetricStep| step.blocks_since().is_some() && step.proposal.is_none();
+    let text = join(
+        decision
+            .metrics()
+            .filter(is_unusable)
+            .map(|step| unusable(decision, step)),
+    );
     (!text.is_empty()).then_some(text)
 }
 
@@ -167,7 +183,7 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         TargetKind::AverageValue => " per replica",
         TargetKind::Utilization => " % of the pods' requests",
     };
-    let (compared, amount) = (amount(target, proposal.compared), amount(target, target.amount()));
+    let (compared, amount) = (in_prose(target, proposal.compared), in_prose(target, target.amount()));
     let text = match reading {
         Reading::Missing { .. } => format!(
             "{}, counts as {compared} (whenMissing: Zero), target {amount}",
@@ -180,7 +196,24 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
         | Reading::TooMany { .. }
         | Reading::Failed(_) => format!("{compared}{per}, target {amount}"),
     };
+    // The pods' average then lies above the target value, so the verdict alone would seem to contradict it (R10).
+    let has_idle_pods = step.pods.is_some_and(|pods| pods.missing + pods.unready > 0);
+    if has_idle_pods && proposal.compared > target.amount() {
+        return format!(
+            "{text}; with the unmeasured pods counted as idle: {}",
+            verdict(proposal)
+        );
+    }
     format!("{text}, {}", verdict(proposal))
+}
+
+/// Formats like [`amount`], but writes 0.667 for 666.667m. CPU keeps its millicores.
+fn in_prose(target: Target, value: Quantity) -> String {
+    let is_fraction = (Quantity::from_millis(10)..Quantity::from_units(1)).contains(&value);
+    if is_fraction && target.source() != Source::Resource {
+        return ((value.as_f64() * 1_000.0).round() / 1_000.0).to_string();
+    }
+    amount(target, value)
 }
 
 fn verdict(proposal: Proposal) -> String {
@@ -279,6 +312,11 @@ fn metric_at_zero(decision: &Decision, step: &MetricStep) -> String {
             let (compared, replicas) = (proposal.compared, proposal.replicas);
             format!("woken by metric {name}: {compared} is above its activationValue ({above}), recommends {replicas}")
         }
+        // Without a series, nothing shows whether the target's own pods export the metric.
+        (Some(above), Some(_)) if step.part == Part::AssumedZero => format!(
+            "metric {name}: {}, wakes the target only if an exporter outside its pods reports more than {above}",
+            reading_of(step)
+        ),
         (Some(above), Some(proposal)) => {
             format!(
                 "metric {name}: {}, wakes the target when it is above {above}",

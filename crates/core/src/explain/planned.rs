@@ -1,18 +1,46 @@
 //! Describes schedules and forecasts.
 
-use super::time;
+use jiff::Timestamp;
+use jiff::tz::Offset;
+
+use super::{time, whole_seconds};
 use crate::forecast::{DAYS, Forecast};
 use crate::schedule::{BoundKind, ScheduledBound};
 use crate::{Decision, Quantity};
 
-/// Describes an active bound, such as "schedule office sets minReplicas 10 until 2026-11-22T17:00:00Z".
+/// Describes an active bound, such as "schedule office sets minReplicas 10 until 2026-11-22T18:00:00+01:00".
 pub fn schedule(bound: &ScheduledBound) -> String {
-    format!("{} until {}", sets(bound), time(bound.until))
+    let until = local(bound, bound.until);
+    if bound.is_implied {
+        return match bound.kind {
+            BoundKind::Minimum => "a schedule is invalid, so the target keeps at least one replica".to_owned(),
+            BoundKind::Maximum if bound.until == Timestamp::MAX => {
+                "the last scheduled minimum has ended, so the target is off".to_owned()
+            }
+            BoundKind::Maximum => format!("no scheduled minimum applies, so the target is off until {until}"),
+        };
+    }
+    match bound.overridden_from.map(|from| local(bound, from)) {
+        Some(from) => format!(
+            "{} until {until}, but a scheduled minimum overrides it from {from}",
+            sets(bound)
+        ),
+        None => format!("{} until {until}", sets(bound)),
+    }
 }
 
 /// Describes a bound that has not started yet.
 pub fn next_schedule(bound: &ScheduledBound) -> String {
-    format!("{} from {} until {}", sets(bound), time(bound.from), time(bound.until))
+    let [from, until] = [bound.from, bound.until].map(|at| local(bound, at));
+    format!("{} from {from} until {until}", sets(bound))
+}
+
+/// Formats a time in RFC 3339, with the UTC offset of the schedule's time zone.
+fn local(bound: &ScheduledBound, at: Timestamp) -> String {
+    match bound.zone.to_offset(at) {
+        Offset::UTC => time(at),
+        offset => whole_seconds(at).display_with_offset(offset).to_string(),
+    }
 }
 
 fn sets(bound: &ScheduledBound) -> String {
@@ -23,9 +51,17 @@ fn sets(bound: &ScheduledBound) -> String {
     format!("schedule {} sets {field} {}", bound.schedule, bound.replicas)
 }
 
-/// Describes the scheduled bound that determines a decision's replica count, if there is one.
+/// Describes the scheduled bound that determines a decision's replica count, if there is one. For a maximum, adds how
+/// to override it.
 pub fn scheduled(decision: &Decision) -> Option<String> {
-    decision.schedule().map(schedule)
+    let bound = decision.schedule()?;
+    let remedy = match bound.kind {
+        BoundKind::Minimum => "",
+        BoundKind::Maximum => {
+            " (for more replicas, set the annotation metricautoscaler.dev/paused-until to a time, and scale by hand)"
+        }
+    };
+    Some(schedule(bound) + remedy)
 }
 
 /// Describes a forecast, such as "forecast 855: 520 now, plus 310 as on 3 of the last 7 days, plus a margin of 25".

@@ -1,4 +1,4 @@
-//! Describes the load of `spec.queue` in jobs and seconds (R36).
+//! Describes the load of `spec.queue` in jobs and seconds (R39).
 
 use crate::Quantity;
 use crate::queue::QueueLoad;

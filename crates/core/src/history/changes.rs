@@ -189,13 +189,18 @@ impl Changes {
         }
     }
 
+    /// Returns the current conflict with another writer, if any, however late that writer reverts a change (R22).
+    pub fn contention(&self, now: Timestamp) -> Option<Contention> {
+        self.contention_within(SignedDuration::MAX, now)
+    }
+
     /// Returns the current conflict with another writer, if any (R22).
     ///
-    /// A *reversal* is an external change that reverts a change of the operator. A conflict begins with two reversals
-    /// within ten minutes, and ends ten minutes after the last one.
-    pub fn contention(&self, now: Timestamp) -> Option<Contention> {
+    /// A *reversal* is an external change that reverts a change of the operator, and is noticed at most `soon` after
+    /// it. A conflict begins with two reversals within ten minutes, and ends ten minutes after the last one.
+    pub(super) fn contention_within(&self, soon: SignedDuration, now: Timestamp) -> Option<Contention> {
         let reversals: Vec<Timestamp> = (0..self.changes.len())
-            .filter(|index| self.is_reversal(*index))
+            .filter(|index| self.is_reversal(*index, soon))
             .map(|index| self.changes[index].at)
             .collect();
         let close = |pair: &&[Timestamp]| pair[1].duration_since(pair[0]) < CONTENTION_SPAN;
@@ -211,26 +216,24 @@ impl Changes {
         })
     }
 
-    /// Returns the time of the operator's last change, if another writer reverted it within `short`. Also returns the
+    /// Returns the time of the operator's last change, if another writer reverted it within `soon`. Also returns the
     /// time of the operator's previous change to the same count.
-    pub(super) fn reverted_within(&self, short: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
+    pub(super) fn reverted_within(&self, soon: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
         let is_ours = |change: &Change| change.cause == ChangeCause::Ours;
         let index = self.changes.iter().rposition(is_ours)?;
-        let last = self.changes[index].at;
-        let external = (index + 1..self.changes.len()).find(|index| self.is_reversal(*index))?;
         let before = self.changes[..index]
             .iter()
             .rfind(|change| is_ours(change) && change.to == self.changes[index].to);
-        let is_short = self.changes[external].at.duration_since(last) < short;
-        is_short.then(|| (last, before.map(|change| change.at)))
+        let is_reverted = (index + 1..self.changes.len()).any(|index| self.is_reversal(index, soon));
+        is_reverted.then(|| (self.changes[index].at, before.map(|change| change.at)))
     }
 
     /// Returns whether the change at `index` is a reversal: an external change back to, or past, a count that the
-    /// operator had just moved away from.
+    /// operator had moved away from at most `soon` earlier.
     ///
     /// All of the operator's preceding changes are checked, because a tool that reapplies its own count can undo
     /// several at once.
-    fn is_reversal(&self, index: usize) -> bool {
+    fn is_reversal(&self, index: usize, soon: SignedDuration) -> bool {
         let (before, external) = (&self.changes[..index], &self.changes[index]);
         let Some(direction) = external.direction().filter(|_| external.cause == ChangeCause::Foreign) else {
             return false;
@@ -239,7 +242,7 @@ impl Changes {
             .iter()
             .rev()
             .filter(|change| change.direction().is_some())
-            .take_while(|change| change.cause == ChangeCause::Ours);
+            .take_while(|change| change.cause == ChangeCause::Ours && external.at.duration_since(change.at) <= soon);
         ours.any(|change| {
             let left = change.from;
             Direction::between(external.from, left) == Some(direction)

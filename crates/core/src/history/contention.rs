@@ -8,9 +8,9 @@ use super::{Change, ChangeCause, Contention, History, horizon};
 use crate::replicas::Rescale;
 use crate::{Policy, Replicas};
 
-/// If the operator restored `minReplicas` and the other writer reverted that only after this time, the operator
-/// restores it again at once.
-const RESTORED_AT_ONCE_AFTER: SignedDuration = SignedDuration::from_mins(1);
+/// The time within which a writer that fights the operator reverts a change. A later reset, such as that of the next
+/// deployment, is corrected like any other external change.
+const FIGHT: SignedDuration = SignedDuration::from_secs(30);
 
 /// The first delay before restoring `minReplicas` again, if the other writer reverted it quickly. Each further delay
 /// doubles.
@@ -34,7 +34,36 @@ impl History {
         replicas: Replicas,
         now: Timestamp,
     ) -> Option<(Contention, Option<Restoration>)> {
-        self.changes.contention(now)?;
+        // The operator notices a reverted change up to one interval late.
+        let soon = FIGHT + policy.interval.duration();
+        let contention = self.observe_contention(soon, policy, replicas, now)?;
+        let restoration = policy.bounds.shortfall(replicas).map(|change| Restoration {
+            change,
+            at: self.restored_from(soon, policy).map_or(now, |from| from.max(now)),
+        });
+        Some((contention, restoration))
+    }
+
+    /// Returns the current conflict over a target with `spec.membership`, if any. Even a late reset counts, because it
+    /// can remove members without a drain.
+    pub fn stand_back_with_members(
+        &mut self,
+        policy: &Policy,
+        replicas: Replicas,
+        now: Timestamp,
+    ) -> Option<Contention> {
+        self.observe_contention(SignedDuration::MAX, policy, replicas, now)
+    }
+
+    /// Returns the current conflict, if any. During one, no decision records external changes, so this does.
+    fn observe_contention(
+        &mut self,
+        soon: SignedDuration,
+        policy: &Policy,
+        replicas: Replicas,
+        now: Timestamp,
+    ) -> Option<Contention> {
+        self.changes.contention_within(soon, now)?;
         let last = self.changes.as_slice().last().copied();
         if let Some(ours) = last.filter(|last| last.cause == ChangeCause::Ours && last.to != replicas) {
             let external = Change {
@@ -45,21 +74,15 @@ impl History {
             };
             self.changes.record(external, horizon(policy));
         }
-        let restoration = policy.bounds.shortfall(replicas).map(|change| Restoration {
-            change,
-            at: self.restored_from(policy).map_or(now, |from| from.max(now)),
-        });
-        Some((self.changes.contention(now)?, restoration))
+        self.changes.contention_within(soon, now)
     }
 
     /// Returns the earliest time to restore `minReplicas` again, if the operator's last change was reverted quickly.
-    fn restored_from(&self, policy: &Policy) -> Option<Timestamp> {
-        let interval = policy.interval.duration();
-        // The operator notices a reverted change up to one interval late.
-        let (last, before) = self.changes.reverted_within(RESTORED_AT_ONCE_AFTER + interval)?;
+    fn restored_from(&self, soon: SignedDuration, policy: &Policy) -> Option<Timestamp> {
+        let (last, before) = self.changes.reverted_within(soon)?;
         let pause = before.map_or(FIRST_DELAY, |before| last.duration_since(before) * 2);
         // Retry before the conflict expires. Otherwise normal scaling would resume and start the conflict again.
-        let longest = CONTENTION_SPAN - interval;
+        let longest = CONTENTION_SPAN - policy.interval.duration();
         last.checked_add(pause.min(longest).max(FIRST_DELAY)).ok()
     }
 }

@@ -115,3 +115,22 @@ proptest! {
         prop_assert_eq!(schedules.at(later), scheduled);
     }
 }
+
+#[test]
+fn r32_messages_give_local_times_and_an_overriding_minimum() {
+    let night = bounded(None, Some(0), weekly(&WORKDAYS, "22:00", "06:00", &[]));
+    let backup = bounded(Some(1), None, weekly(&WORKDAYS, "23:00", "23:30", &[]));
+    let only_backup = || in_berlin(vec![backup.clone()], 0);
+    let all = [
+        in_berlin(vec![night.clone()], 0).otherwise_one(),
+        in_berlin(vec![night, backup.clone()], 0),
+        only_backup().otherwise_off(),
+        only_backup().otherwise_one(),
+        in_berlin(Vec::new(), 0).otherwise_off(),
+    ];
+    let active = all
+        .iter()
+        .flat_map(|schedules| schedules.at(time("2027-03-05T22:59+01:00")).active);
+    let messages: Vec<_> = active.map(|bound| crate::explain::schedule(&bound)).collect();
+    insta::assert_snapshot!(messages.join("\n"));
+}

@@ -149,3 +149,48 @@ fn r2_summary_explains_the_estimate_for_unscraped_pods_and_how_to_disable_it() {
         assert!(summary.contains(part), "{part}: {summary}");
     }
 }
+
+#[test]
+fn r2_scale_up_names_no_unscraped_pod_and_never_advises_skipping_a_check() {
+    let summary = |reading, details| {
+        explain::summary(&decide_with(
+            &policy(),
+            &observe(2, reading),
+            &details,
+            &settled(2),
+            at(0),
+        ))
+    };
+    assert_eq!(
+        summary(fresh("400"), unscraped(1)),
+        summary(fresh("400"), Details::default())
+    );
+    let (selector, range) = ("load".to_owned(), jiff::SignedDuration::from_mins(1));
+    let cause = Cause::RangeNotFull { selector, range };
+    let partial = |value| Reading::Partial {
+        value: quantity(value),
+        cause: cause.to_partial(Replicas::new(2)),
+    };
+    let mut details = Details::default();
+    details.findings.push(Finding::new("load", cause.clone()));
+    let advises = ["400", "100"].map(|value| summary(partial(value), details.clone()).contains("dataChecks"));
+    assert_eq!(advises, [false, true]);
+}
+
+#[test]
+fn r25_summary_of_a_sleeping_target_says_that_a_missing_series_must_come_from_outside() {
+    let mut policy = sleeping();
+    policy.metrics[0].when_missing = WhenMissing::Zero;
+    let missing = Reading::Missing { source_proven: true };
+    insta::assert_snapshot!(explain::summary(&super::planned::asleep(
+        &policy,
+        missing,
+        &Details::default()
+    )));
+}
+
+#[test]
+fn summary_writes_a_fraction_as_a_decimal() {
+    let summary = explain::summary(&decide(&policy(), &observe(3, fresh("2")), &settled(3), at(0)));
+    assert!(summary.contains(" 0.667 per replica"), "{summary}");
+}

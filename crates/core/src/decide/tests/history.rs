@@ -273,3 +273,18 @@ fn r14_skipped_evaluation_restarts_the_window_but_not_the_cooldown() {
     assert_eq!(run.step(7_299, fresh("200")).desired.get(), 6);
     assert_eq!(run.step(1, fresh("200")).desired.get(), 2);
 }
+
+#[test]
+fn r22_late_resets_are_a_conflict_only_with_membership() {
+    let (policy, mut history) = (policy(), settled(3));
+    for second in [0, 200] {
+        history.record_change(change(3, 5, at(second), ChangeCause::Ours), &policy);
+        history.record_change(change(5, 3, at(second + 100), ChangeCause::Foreign), &policy);
+    }
+    assert_eq!(history.stand_back(&policy, Replicas::new(3), at(300)), None);
+    assert!(
+        history
+            .stand_back_with_members(&policy, Replicas::new(3), at(300))
+            .is_some()
+    );
+}

@@ -1,4 +1,4 @@
-//! Tests of decisions with `spec.queue` (R36). `tests/apiserver/queue.rs` combines it with the other features.
+//! Tests of decisions with `spec.queue` (R39). `tests/apiserver/queue.rs` combines it with the other features.
 
 use rstest::rstest;
 
@@ -79,7 +79,7 @@ fn reading(text: &str) -> Reading {
 #[case::negative_lag(9, "waiting=-12 arrivals=50 jobSeconds=0.2", 3)]
 #[case::within_tolerance(3, "waiting=0 running=13", 3)]
 #[case::huge_numbers(2, "waiting=100E arrivals=100E jobSeconds=86400", 100)]
-fn r36_replicas_follow_the_jobs_in_progress_and_the_backlog(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
+fn r39_replicas_follow_the_jobs_in_progress_and_the_backlog(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
     assert_eq!(decided(from, fields).desired.get(), to);
 }
 
@@ -103,7 +103,7 @@ fn r36_replicas_follow_the_jobs_in_progress_and_the_backlog(#[case] from: u32, #
 #[case::doubled_part_causes_no_scale_up(5, "waiting=0 running=40>20", 5)]
 #[case::doubled_part_with_a_lost_one(5, "waiting=failed running=40>20", 5)]
 #[case::doubled_part_still_scales_up(5, "waiting=0 running=80>40", 10)]
-fn r36_unusable_part_blocks_only_a_scale_down(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
+fn r39_unusable_part_blocks_only_a_scale_down(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
     assert_eq!(decided(from, fields).desired.get(), to);
 }
 
@@ -119,12 +119,12 @@ fn r36_unusable_part_blocks_only_a_scale_down(#[case] from: u32, #[case] fields:
 #[case::above_the_activation_value(0, "activationValue=50 waiting=51 arrivals=2 jobSeconds=1", 1)]
 #[case::activation_value_and_no_backlog_data(0, "activationValue=50 waiting=empty arrivals=2 jobSeconds=1", 1)]
 #[case::activation_value_and_a_running_job(1, "activationValue=50 waiting=0 running=1", 1)]
-fn r36_any_work_keeps_or_wakes_a_replica(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
+fn r39_any_work_keeps_or_wakes_a_replica(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
     assert_eq!(decided(from, fields).desired.get(), to);
 }
 
 #[test]
-fn r36_change_waits_for_the_probe_of_every_part() {
+fn r39_change_waits_for_the_probe_of_every_part() {
     for fields in ["waiting=0 running=4?", "waiting=failed running=80?"] {
         let decision = decided(5, fields);
         assert!(decision.needs_probe && decision.change().is_none(), "{fields}");
@@ -132,7 +132,7 @@ fn r36_change_waits_for_the_probe_of_every_part() {
 }
 
 #[test]
-fn r36_summary_explains_the_queue_in_jobs_and_seconds() {
+fn r39_summary_explains_the_queue_in_jobs_and_seconds() {
     let cases = [
         (2, "waiting=600 running=12 completed=30"),
         (2, "waiting=1234.56 arrivals=0.0123 jobSeconds=0.025"),

@@ -99,6 +99,11 @@ fn each_outcome_of_an_operation_has_a_message() {
         (4, Work::Join(Join::Withdrawing), Ended::Withdrawn),
         (2, Work::Leave(Leave::Verifying), Ended::Overtaken),
         (2, Work::Leave(Leave::Patched), Ended::Overtaken),
+        (
+            2,
+            Work::Leave(Leave::Verifying),
+            Ended::Aborted(AbortCause::TargetGoing),
+        ),
     ];
     let messages = cases.map(|(desired, work, ended)| explain::ended(&on_its_way(&world(3, desired), work), ended));
     assert_snapshot!(messages.join("\n"));
