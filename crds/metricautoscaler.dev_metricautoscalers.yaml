@@ -46,8 +46,8 @@ spec:
       jsonPath: .status.desiredReplicas
       name: Desired
       type: integer
-    - description: Active, DryRun or Paused.
-      jsonPath: .spec.mode
+    - description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+      jsonPath: .status.effectiveMode
       name: Mode
       type: string
     - description: Whether the autoscaler is working.
@@ -554,12 +554,12 @@ spec:
                   type: object
                   properties:
                     days:
-                      description: "The days on which a period starts, such as `[Mon, Wed]` or `[Mon-Fri]`. Default: every day."
+                      description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
                       type: array
                       items:
                         type: string
                         maxLength: 64
-                      maxItems: 7
+                      maxItems: 32
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
                       type: array
@@ -574,12 +574,13 @@ spec:
                     maxReplicas:
                       description: >-
                         The maximum number of replicas during the period. It overrides
-                        spec.minReplicas. With 0, the target is off until the period ends.
+                        spec.minReplicas, but cannot raise spec.maxReplicas. With 0, the target is off until the period
+                        ends.
                       type: integer
                       maximum: 2147483647
                       minimum: 0
                     minReplicas:
-                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule."
+                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas."
                       type: integer
                       maximum: 2147483647
                       minimum: 1
@@ -626,6 +627,12 @@ spec:
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
               dataChecks:
+                description: Only in v1beta1.
+                type: string
+                enum:
+                - Enabled
+                - Disabled
+              ownerCheck:
                 description: Only in v1beta1.
                 type: string
                 enum:
@@ -1015,7 +1022,23 @@ spec:
                   kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
+              effectiveMode:
+                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+                type: string
+                enum:
+                - Active
+                - DryRun
+                - Paused
+              operatorLease:
+                description: >-
+                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
+                  Lease has no holder or has expired, the operator is not running, and this status is
+                  outdated.
+                type: string
+                maxLength: 317
             type: object
+            default:
+              observedGeneration: -1
         required:
         - spec
         title: MetricAutoscaler
@@ -1055,8 +1078,8 @@ spec:
       jsonPath: .status.desiredReplicas
       name: Desired
       type: integer
-    - description: Active, DryRun or Paused.
-      jsonPath: .spec.mode
+    - description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+      jsonPath: .status.effectiveMode
       name: Mode
       type: string
     - description: Whether the autoscaler is working.
@@ -1296,7 +1319,7 @@ spec:
                 type: object
               metrics:
                 description: |-
-                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default, unless queue is set: the CPU of the pods, at 80 percent of what they request.
+                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.
 
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
@@ -2100,6 +2123,8 @@ spec:
 
                   0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.
 
+                  Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.
+
                   If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
                 maximum: 2147483647
                 minimum: 0
@@ -2182,12 +2207,12 @@ spec:
                   type: object
                   properties:
                     days:
-                      description: "The days on which a period starts, such as `[Mon, Wed]` or `[Mon-Fri]`. Default: every day."
+                      description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
                       type: array
                       items:
                         type: string
                         maxLength: 64
-                      maxItems: 7
+                      maxItems: 32
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
                       type: array
@@ -2202,12 +2227,13 @@ spec:
                     maxReplicas:
                       description: >-
                         The maximum number of replicas during the period. It overrides
-                        spec.minReplicas. With 0, the target is off until the period ends.
+                        spec.minReplicas, but cannot raise spec.maxReplicas. With 0, the target is off until the period
+                        ends.
                       type: integer
                       maximum: 2147483647
                       minimum: 0
                     minReplicas:
-                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule."
+                      description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas."
                       type: integer
                       maximum: 2147483647
                       minimum: 1
@@ -2394,6 +2420,16 @@ spec:
                 enum:
                 - Enabled
                 - Disabled
+              ownerCheck:
+                description: >-
+                  Whether the operator leaves the target alone if another controller owns it and
+                  has set its replica count. Set Disabled if that owner sets only the initial
+                  count, as Flagger does with an autoscalerRef. The operator still backs off if the
+                  owner reverts its changes. Default Enabled.
+                type: string
+                enum:
+                - Enabled
+                - Disabled
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2424,8 +2460,12 @@ spec:
             - rule: >-
                 self.minReplicas > 0 || has(self.queue) || (has(self.metrics) &&
                 self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) &&
-                !has(m.prometheus.perPod))))
-              message: "with minReplicas 0 a metric must be able to wake the target: a queue, external, object, or prometheus without perPod; the other types have no value without pods"
+                !has(m.prometheus.perPod)))) || (has(self.schedules) && self.schedules.exists(s,
+                has(s.minReplicas)))
+              message: >-
+                with minReplicas 0 a metric must be able to wake the target, or a schedule must
+                have a minReplicas. Such a metric is a queue, external, object, or prometheus
+                without perPod; the other types have no value without pods
               fieldPath: .minReplicas
             - rule: >-
                 self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) ||
@@ -2447,6 +2487,11 @@ spec:
                 busyPods cannot be combined with membership, which drains each member before
                 its pod is removed
               fieldPath: .busyPods
+            - rule: "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)"
+              message: >-
+                ownerCheck cannot be Disabled with membership, because an owner that lowers the
+                replicas removes members without a drain
+              fieldPath: .ownerCheck
             - rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
               message: "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name"
               fieldPath: .metrics
@@ -2835,10 +2880,26 @@ spec:
                   kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
+              effectiveMode:
+                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+                type: string
+                enum:
+                - Active
+                - DryRun
+                - Paused
+              operatorLease:
+                description: >-
+                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
+                  Lease has no holder or has expired, the operator is not running, and this status is
+                  outdated.
+                type: string
+                maxLength: 317
               currentCPUUtilizationPercentage:
                 description: Only in a HorizontalPodAutoscaler. Ignored.
                 x-kubernetes-preserve-unknown-fields: true
             type: object
+            default:
+              observedGeneration: -1
         required:
         - spec
         title: MetricAutoscaler

@@ -1,4 +1,7 @@
-//! The annotations with which users control a membership operation, and the operator's finalizer.
+//! The annotations with which users control an autoscaler or a membership operation, and the operator's finalizer.
+
+/// The annotation that pauses the autoscaler until the given RFC 3339 time (R38).
+pub const PAUSED_UNTIL: &str = "metricautoscaler.dev/paused-until";
 
 /// The annotation that aborts the operation with the given ID, if the operation can still be undone (M14a).
 pub const ABORT: &str = "metricautoscaler.dev/abort";

@@ -77,6 +77,9 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
             "must be at least 1 with membership: the last member cannot leave",
         ));
     }
+    if spec.owner_check == Some(v1beta1::OwnerCheck::Disabled) {
+        return Err(SpecError::new("spec.ownerCheck", "cannot be Disabled with membership"));
+    }
     if target.group_version().0 != "apps" || target.kind != "StatefulSet" {
         return Err(SpecError::new(
             "spec.membership",

@@ -37,6 +37,7 @@ pub(crate) fn parse_as<Spec: DeserializeOwned>(object: &DynamicObject, sources: 
     let reference = spec.and_then(|spec| spec.get("scaleTargetRef"));
     let (status, status_error) = match object.data.get("status") {
         None | Some(Value::Null) => (None, None),
+        Some(status) if *status == unseen_status() => (None, None),
         Some(status) => read_status(status),
     };
     Parsed {
@@ -48,6 +49,11 @@ pub(crate) fn parse_as<Spec: DeserializeOwned>(object: &DynamicObject, sources: 
         status,
         status_error,
     }
+}
+
+/// Returns the CRD's default status, which no operator has written. Flux would call an object without a status healthy.
+pub(crate) fn unseen_status() -> Value {
+    json!({"observedGeneration": -1})
 }
 
 /// Returns the status without its invalid fields, and the error for the first of them.

@@ -34,7 +34,7 @@ pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,
 };
-pub use spec::{Autoscaler, Spec};
+pub use spec::{Autoscaler, OwnerCheck, Spec};
 pub use status::Status;
 
 use crate::SpecError;

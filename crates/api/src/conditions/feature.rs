@@ -59,7 +59,9 @@ impl FeatureCondition {
     /// Returns the description of the condition for the reference documentation.
     pub const fn meaning(self) -> &'static str {
         match self {
-            Self::SchedulesValid => "With `spec.schedules` or `spec.timeZone`: the time zone and all times are valid.",
+            Self::SchedulesValid => {
+                "With `spec.schedules` or `spec.timeZone`: the time zone and all schedules are valid."
+            }
             Self::ForecastAvailable => "With `spec.forecast`: every metric that can have a forecast has one.",
             Self::AbleToSelectPods => {
                 "With `spec.busyPods`: the operator knows which pods are busy, and can mark pods."
@@ -105,7 +107,7 @@ macro_rules! reasons {
 reasons! {
     VALID_SCHEDULES = "ValidSchedules", SchedulesValid, True, "The time zone and all schedules are valid.", "";
     INVALID_SCHEDULE = "InvalidSchedule", SchedulesValid, False,
-        "The time zone is unknown, or a schedule has a malformed time, day or date. The metrics and the valid schedules go on scaling.",
+        "The time zone is unknown, a schedule has a malformed time, day or date, or a scheduled bound can have no effect. The metrics and the valid schedules go on scaling.",
         "Correct the field that the message names.";
     FORECAST_COMPUTED = "ForecastComputed", ForecastAvailable, True,
         "The forecast is in use. The summary explains it.", "";

@@ -42,6 +42,11 @@ pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 /// The event reason for a scale-down that may remove busy pods, because the longest wait is over.
 pub const BUSY_PODS_REMOVED: &str = "BusyPodsRemoved";
 
+/// The event reason for a replica count that a deployment tool has overwritten.
+pub const REPLICAS_RESET: &str = "ReplicasReset";
+/// The event reason for an annotation that the operator cannot parse.
+pub const INVALID_ANNOTATION: &str = "InvalidAnnotation";
+
 /// The reason of each event, and a description of when the operator emits the event.
 pub const EVENTS: &[(&str, &str)] = &[
     (
@@ -104,6 +109,14 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         BUSY_PODS_REMOVED,
         "A scale-down may remove the busy pods that the message names. Warning: the longest wait is over. Normal: maxWaitSeconds is 0.",
+    ),
+    (
+        REPLICAS_RESET,
+        "A tool has changed the replica count while it wrote the whole workload. The operator goes on scaling. Always a Warning.",
+    ),
+    (
+        INVALID_ANNOTATION,
+        "The annotation metricautoscaler.dev/paused-until is not an RFC 3339 time, and pauses nothing. Always a Warning.",
     ),
 ];
 
@@ -180,11 +193,11 @@ reasons! {
     DRY_RUN = "DryRun", &[(Ready, True), (ScalingActive, False)],
         "Compare desiredReplicas with currentReplicas. When you trust the decisions, set mode: Active. If the message \
          names --max-mode, the operator's administrator must raise that flag.";
-    /// spec.mode is Paused, or the operator runs with --max-mode=paused. The operator reads no metrics and makes no
-    /// decisions.
+    /// spec.mode is Paused, the annotation metricautoscaler.dev/paused-until names a later time, or the operator runs
+    /// with --max-mode=paused. The operator reads no metrics and makes no decisions.
     PAUSED = "Paused", &[(Ready, True), (ScalingActive, False)],
-        "To continue, set mode: Active. If the message names --max-mode, the operator's administrator must raise that \
-         flag.";
+        "To continue, set mode: Active, or remove the annotation that the message names. If it names --max-mode, the \
+         operator's administrator must raise that flag.";
     /// A user has scaled the target to 0. This pauses the autoscaler.
     SCALING_DISABLED = "ScalingDisabled", &[(Ready, True), (ScalingActive, False)],
         "To continue, scale the target to 1 or more.";
@@ -205,8 +218,10 @@ reasons! {
         "If the metrics recommend more, the workload may have too few replicas. Raise maxReplicas if the cluster has \
          room for them.";
     /// A schedule sets a minimum above what the metrics recommend, or a maximum below it. The message names the
-    /// schedule and its end.
-    SCHEDULED = "Scheduled", LIMITED, "Wait until the period ends, or edit spec.schedules.";
+    /// schedule and its end. As the reason of Ready and ScalingActive: only the schedules set the replica count.
+    SCHEDULED = "Scheduled", &[(ScalingLimited, True), (Ready, True), (ScalingActive, True)],
+        "Wait until the period ends, or edit spec.schedules. To override a schedule for some time, set the annotation \
+         metricautoscaler.dev/paused-until, and scale by hand.";
     /// The result of spec.maxReplicasFrom is below what the metrics recommend. The message gives both numbers.
     CAPPED_BY_QUERY = "CappedByQuery", LIMITED, "If more replicas are needed, raise the limit that the query reads.";
     /// A scale-down would remove a busy pod. The message names the busy pods, and the end of the wait.
@@ -242,8 +257,9 @@ reasons! {
     DATA_GAP = "DataGap", LIMITED, "Wait until status.nextChangeTime.";
     /// The range of a perPod query still includes time before the last scale-down. So the result does not yet show the
     /// load that the remaining pods took over. Until it does, the target does not scale down again. The operator also
-    /// waits after another writer has changed the replica count in either direction.
-    AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime.";
+    /// waits after another writer has changed the replica count in either direction. Or new pods have no samples yet,
+    /// in the first minute after a scale-up.
+    AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime, or for the next scrape.";
     /// The cooldown after the last change has not passed.
     COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";
     /// A rollout of the target is in progress. The target can scale up, but not down. With spec.membership it can do
@@ -289,10 +305,10 @@ reasons! {
         "Delete one of the two autoscalers, or set this one to mode: DryRun.";
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
-        "Name the owner in scaleTargetRef instead. If the owner only set the initial replicas, add a replica with kubectl scale. The autoscaler then takes over.";
+        "Name the owner in scaleTargetRef instead. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
     /// Another writer sets the replicas of the target. The message names that writer. The operator does not scale while
-    /// a tool applies manifests that contain the replicas field. If other writers keep undoing the operator's changes,
-    /// the operator stops scaling for ten minutes, except to restore minReplicas.
+    /// a tool applies manifests that contain the replicas field. If a writer keeps undoing the operator's changes at
+    /// once, the operator stops scaling for ten minutes, except to restore minReplicas.
     CONTENDED = "Contended", CANNOT_ACT,
         "Hand the replicas field over to the operator, as docs/guide/gitops.md describes. If you only remove the field from a manifest, the target can fall to 1 replica.";
     /// The operator lacks an RBAC permission that it needs. The message names the permission.
@@ -330,7 +346,8 @@ reasons! {
          metricautoscaler.dev/retry.";
     /// Every member responds, reports a healthy cluster, and lists exactly the members that have pods.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
-    /// The operator has not checked the members yet, or could not read the objects that the check needs.
+    /// The operator has not checked the members yet, or could not read the objects that the check needs. Or a member is
+    /// joining, and the others do not agree yet.
     NOT_PROBED = "NotProbed", &[(MembershipHealthy, Unknown), (MembershipStable, Unknown)],
         "See the message. The operator tries again at the next evaluation.";
 

@@ -18,7 +18,8 @@ pub(super) fn policies(
 ) -> Result<Vec<MetricPolicy>, SpecError> {
     let metrics = spec.named_metrics();
     let count = metrics.len() + usize::from(spec.queue.is_some());
-    check_count("spec.metrics", count, MAX_METRICS, "metrics")?;
+    // An autoscaler that only its schedules wake needs no metric.
+    check_count("spec.metrics", count.max(1), MAX_METRICS, "metrics")?;
     let mut names = BTreeSet::new();
     if spec.queue.is_some() {
         names.insert(autoscaler_core::queue::NAME);
@@ -97,8 +98,7 @@ impl From<WhenNan> for autoscaler_core::WhenNan {
 /// Returns the value above which the metric scales the target up from zero. Returns `None` if the metric has no value
 /// while the target has no pods.
 fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError> {
-    let is_one_number = metric.query().is_some_and(|query| query.per_pod.is_none());
-    if !is_one_number && metric.external.is_none() && metric.object.is_none() {
+    if !metric.has_value_without_pods() {
         return Ok(None);
     }
     let given = metric.activation_value.as_ref().unwrap_or(&IntOrQuantity::Int(0));

@@ -5,7 +5,7 @@
 
 use autoscaler_core::Replicas;
 use autoscaler_core::forecast::Horizon;
-use autoscaler_core::schedule::{Periods, Schedule, Schedules};
+use autoscaler_core::schedule::{LAST_DAY, Periods, Schedule, Schedules};
 use jiff::civil::{Date, DateTime, Time, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
@@ -32,6 +32,8 @@ pub struct Calendar {
     pub schedules: Schedules,
     /// The errors in the time zone and in the other schedules, which are ignored.
     pub errors: Vec<SpecError>,
+    /// The scheduled bounds that can have no effect, each with the form that works.
+    pub ineffective: Vec<SpecError>,
     zone: TimeZone,
     /// The time from the evaluation before a rise until the pods must be Ready, if the spec has a forecast.
     ahead: Option<SignedDuration>,
@@ -56,9 +58,19 @@ impl Calendar {
         let seconds = spec.forecast.as_ref().map(|forecast| forecast.ready_after_seconds);
         let ready_after = seconds.map(|seconds| SignedDuration::from_secs(seconds.into()));
         let zone = zone.unwrap_or(TimeZone::UTC);
+        let mut schedules = Schedules::new(zone.clone(), list, ready_after.unwrap_or_default());
+        if spec.is_woken_only_by_schedules() {
+            // An ignored schedule may be the one that should keep the target running now.
+            schedules = if errors.is_empty() {
+                schedules.otherwise_off()
+            } else {
+                schedules.otherwise_one()
+            };
+        }
         Self {
-            schedules: Schedules::new(zone.clone(), list, ready_after.unwrap_or_default()),
+            schedules,
             errors,
+            ineffective: ineffective(spec),
             zone,
             // The forecast itself allows for an interval of up to one minute.
             ahead: ready_after
@@ -110,6 +122,41 @@ pub(super) fn validate(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     Ok(())
 }
 
+/// Finds the scheduled bounds that lie outside those of the spec. One that equals the spec's bound counts only if it is
+/// the only bound of its schedule.
+fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
+    let (least, most, mut found) = (spec.min_replicas, spec.max_replicas, Vec::new());
+    for (index, schedule) in spec.schedules.iter().enumerate() {
+        let mut report = |field: &str, count: i32, own: i32| {
+            let remedy = if count == own {
+                "remove the schedule".to_owned()
+            } else {
+                format!("set spec.{field} to {count}, and schedule {field} {own} for the rest of the time")
+            };
+            let message = format!("{count} has no effect, because spec.{field} is {own}: {remedy}");
+            found.push(SpecError::new(format!("spec.schedules[{index}].{field}"), message));
+        };
+        let (min, max) = (schedule.min_replicas, schedule.max_replicas);
+        // A minimum overrides the lower maximum of another schedule, and one that equals its own maximum is exact.
+        let meets_a_maximum = |min: i32| {
+            let mut maximums = spec.schedules.iter().filter_map(|other| other.max_replicas);
+            max == Some(min) || maximums.any(|max| max < min)
+        };
+        if let Some(min) = min
+            && (min < least || min == least && max.is_none())
+            && !meets_a_maximum(min)
+        {
+            report("minReplicas", min, least);
+        }
+        if let Some(max) = max
+            && (max > most || max == most && min.is_none())
+        {
+            report("maxReplicas", max, most);
+        }
+    }
+    found
+}
+
 fn time_zone(spec: &v1beta1::Spec) -> Result<TimeZone, SpecError> {
     let error = |why: String| {
         let effect = if spec.schedules.is_empty() {
@@ -142,22 +189,38 @@ fn periods(schedule: &v1beta1::Schedule, zone: &TimeZone) -> Result<Periods, (&'
             ));
         }
         let until = time_of_day(&schedule.until);
+        let until = until.ok_or_else(|| wrong("until", &schedule.until, "a time of day such as \"18:00\""))?;
         let date = |text: &String| {
             let date = text.trim().parse::<Date>();
             date.map_err(|_| wrong("except", text, "a date such as \"2027-01-01\""))
         };
-        let mut days = Vec::new();
+        let except = schedule.except.iter().map(date).collect::<Result<_, _>>()?;
+        let (mut of_week, mut of_month) = (Vec::new(), Vec::new());
         for text in &schedule.days {
-            days.extend(weekdays(text).ok_or_else(|| wrong("days", text, "a day such as Mon, or Mon-Fri"))?);
+            if let Some(days) = days_of_month(text) {
+                of_month.extend(days);
+            } else {
+                let expected = "a day such as Mon, Mon-Fri, 1st, 25th-Last or Last";
+                of_week.extend(weekdays(text).ok_or_else(|| wrong("days", text, expected))?);
+            }
         }
-        if days.is_empty() {
-            days.extend(Weekday::Monday.cycle_forward().take(7));
+        if !of_month.is_empty() {
+            return Ok(Periods::Monthly {
+                days: of_month,
+                weekdays: of_week,
+                from,
+                until,
+                except,
+            });
+        }
+        if of_week.is_empty() {
+            of_week.extend(Weekday::Monday.cycle_forward().take(7));
         }
         return Ok(Periods::Weekly {
-            days,
+            days: of_week,
             from,
-            until: until.ok_or_else(|| wrong("until", &schedule.until, "a time of day such as \"18:00\""))?,
-            except: schedule.except.iter().map(date).collect::<Result<_, _>>()?,
+            until,
+            except,
         });
     }
     let dated = "a date and a time such as \"2027-03-01T09:00\"";
@@ -225,6 +288,23 @@ fn weekdays(text: &str) -> Option<impl Iterator<Item = Weekday>> {
     )
 }
 
+/// Parses a day of the month such as `1st` or `Last`, or a range of such days. A bare number is not one, because cron
+/// also uses numbers for the days of the week.
+fn days_of_month(text: &str) -> Option<impl Iterator<Item = i8>> {
+    let day = |text: &str| {
+        let text = text.trim().to_ascii_lowercase();
+        if text == "last" {
+            return Some(LAST_DAY);
+        }
+        let number = ["st", "nd", "rd", "th"].iter().find_map(|end| text.strip_suffix(end))?;
+        number.parse().ok().filter(|day| (1..=31).contains(day))
+    };
+    let (first, last) = text.split_once(['-', '–']).unwrap_or((text, text));
+    let (first, last) = day(first).zip(day(last))?;
+    let is_in_range = move |day: &i8| (day - first).rem_euclid(LAST_DAY) <= (last - first).rem_euclid(LAST_DAY);
+    Some((1..=LAST_DAY).filter(is_in_range))
+}
+
 #[cfg(test)]
 mod tests {
     use autoscaler_core::Seconds;
@@ -248,6 +328,8 @@ mod tests {
     #[case(json!({"from": " 8:00", "until": "18:00:00"}), json!({}))]
     #[case(json!({"days": ["mon-SUN"]}), json!({}))]
     #[case(json!({"until": "24:00"}), json!({"until": "00:00"}))]
+    #[case(json!({"days": [" 01ST", "30th – last"]}), json!({"days": ["1st", "30th", "31st", "Last"]}))]
+    #[case(json!({"days": ["Last-2nd"]}), json!({"days": ["1st", "2nd", "Last"]}))]
     #[case(json!({"days": ["Friday - Mon", "TUES"]}), json!({"days": ["Fri", "Sat", "Sun", "Mon", "Tue"]}))]
     #[case(
         json!({"from": "2027-03-01 9:00", "until": "2027-03-01T24:00"}),
@@ -257,6 +339,56 @@ mod tests {
         let typed = Calendar::new(&spec(" america/new york", &typed));
         assert_eq!(typed.errors, []);
         assert_eq!(typed, Calendar::new(&spec("America/New_York", &clean)));
+    }
+
+    /// The year 2028 is a leap year.
+    #[rstest]
+    #[case(json!({"days": ["29th"]}), "2027-02-01", "2027-03-29")]
+    #[case(json!({"days": ["29th"]}), "2028-02-01", "2028-02-29")]
+    #[case(json!({"days": ["Last"]}), "2027-02-01", "2027-02-28")]
+    #[case(json!({"days": ["31st"], "except": ["2027-03-31", "2027-05-31"]}), "2027-02-01", "2027-07-31")]
+    #[case(json!({"days": ["15th", "Wed"]}), "2027-02-01", "2027-02-03")]
+    fn r32_period_starts_on_the_next_matching_day_of_a_month(
+        #[case] days: Value,
+        #[case] now: &str,
+        #[case] day: &str,
+    ) {
+        let mut spec = spec("Asia/Tokyo", &days);
+        spec.schedules.truncate(1);
+        let at = |day: &str, time: &str| format!("{day}T{time}+09:00").parse::<Timestamp>().unwrap();
+        let schedules = Calendar::new(&spec).schedules;
+        assert_eq!(schedules.at(at(now, "00:00")).changes_at(), Some(at(day, "08:00")));
+        assert!(schedules.at(at(day, "08:00")).minimum().is_some());
+    }
+
+    #[test]
+    fn r32_bound_is_reported_only_if_it_can_have_no_effect() {
+        let report = |changes: Value, with_night: bool| {
+            let mut spec = spec("UTC", &changes);
+            spec.min_replicas = 3;
+            spec.schedules.truncate(1 + usize::from(with_night));
+            let found = Calendar::new(&spec).ineffective;
+            found.iter().map(ToString::to_string).collect::<String>()
+        };
+        for effective in [
+            json!({"minReplicas": 4}),
+            json!({"minReplicas": 1, "maxReplicas": 1}),
+            json!({"minReplicas": 3, "maxReplicas": 5}),
+            json!({"minReplicas": 5, "maxReplicas": 10}),
+        ] {
+            assert_eq!(report(effective, false), "");
+        }
+        assert_eq!(
+            report(json!({"minReplicas": 1}), true),
+            "",
+            "it overrides the night's maximum"
+        );
+        let useless = [
+            json!({"minReplicas": 1}),
+            json!({"minReplicas": 3}),
+            json!({"maxReplicas": 20}),
+        ];
+        insta::assert_snapshot!(useless.map(|changes| report(changes, false)).join("\n"));
     }
 
     #[test]
@@ -279,6 +411,9 @@ mod tests {
             json!({"until": "25:00"}),
             json!({"until": "2027-03-01T09:00"}),
             json!({"days": ["Mo"]}),
+            json!({"days": ["29"]}),
+            json!({"days": ["32nd"]}),
+            json!({"days": ["1st Mon"]}),
             json!({"except": ["01.01.2027"]}),
             json!({"from": "2027-03-01", "until": "2027-03-02"}),
             json!({"from": "2027-03-01T09:00"}),

@@ -92,7 +92,7 @@ fn every_spec_field_has_a_description_without_source_line_breaks() {
 }
 
 #[test]
-fn only_top_level_scalar_fields_of_the_spec_have_defaults() {
+fn only_the_status_and_top_level_scalar_fields_of_the_spec_have_defaults() {
     let mut defaults = Vec::new();
     for schema in schemas() {
         walk("", &schema, &mut |path, field| {
@@ -105,6 +105,7 @@ fn only_top_level_scalar_fields_of_the_spec_have_defaults() {
         (".spec.intervalSeconds", json!(15)),
         (".spec.minReplicas", json!(1)),
         (".spec.mode", json!("Active")),
+        (".status", json!({"observedGeneration": -1})),
     ];
     assert_eq!(defaults, expected.map(|(path, default)| (path.to_owned(), default)));
 }

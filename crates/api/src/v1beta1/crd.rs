@@ -9,20 +9,22 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Queue, Schedule, VERSION, obsolete};
+use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, OwnerCheck, Queue, Schedule, VERSION, obsolete};
+use crate::Mode;
 use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
+use crate::parse::unseen_status;
 use crate::schema::ONLY_OF_AN_HPA;
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
-const RULES: [(&str, &str, &str); 8] = [
+const RULES: [(&str, &str, &str); 9] = [
     (
         "!has(self.membership) || self.minReplicas > 0",
         "with membership the last member cannot leave: minReplicas must be at least 1",
         ".minReplicas",
     ),
     (
-        "self.minReplicas > 0 || has(self.queue) || (has(self.metrics) && self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod))))",
-        "with minReplicas 0 a metric must be able to wake the target: a queue, external, object, or prometheus without perPod; the other types have no value without pods",
+        "self.minReplicas > 0 || has(self.queue) || (has(self.metrics) && self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) && !has(m.prometheus.perPod)))) || (has(self.schedules) && self.schedules.exists(s, has(s.minReplicas)))",
+        "with minReplicas 0 a metric must be able to wake the target, or a schedule must have a minReplicas. Such a metric is a queue, external, object, or prometheus without perPod; the other types have no value without pods",
         ".minReplicas",
     ),
     (
@@ -51,6 +53,11 @@ const RULES: [(&str, &str, &str); 8] = [
         ".busyPods",
     ),
     (
+        "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)",
+        "ownerCheck cannot be Disabled with membership, because an owner that lowers the replicas removes members without a drain",
+        ".ownerCheck",
+    ),
+    (
         "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))",
         "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name",
         ".metrics",
@@ -59,12 +66,29 @@ const RULES: [(&str, &str, &str); 8] = [
 
 /// Returns the `v1beta1` entry of the CRD, and adds its new fields to the storage version `stored`.
 pub(crate) fn v1beta1_version(stored: &mut Value) -> Value {
+    extend_status(stored);
     let mut newer = version(stored);
     let [stored, spec] =
         [stored, &mut newer].map(|version| &mut version["schema"]["openAPIV3Schema"]["properties"]["spec"]);
     add_missing_fields(stored, spec);
     obsolete::reject(spec);
     newer
+}
+
+/// Adds the fields of [`Status`](super::Status) that `MetricAutoscalerStatus` lacks, and the default status.
+fn extend_status(version: &mut Value) {
+    let status = &mut version["schema"]["openAPIV3Schema"]["properties"]["status"];
+    status["default"] = unseen_status();
+    let modes = [Mode::Active, Mode::DryRun, Mode::Paused];
+    status["properties"]["effectiveMode"] = json!({"description": EFFECTIVE_MODE, "type": "string", "enum": modes});
+    // A namespace has at most 63 characters, and the name of a Lease 253.
+    status["properties"]["operatorLease"] = json!({"description": OPERATOR_LEASE, "type": "string", "maxLength": 317});
+    for column in version["additionalPrinterColumns"].as_array_mut().into_iter().flatten() {
+        if column["name"] == "Mode" {
+            column["jsonPath"] = json!(".status.effectiveMode");
+            column["description"] = json!(EFFECTIVE_MODE);
+        }
+    }
 }
 
 fn version(older: &Value) -> Value {
@@ -93,6 +117,7 @@ fn version(older: &Value) -> Value {
     spec["properties"]["queue"] = schema_of::<Queue>();
     spec["properties"]["dataChecks"] = schema_of::<DataChecks>();
     spec["properties"]["dataChecks"]["description"] = json!(DATA_CHECKS);
+    spec["properties"]["ownerCheck"] = schema_of::<OwnerCheck>();
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
     required.retain(|field| field != "metrics");
     let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));
@@ -131,11 +156,12 @@ const MIN_REPLICAS: &str = "The minimum number of replicas. Default 1.\n\n\
     0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. \
     This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something \
     other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.\n\n\
+    Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.\n\n\
     If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.";
 
 const METRICS: &str = "The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest \
     recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change \
-    this. Default, unless queue is set: the CPU of the pods, at 80 percent of what they request.\n\n\
+    this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.\n\n\
     The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods \
     request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`\n\n\
     Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: \
@@ -151,6 +177,12 @@ const SCHEDULES: &str = "Minimums and maximums that apply during certain periods
 const DATA_CHECKS: &str = "Whether the operator probes the series behind each PromQL query before it scales: those of \
     the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both \
     values. Set Disabled if the source rejects the probes. Default Enabled.";
+
+const EFFECTIVE_MODE: &str = "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation \
+    metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.";
+
+const OPERATOR_LEASE: &str = "The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that Lease has no \
+    holder or has expired, the operator is not running, and this status is outdated.";
 
 fn metrics() -> Value {
     let mut item = schema_of::<Metric>();

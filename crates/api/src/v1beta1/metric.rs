@@ -218,6 +218,11 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 impl Metric {
+    /// Returns whether the metric is a single number, which can exist while the target has no pods.
+    pub(crate) fn has_value_without_pods(&self) -> bool {
+        self.query().is_some_and(|query| query.per_pod.is_none()) || self.external.is_some() || self.object.is_some()
+    }
+
     /// Returns why this metric cannot have a forecast, or `None` if it can. Only a total that does not depend on the
     /// replica count can be forecast (R33).
     pub fn forecast_obstacle(&self) -> Option<&'static str> {

@@ -24,20 +24,21 @@ pub struct Schedule {
     pub name: String,
 
     /// The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target
-    /// that is scaled to zero, and overrides the maximum of another schedule.
+    /// that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = i32::MAX))]
     pub min_replicas: Option<i32>,
 
-    /// The maximum number of replicas during the period. It overrides spec.minReplicas. With 0, the target is off until
-    /// the period ends.
+    /// The maximum number of replicas during the period. It overrides spec.minReplicas, but cannot raise
+    /// spec.maxReplicas. With 0, the target is off until the period ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub max_replicas: Option<i32>,
 
-    /// The days on which a period starts, such as `[Mon, Wed]` or `[Mon-Fri]`. Default: every day.
+    /// The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month
+    /// without a 31st has no period for that day. At most 32 entries. Default: every day.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 7), inner(length(max = MAX_TIME)))]
+    #[schemars(length(max = 32), inner(length(max = MAX_TIME)))]
     pub days: Vec<String>,
 
     /// The start of the period in spec.timeZone: a time of day such as "08:00", or for a single event a date and a time

@@ -4,6 +4,7 @@ use autoscaler_core::queue::QueuePolicy;
 use autoscaler_core::{Policy, Seconds};
 use kube::CustomResource;
 use kube::core::DynamicObject;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -86,6 +87,22 @@ pub struct Spec {
     /// The queries and settings that size a pool of queue workers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<Queue>,
+    /// Whether the operator leaves a target alone whose owner has set its replica count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner_check: Option<OwnerCheck>,
+}
+
+/// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set
+/// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. The operator still backs
+/// off if the owner reverts its changes. Default Enabled.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(clippy::doc_markdown, reason = "kubectl explain shows this text verbatim")]
+pub enum OwnerCheck {
+    /// The operator does not scale such a target.
+    Enabled,
+    /// The operator ignores the target's owner.
+    Disabled,
 }
 
 impl Spec {
@@ -97,7 +114,7 @@ impl Spec {
     /// Returns the metrics with their names. A metric without a name is named after its source, and a query without
     /// `dataChecks` gets that of the spec. The queue is not among them.
     pub fn named_metrics(&self) -> Vec<(String, Metric)> {
-        if self.metrics.is_empty() && self.queue.is_some() {
+        if self.metrics.is_empty() && (self.queue.is_some() || self.is_woken_only_by_schedules()) {
             return Vec::new();
         }
         let mut metrics = named_metrics(&self.metrics);
@@ -107,6 +124,17 @@ impl Spec {
             }
         }
         metrics
+    }
+
+    /// Returns whether a queue or a metric has a value while the target has no pods (R25).
+    pub fn has_waking_metric(&self) -> bool {
+        self.queue.is_some() || self.metrics.iter().any(Metric::has_value_without_pods)
+    }
+
+    /// Returns whether the target is at zero while no scheduled minimum applies (R32).
+    pub fn is_woken_only_by_schedules(&self) -> bool {
+        let has_minimum = self.schedules.iter().any(|schedule| schedule.min_replicas.is_some());
+        self.min_replicas == 0 && has_minimum && !self.has_waking_metric()
     }
 
     /// Returns each query of the queue in the form of a metric, so that it can be read and checked like one. Its name
@@ -178,6 +206,7 @@ impl From<MetricAutoscalerSpec> for Spec {
             max_replicas_from: None,
             data_checks: None,
             queue: None,
+            owner_check: None,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::MetricAutoscalerStatus;
+use crate::{MetricAutoscalerStatus, Mode};
 
 /// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
@@ -12,10 +12,19 @@ pub struct Status {
     /// The fields of release 0.2.0. In JSON, they are at the top level of the status.
     #[serde(flatten)]
     pub base: MetricAutoscalerStatus,
+    /// The mode in which the operator runs this autoscaler.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective_mode: Option<Mode>,
+    /// The Lease of the operator that wrote this status, as `NAMESPACE/NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_lease: Option<String>,
 }
 
 impl From<MetricAutoscalerStatus> for Status {
     fn from(base: MetricAutoscalerStatus) -> Self {
-        Self { base }
+        Self {
+            base,
+            ..Self::default()
+        }
     }
 }
