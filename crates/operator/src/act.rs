@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use autoscaler_api::Mode;
 use autoscaler_core::history::Restoration;
 use autoscaler_core::{Change, ChangeCause, Decision, Replicas, explain};
 use jiff::Timestamp;
@@ -12,7 +13,7 @@ use crate::api_server::queue::Priority;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
-use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::observe::Blocked;
@@ -100,7 +101,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
     match plan {
         Plan::Follow(decided) => {
             let change = decided.decision.change();
-            let effect = match change.filter(|_| decided.seen.mode == EffectiveMode::Active) {
+            let effect = match change.filter(|_| decided.seen.mode == Mode::Active) {
                 Some(change) => {
                     let attempt = attempt_for_decision(&decided, change);
                     let max_wait = max_queue_wait(&decided.decision);

@@ -17,6 +17,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::conditions::reason;
 use autoscaler_api::{MetricAutoscalerStatus, SpecError};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
@@ -120,7 +121,7 @@ impl Autoscaler {
             forecasts: Forecasts::default(),
             membership,
             status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
-            events: VecDeque::new(),
+            events: annotation_warning(&snapshot, now).into_iter().collect(),
             queue_entry: QueueEntry::default(),
             min_interval,
             newest,
@@ -172,10 +173,13 @@ impl Autoscaler {
         );
     }
 
-    /// Returns whether the spec was edited or the object deleted since `snapshot` was taken. A decision based on that
-    /// snapshot is then stale.
+    /// Returns whether the spec or the temporary pause was edited, or the object deleted, since `snapshot` was taken. A
+    /// decision based on that snapshot is then stale.
     pub(crate) fn is_outdated(&self) -> bool {
-        self.is_deleted() || self.newest.borrow().generation != self.snapshot.generation
+        let newest = self.newest.borrow().clone();
+        self.is_deleted()
+            || newest.generation != self.snapshot.generation
+            || newest.requests.paused_until != self.snapshot.requests.paused_until
     }
 
     /// Returns whether the watch has reported the autoscaler's deletion.
@@ -195,6 +199,11 @@ impl Autoscaler {
             self.status.resource_version.clone_from(&snapshot.resource_version);
         }
         if snapshot.version != self.snapshot.version {
+            self.status.mark_pending();
+        }
+        if snapshot.requests.paused_until != self.snapshot.requests.paused_until {
+            self.events.extend(annotation_warning(&snapshot, self.latest));
+            // The summary names the end of the pause, and a new summary alone would be written late.
             self.status.mark_pending();
         }
         self.snapshot = snapshot;
@@ -277,6 +286,12 @@ impl Autoscaler {
         let spec = self.snapshot.spec();
         spec.is_some_and(|spec| spec.membership.is_some()) || self.membership.is_busy()
     }
+}
+
+/// Returns the event for a malformed annotation (R38).
+fn annotation_warning(snapshot: &Snapshot, now: Timestamp) -> Option<(EventNote, Timestamp)> {
+    let reason = reason::INVALID_ANNOTATION.to_owned();
+    Some((EventNote::condition(false, reason, snapshot.requests.mistake()?), now))
 }
 
 /// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was

@@ -30,6 +30,8 @@ pub(crate) struct Settings {
     pub query_timeout: Duration,
     /// The upper limit for the `mode` of all autoscalers.
     pub max_mode: MaxMode,
+    /// The operator's Lease, as `NAMESPACE/NAME`.
+    pub lease: String,
     /// The only namespace to watch, or `None` for all namespaces.
     pub namespace: Option<String>,
     /// The directory with the credentials for cluster members.

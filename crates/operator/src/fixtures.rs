@@ -53,6 +53,7 @@ impl ScriptedServer {
                 min_interval: Duration::from_secs(5),
                 query_timeout: Duration::from_secs(5),
                 max_mode: MaxMode::Active,
+                lease: "metric-autoscaler/metric-autoscaler".to_owned(),
                 namespace: None,
                 credentials_dir: None,
                 cluster_domain: "cluster.local".to_owned(),

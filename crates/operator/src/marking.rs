@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use autoscaler_api::Mode;
 use autoscaler_core::removal::{MARK, RemovalOrder};
 use jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
@@ -16,7 +17,6 @@ use crate::api_server::queue::Priority;
 use crate::api_server::resources::dynamic;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::pod_selection::{LastPatch, MarkChange};
-use crate::autoscaler::spec::EffectiveMode;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Seen;
@@ -67,7 +67,7 @@ async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided:
         (Effect::Queued | Effect::Superseded, _) => return,
         (Effect::Held | Effect::Scaled { .. } | Effect::Failed(_), _) => {}
     }
-    let may_mark = seen.mode == EffectiveMode::Active && !autoscaler.snapshot.terminating;
+    let may_mark = seen.mode == Mode::Active && !autoscaler.snapshot.terminating;
     let wanted = removal
         .filter(|_| may_mark)
         .map_or(Some(&[][..]), |it| it.marks.as_deref());

@@ -3,6 +3,7 @@
 
 use std::pin::pin;
 
+use autoscaler_api::Mode;
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::Stop;
 use futures::future::{Either, select};
@@ -12,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use crate::act::{Acted, Effect, act};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
-use crate::autoscaler::spec::EffectiveMode;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
@@ -118,6 +118,7 @@ async fn evaluate(
         spec: &autoscaler.spec,
         outdated_crd: autoscaler.status.outdated_crd.as_deref(),
         has_members: autoscaler.has_members(),
+        has_operation: autoscaler.membership.is_busy(),
         is_retry,
         now,
     };
@@ -138,6 +139,9 @@ async fn evaluate(
     let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
     (seen.observation.readings, seen.details, seen.cap_reading) = read;
     explain_empty_results(&mut seen, &mut autoscaler.had_value);
+    if let Some(conflict) = seen.conflict.take() {
+        return Some(Plan::conflicting(conflict, *seen, &mut autoscaler.memory));
+    }
     let seen = seen.resized(resized);
     fetch_histories(&seen, &mut autoscaler.forecasts);
 
@@ -234,9 +238,7 @@ async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
 /// Converts the result of an evaluation to an `Intent`. The membership code learns nothing else about the evaluation.
 fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
     match acted {
-        Acted::Decided { decided, .. } if decided.seen.mode != EffectiveMode::Active => {
-            undecided.stopped_by(Stop::NotActive)
-        }
+        Acted::Decided { decided, .. } if decided.seen.mode != Mode::Active => undecided.stopped_by(Stop::NotActive),
         Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_deref()),
         Acted::Blocked { blocked, .. } => undecided.blocked(blocked.reason),
     }

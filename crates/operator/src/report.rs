@@ -17,7 +17,8 @@ use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
-use crate::autoscaler::scale_attempt::ScaleAttempt;
+use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
+use crate::autoscaler::spec::effective_mode;
 use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
@@ -47,6 +48,10 @@ pub(crate) async fn report_membership_check(context: &Context, autoscaler: &mut 
 
 /// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
+    let mode = effective_mode(&autoscaler.snapshot, context.settings.max_mode, acted.at());
+    if std::mem::replace(&mut autoscaler.status.mode, mode) != mode {
+        autoscaler.status.mark_pending();
+    }
     let (accepted, unaccepted) = (autoscaler.status.accepted(), autoscaler.status.unaccepted());
     let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
@@ -112,15 +117,14 @@ fn why(acted: &Acted, to: Replicas) -> String {
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
-        tracing::info!(%namespace, %name, %from, %to, %why, "scaled, although the API server had not responded to the write");
+        let (from, to) = (from.get(), to.get());
+        tracing::info!(%namespace, %name, from, to, %why, "scaled, although the API server had not responded to the write");
     }
     match (acted.effect(), acted.decided()) {
         (Effect::Held, Some(decided)) => {
             tracing::debug!(%namespace, %name, summary = %explain::summary(&decided.decision), "held");
         }
-        (Effect::Scaled { from, to }, _) => {
-            tracing::info!(%namespace, %name, %from, %to, why = %why(acted, *to), "scaled");
-        }
+        (Effect::Scaled { from, to }, _) => log_scaled(&autoscaler.snapshot, *from, *to, &why(acted, *to)),
         (Effect::Failed(error), _) => tracing::warn!(%namespace, %name, %error, "failed to scale"),
         (Effect::Held, None) | (Effect::Queued | Effect::Superseded, _) => {}
     }
@@ -203,6 +207,8 @@ fn condition(condition: &Condition) -> ConditionGauge {
 /// Queues the events of an evaluation: replica changes, important condition changes and membership events.
 fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let mut events = events(&mut autoscaler.membership, changes);
+    let reset = acted.decided().and_then(status::reset);
+    events.extend(reset.map(|message| EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), message)));
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
     }

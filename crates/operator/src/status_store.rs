@@ -7,10 +7,10 @@
 
 use std::time::Duration;
 
-use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status};
+use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status, v1beta1};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::snapshot::Snapshot;
@@ -133,6 +133,24 @@ async fn apply(
     snapshot: &Snapshot,
     stored: &StoredStatus,
     next: &Status,
+) -> Result<String, CallError> {
+    let mut whole = v1beta1::Status::from(next.clone());
+    whole.effective_mode = stored.mode;
+    whole.operator_lease = Some(context.settings.lease.clone());
+    match patch(context, snapshot, stored, json!(whole)).await {
+        // These two fields hold no state, so a CRD that lacks only them must not stop the autoscaler.
+        Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
+            patch(context, snapshot, stored, json!(next)).await
+        }
+        result => result,
+    }
+}
+
+async fn patch(
+    context: &Context,
+    snapshot: &Snapshot,
+    stored: &StoredStatus,
+    next: Value,
 ) -> Result<String, CallError> {
     let (namespace, name, uid, version) = (&snapshot.namespace, &snapshot.name, &snapshot.uid, snapshot.version);
     let body = json!({

@@ -2,10 +2,12 @@
 
 mod spec;
 
-use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
+use autoscaler_api::conditions::clip;
+use autoscaler_api::{MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
+use serde_json::json;
 
 use crate::api_server::FIELD_MANAGER;
 pub(crate) use spec::CachedSpec;
@@ -27,7 +29,7 @@ pub(crate) struct Snapshot {
     pub deleted: Option<Timestamp>,
     /// Whether the autoscaler has the operator's finalizer.
     pub has_finalizer: bool,
-    /// The user's requests from the `abort`, `retry` and `forget` annotations.
+    /// The user's requests from annotations.
     pub requests: Requests,
     /// The API version that the operator uses to write to this object.
     pub version: &'static str,
@@ -37,10 +39,12 @@ pub(crate) struct Snapshot {
     pub reference: Option<ScaleTargetRef>,
     /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
+    /// The stored `status.effectiveMode` and `status.operatorLease`.
+    pub shown: Option<Box<(Mode, String)>>,
     status: Option<Box<MetricAutoscalerStatus>>,
 }
 
-/// The requests that the user makes through annotations (M6, M10, M14a).
+/// The requests that the user makes through annotations (R38, M6, M10, M14a).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Requests {
     /// The ID of the operation to abort.
@@ -49,6 +53,8 @@ pub(crate) struct Requests {
     pub retry: Option<String>,
     /// The members that the cluster may be made to forget without draining them first.
     pub forget: Vec<String>,
+    /// The end of a temporary pause, or the annotation's text if that is not a time.
+    pub paused_until: Option<Result<Timestamp, String>>,
 }
 
 impl Requests {
@@ -59,7 +65,24 @@ impl Requests {
             abort: written(annotations::ABORT),
             retry: written(annotations::RETRY),
             forget: written(annotations::FORGET).map(names).unwrap_or_default(),
+            paused_until: written(annotations::PAUSED_UNTIL).map(|text| text.parse().or(Err(text))),
         }
+    }
+
+    /// Returns the end of the temporary pause, if it lies after `now`.
+    pub(crate) fn pause_end(&self, now: Timestamp) -> Option<Timestamp> {
+        self.paused_until.clone()?.ok().filter(|until| now < *until)
+    }
+
+    /// Returns a warning if the annotation for a temporary pause is malformed.
+    pub(crate) fn mistake(&self) -> Option<String> {
+        let text = self.paused_until.as_ref()?.as_ref().err()?;
+        Some(format!(
+            "the annotation {} pauses nothing, because {:?} is not an RFC 3339 time: write a date, a time and a UTC \
+             offset, such as 2027-01-31T18:00:00Z",
+            annotations::PAUSED_UNTIL,
+            clip(text.clone(), 64)
+        ))
     }
 }
 
@@ -76,7 +99,10 @@ impl Snapshot {
     /// which does not happen with a real API server.
     pub(crate) fn from_object(object: &DynamicObject) -> Option<Self> {
         let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
+        let status = &object.data["status"];
+        let shown = json!([status["effectiveMode"], status["operatorLease"]]);
         Some(Self {
+            shown: serde_json::from_value(shown).ok(),
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
@@ -114,6 +140,17 @@ impl Snapshot {
             && self.terminating == other.terminating
             && self.requests == other.requests
             && self.spec().is_some() == other.spec().is_some()
+    }
+
+    /// Explains how to end a deletion that the operator's finalizer blocks. The advice is not to bind a role, because
+    /// no `RoleBinding` can be created in a namespace that is being deleted (M13).
+    pub(crate) fn finalizer_advice(&self) -> String {
+        let Self { namespace, name, .. } = self;
+        format!(
+            "the deletion of this MetricAutoscaler waits for its finalizer, which the operator may not remove once the \
+             namespace's RoleBinding is gone: set the chart value members.clusterRights=true, or run kubectl patch mas \
+             {name} -n {namespace} --type=merge -p '{{\"metadata\": {{\"finalizers\": null}}}}'"
+        )
     }
 
     /// Returns the stored status.

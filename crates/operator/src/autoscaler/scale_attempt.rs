@@ -4,6 +4,8 @@
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
+use crate::api_server::snapshot::Snapshot;
+
 /// How long the API server may still apply a write: its default `--request-timeout` of 60 s, plus a margin for clock
 /// skew.
 const MAX_IN_FLIGHT: SignedDuration = SignedDuration::from_secs(90);
@@ -52,6 +54,11 @@ impl ScaleAttempt {
     pub(crate) fn is_over(&self, now: Timestamp) -> bool {
         now.duration_since(self.at) > MAX_IN_FLIGHT
     }
+}
+
+/// Logs a successful scale write.
+pub(crate) fn log_scaled(Snapshot { namespace, name, .. }: &Snapshot, from: Replicas, to: Replicas, why: &str) {
+    tracing::info!(%namespace, %name, from = from.get(), to = to.get(), %why, "scaled");
 }
 
 #[cfg(test)]

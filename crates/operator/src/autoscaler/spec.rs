@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Queue, Spec};
+use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Spec};
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
@@ -12,6 +12,7 @@ use autoscaler_core::{Policy, Seconds};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
+use crate::api_server::snapshot::Snapshot;
 use crate::args::MaxMode;
 use crate::metrics_api::ApiMetric;
 use crate::sources::DEFAULT;
@@ -20,26 +21,21 @@ use crate::sources::DEFAULT;
 /// simultaneous evaluations take (R30).
 const MAX_SHARED_AGE: Duration = Duration::from_secs(5);
 
-/// The autoscaler's mode, capped by the operator's `--max-mode`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EffectiveMode {
-    /// Decide and scale.
-    Active,
-    /// Decide and report.
-    DryRun,
-    /// Neither decide nor scale.
-    Paused,
+/// Returns the more restrictive of `spec.mode` and `--max-mode`.
+pub(crate) fn limited_mode(mode: Mode, most: MaxMode) -> Mode {
+    match (mode, most) {
+        (Mode::Paused, _) | (_, MaxMode::Paused) => Mode::Paused,
+        (Mode::DryRun, _) | (_, MaxMode::DryRun) => Mode::DryRun,
+        (Mode::Active, MaxMode::Active) => Mode::Active,
+    }
 }
 
-impl EffectiveMode {
-    /// Returns the more restrictive of `spec.mode` and `--max-mode`.
-    pub(crate) fn new(mode: Mode, most: MaxMode) -> Self {
-        match (mode, most) {
-            (Mode::Paused, _) | (_, MaxMode::Paused) => Self::Paused,
-            (Mode::DryRun, _) | (_, MaxMode::DryRun) => Self::DryRun,
-            (Mode::Active, MaxMode::Active) => Self::Active,
-        }
+/// Returns the mode in which the autoscaler runs at `now`, or `None` if its spec cannot be parsed.
+pub(crate) fn effective_mode(snapshot: &Snapshot, most: MaxMode, now: Timestamp) -> Option<Mode> {
+    if snapshot.requests.pause_end(now).is_some() {
+        return Some(Mode::Paused);
     }
+    Some(limited_mode(snapshot.spec()?.mode, most))
 }
 
 /// A spec in the form that evaluations use. It is compiled once per generation.
@@ -64,6 +60,8 @@ pub(crate) struct CompiledSpec {
     pub cap: Option<Arc<QueryMetric>>,
     /// The settings of `spec.queue`.
     pub queue: Option<Arc<QueuePolicy>>,
+    /// Whether `spec.ownerCheck` is `Disabled`.
+    pub ignores_owner: bool,
 }
 
 /// The compiled `spec.busyPods`.
@@ -175,6 +173,7 @@ impl CompiledSpec {
             busy_pods: busy_pods.map(Arc::new),
             cap: cap.map(Arc::new),
             queue: spec.queue_policy()?.map(Arc::new),
+            ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
             flaws: queries().filter_map(counter_warning).collect(),
             policy,
             metrics,
@@ -307,7 +306,7 @@ impl CompiledMetric {
 }
 
 impl QueryMetric {
-    /// Returns whether the query is meant to show work while the target has no pods (R25, R36).
+    /// Returns whether the query is meant to show work while the target has no pods (R25, R39).
     pub(crate) fn may_wake(&self) -> bool {
         self.checks.per_pod.is_none() && QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
     }

@@ -3,8 +3,8 @@
 use std::io::Read;
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::Status;
+use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use flate2::Compression;
 use flate2::bufread::{DeflateDecoder, DeflateEncoder};
 use jiff::Timestamp;
@@ -26,6 +26,8 @@ pub(crate) struct StoredStatus {
     accepted: PackedStatus,
     /// The object's resourceVersion, for the next write.
     pub resource_version: String,
+    /// The value of `status.effectiveMode`, which every write adds to the status.
+    pub mode: Option<Mode>,
     /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
     pub withheld_since: Option<Timestamp>,
     /// Whether the API server reported the autoscaler as not found. The worker does nothing until the watch catches up.
@@ -134,6 +136,7 @@ impl StoredStatus {
     /// Starts from a status that the API server holds. `owed` means that a write is already pending.
     pub(crate) fn new(status: &MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
         Self {
+            mode: None,
             withheld_since: None,
             reported: None,
             accepted: PackedStatus::new(status),
@@ -220,6 +223,7 @@ impl StoredStatus {
             .unwrap_or_else(|| ConditionStates::new(&self.accepted().conditions));
         *self = Self {
             reported: (reported != ConditionStates::new(&status.conditions)).then_some(reported),
+            mode: self.mode,
             withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
             ..Self::new(status, resource_version, false)

@@ -115,6 +115,7 @@ fn settings(args: &Args) -> Settings {
         min_interval: args.min_interval,
         query_timeout: args.query_timeout,
         max_mode: args.max_mode,
+        lease: format!("{}/{}", args.lease_namespace, args.lease_name),
         namespace: args.namespace.clone(),
         credentials_dir: args.credentials_dir.clone(),
         cluster_domain: args.cluster_domain.clone(),

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use autoscaler_api::MetricAutoscaler;
+use autoscaler_api::{MetricAutoscaler, Mode};
 use autoscaler_core::Continuity;
 use kube::core::{ApiResource, DynamicObject};
 use kube::runtime::watcher::{Config, Event};
@@ -15,7 +15,7 @@ use crate::api_server::resources;
 use crate::api_server::snapshot::{Key, Snapshot};
 use crate::api_server::watcher::ResilientWatcher;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::EffectiveMode;
+use crate::autoscaler::spec::limited_mode;
 use crate::context::Context;
 use crate::controller::liveness::Progress;
 use crate::controller::worker;
@@ -147,8 +147,8 @@ impl Supervisor {
     fn update_claim(&self, snapshot: &Snapshot) {
         let conflicts = &self.context.conflicts;
         let acting = snapshot.spec().filter(|spec| {
-            let mode = EffectiveMode::new(spec.mode, self.context.settings.max_mode);
-            mode == EffectiveMode::Active && !snapshot.terminating
+            // A temporary pause keeps the record, so that no younger autoscaler undoes the user's override (R38).
+            limited_mode(spec.mode, self.context.settings.max_mode) == Mode::Active && !snapshot.terminating
         });
         match acting {
             Some(spec) => {
@@ -164,8 +164,12 @@ impl Supervisor {
         let uid = snapshot.uid.clone();
         let continuity = self.continuity(&snapshot);
         let (status, min_interval) = (snapshot.take_status(), self.context.settings.min_interval);
+        let shown = snapshot.shown.take();
         let (newest, receiver) = watch::channel(Arc::new(snapshot));
-        let autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
+        let mut autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
+        // A status that names another Lease, or none, must be written again.
+        let own = shown.filter(|shown| shown.1 == self.context.settings.lease);
+        autoscaler.status.mode = own.map(|shown| shown.0);
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
         self.tasks.spawn(worker::run(
             self.context.clone(),

@@ -223,12 +223,13 @@ impl<'a> Worker<'a> {
             .unwrap_or_default()
     }
 
-    /// Returns when a schedule first starts or ends after `since`, or a wait for pods ends. The autoscaler is then
-    /// evaluated, however long its interval is.
+    /// Returns when a schedule first starts or ends after `since`, or a pause or a wait for pods ends. The autoscaler is
+    /// then evaluated, however long its interval is.
     fn next_deadline(&mut self, since: Timestamp) -> Option<BootTime> {
         let schedule = self.autoscaler.spec.as_ref().ok()?.scheduled(since).changes_at();
         let pods = self.autoscaler.selection.as_mut().and_then(|it| it.due.take());
-        let change = schedule.into_iter().chain(pods).min();
+        let pause = self.autoscaler.snapshot.requests.pause_end(since);
+        let change = [schedule, pods, pause].into_iter().flatten().min();
         let left = change
             .filter(|_| self.panics == 0)?
             .duration_since(self.autoscaler.now(&self.context.clock));

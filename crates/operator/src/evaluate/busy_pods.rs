@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use autoscaler_api::Mode;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
 use autoscaler_core::{Quantity, Reading, Replicas, explain};
 use autoscaler_promql::QueryResult;
@@ -13,7 +14,7 @@ use super::observe::Seen;
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::pod_selection::LastQuery;
-use crate::autoscaler::spec::{BusyPodsSpec, EffectiveMode};
+use crate::autoscaler::spec::BusyPodsSpec;
 use crate::context::Context;
 use crate::workload::scale_target::Shape;
 
@@ -51,7 +52,7 @@ pub(crate) async fn add_busy_pods(
     }
     input.max_wait = spec.max_wait;
     let selection = autoscaler.selection.get_or_insert_default();
-    if seen.mode == EffectiveMode::Active && !autoscaler.memory.history.acting {
+    if seen.mode == Mode::Active && !autoscaler.memory.history.acting {
         // The time that a dry run has waited does not count.
         selection.waiting_since = None;
     }
@@ -88,7 +89,7 @@ async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut
     seen.owned_pods = pods.owned;
     let now = autoscaler.now(&context.clock);
     let selection = autoscaler.selection.get_or_insert_default();
-    selection.observe_marks(&seen.owned_pods, seen.mode == EffectiveMode::Active, now);
+    selection.observe_marks(&seen.owned_pods, seen.mode == Mode::Active, now);
     // A custom resource may have several pods for each replica, so that a step never seems to end.
     if seen.target.shape == Shape::Custom && selection.is_step_overdue(now) && input.has_surplus(replicas) {
         input.order = RemovalOrder::Unknown;

@@ -1,12 +1,13 @@
 //! Calls the core to compute the desired replicas. Does no I/O.
 
+use autoscaler_api::Mode;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, Inputs, MetricPolicy, MetricReading, Reading};
+use autoscaler_core::{Decision, Finding, Inputs, MetricPolicy, MetricReading, Reading, explain};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::CompiledSpec;
 
 /// The result of an evaluation. [`act`](crate::act::act) carries it out.
 #[derive(Debug)]
@@ -91,7 +92,7 @@ impl Plan {
         let seen = &decided.seen;
         // Check for a conflict again. This decision may have found that another writer reverted the replicas once too
         // often, and then this evaluation must not write.
-        if seen.mode == EffectiveMode::Active
+        if seen.mode == Mode::Active
             && let Some((message, restoration)) =
                 contended(memory, has_members, &seen.spec.policy, &seen.target, seen.now)
         {
@@ -103,6 +104,22 @@ impl Plan {
             }));
         }
         Self::Follow(Box::new(decided))
+    }
+
+    /// Returns the plan for a target that another autoscaler scales. Adds each unusable metric to the message.
+    pub(crate) fn conflicting(mut message: String, mut seen: Seen, memory: &mut Memory) -> Self {
+        // This decision is only explained, so it must not change the history.
+        let mut inputs = Inputs::new(&seen.spec.policy, &seen.observation, &memory.history, seen.now);
+        inputs.queue = seen.spec.queue.as_deref().copied();
+        let decision = inputs.decide(&mut seen.details, |_, _| None);
+        if let Some(unusable) = explain::unusable_metrics(&decision) {
+            message = format!("{message}; before you delete the other autoscaler, correct {unusable}");
+        }
+        let blocked = Blocked {
+            target: Some(seen.target),
+            ..Blocked::new(reason::TARGET_CONFLICT, message, seen.now)
+        };
+        Self::blocked(Box::new(blocked), None, memory)
     }
 
     /// Updates the history after a blocked evaluation, and returns the plan.

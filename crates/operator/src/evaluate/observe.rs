@@ -5,18 +5,23 @@ mod sole_writer;
 
 use std::collections::HashMap;
 
+use autoscaler_api::Mode;
+use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Readiness, Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Target, TargetKind};
+use autoscaler_core::{
+    Details, History, Observation, Reading, Replicas, Rollout, Standing, Target, TargetKind, explain,
+};
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
+use crate::args::MaxMode;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
-use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::{CompiledSpec, limited_mode};
 use crate::context::Context;
 use crate::forecasts::Unavailable;
 use crate::sources::ResolvedSources;
@@ -35,6 +40,8 @@ pub(crate) struct Input<'a> {
     pub spec: &'a Result<CompiledSpec, SpecError>,
     pub outdated_crd: Option<&'a OutdatedCrd>,
     pub has_members: bool,
+    /// Whether a member is leaving or joining.
+    pub has_operation: bool,
     /// Whether the evaluation restarted because a write found the target changed. The watch cache may still be stale.
     pub is_retry: bool,
     pub now: Timestamp,
@@ -82,7 +89,10 @@ pub(crate) struct Seen {
     /// The compiled spec.
     pub spec: CompiledSpec,
     /// The mode, limited by `--max-mode`.
-    pub mode: EffectiveMode,
+    pub mode: Mode,
+    /// The message about a conflicting autoscaler, if there is one. The metrics are then read only to report those that
+    /// are unusable, before the user deletes the other autoscaler.
+    pub conflict: Option<String>,
     /// The time of the observation.
     pub now: Timestamp,
 }
@@ -193,14 +203,29 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     memory.denied_read.check(&(), &context.targets.retries)?;
     let target = target(input, memory, &reference).await;
     memory.denied_read.record((), &target, &context.targets.retries);
+    if matches!(target, Err(TargetError::NotFound { .. })) && input.snapshot.terminating && input.snapshot.has_finalizer
+    {
+        return Err(Obstacle::new(
+            reason::TARGET_NOT_FOUND,
+            input.snapshot.finalizer_advice(),
+        ));
+    }
     let target = target?;
+    spec.flaws.extend(input.snapshot.requests.mistake());
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;
     // A dry run writes nothing, so it cannot conflict with another writer.
-    if mode == EffectiveMode::Active {
-        let checked = sole_writer(input, memory, &mut spec, &target).await;
-        checked.map_err(|obstacle| obstacle.with_target(&target))?;
+    let mut conflict = None;
+    if mode == Mode::Active {
+        match sole_writer(input, memory, &mut spec, &target).await {
+            Ok(()) => {}
+            // An operation must be aborted at once, without a wait for queries (M12).
+            Err(found) if found.reason == reason::TARGET_CONFLICT && !input.has_operation => {
+                conflict = Some(found.message)
+            }
+            Err(obstacle) => return Err(obstacle.with_target(&target)),
+        }
     }
     note_readiness(memory, &spec, &target, now);
     let rollout = rollout(memory, &target, now);
@@ -231,8 +256,8 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         readings: Vec::new(),
         clock_skew: clock_skew(context, &spec),
         standing: match mode {
-            EffectiveMode::Active => Standing::Acts,
-            EffectiveMode::DryRun | EffectiveMode::Paused => Standing::Reports,
+            Mode::Active => Standing::Acts,
+            Mode::DryRun | Mode::Paused => Standing::Reports,
         },
     };
     let needs_history = spec.limiting_queries().next().is_some()
@@ -253,6 +278,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         namespace,
         spec,
         mode,
+        conflict,
         now,
     }))
 }
@@ -280,18 +306,32 @@ async fn watch_pods(
 
 /// Returns the spec, the mode and the target reference. Fails if the spec is invalid, the CRD is outdated, or the
 /// autoscaler is paused.
-fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, EffectiveMode, ScaleTargetRef), Obstacle> {
+fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, Mode, ScaleTargetRef), Obstacle> {
     let spec = input.spec.clone();
     let spec = spec.map_err(|error| Obstacle::new(reason::INVALID_SPEC, error.to_string()))?;
     if let Some(outdated) = input.outdated_crd {
         return Err(Obstacle::new(reason::OUTDATED_DEFINITION, outdated.to_string()));
     }
     let parsed = input.parsed();
-    let mode = EffectiveMode::new(parsed.mode, input.context.settings.max_mode);
-    if mode == EffectiveMode::Paused {
-        return Err(Obstacle::new(reason::PAUSED, paused(input.context)));
-    }
-    Ok((spec, mode, parsed.scale_target_ref.clone()))
+    let max_mode = input.context.settings.max_mode;
+    let cause = if max_mode == MaxMode::Paused {
+        "the operator runs with --max-mode=paused".to_owned()
+    } else if parsed.mode == Mode::Paused {
+        "mode is Paused".to_owned()
+    } else if let Some(until) = input.snapshot.requests.pause_end(input.now) {
+        format!(
+            "the annotation {PAUSED_UNTIL} pauses the autoscaler until {}",
+            explain::time(until)
+        )
+    } else {
+        return Ok((
+            spec,
+            limited_mode(parsed.mode, max_mode),
+            parsed.scale_target_ref.clone(),
+        ));
+    };
+    let message = format!("{cause}: no metrics are read, and no decisions are made");
+    Err(Obstacle::new(reason::PAUSED, message))
 }
 
 /// Records whether a target with zero replicas is asleep or paused by a user (R25). This happens even if the evaluation
@@ -386,15 +426,6 @@ impl From<TargetError> for Obstacle {
             | TargetError::Unsettled { .. } => reason::FAILED_GET_SCALE,
         };
         Self::new(reason, error.to_string())
-    }
-}
-
-fn paused(context: &Context) -> String {
-    match context.settings.max_mode {
-        crate::args::MaxMode::Paused => "the operator runs with --max-mode=paused: no metrics are read".to_owned(),
-        crate::args::MaxMode::Active | crate::args::MaxMode::DryRun => {
-            "mode is Paused: no metrics are read, and no decisions are made".to_owned()
-        }
     }
 }
 

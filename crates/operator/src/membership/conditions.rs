@@ -158,6 +158,21 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
     unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
 }
 
+/// Returns the condition `MembershipHealthy` for a join that has not stalled. A cluster may list a member that has not
+/// started, or lack its quorum until that member starts, so silence and disagreement are not a problem yet.
+pub(super) fn while_joining(healthy: Finding, operation: &Operation) -> Finding {
+    match healthy {
+        (_, reason::MEMBER_SILENT | reason::MEMBERS_DISAGREE, _) => {
+            let message = format!(
+                "the members do not agree yet, because {} is joining",
+                operation.member.name
+            );
+            (Status::Unknown, reason::NOT_PROBED, message)
+        }
+        other => other,
+    }
+}
+
 /// Describes a member that was removed without a drain. Adds advice for the user only if the member's data may still
 /// exist (M10).
 fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<String> {

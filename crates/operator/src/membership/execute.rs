@@ -11,7 +11,7 @@ use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{
-    AbortCause, Effect, Ended, Event, Idle, Leave, Operation, PROOF_LIFETIME, Reply, Then, Wait, Work, adopt,
+    AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, PROOF_LIFETIME, Reply, Then, Wait, Work, adopt,
     begin as core_begin, step,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
@@ -31,7 +31,7 @@ use crate::api_server::guard::CallError;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::autoscaler::membership_parts::MembershipParts;
-use crate::autoscaler::scale_attempt::ScaleAttempt;
+use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::own_metrics::ScaleWriteOutcome;
@@ -129,6 +129,9 @@ pub(super) async fn advance(
         report.doing = Some(format!("{doing}; {why}"));
     } else {
         report.doing = Some(doing);
+    }
+    if after.work == Work::Join(Join::Patched) && wait != Some(Wait::JoinStalled) {
+        report.healthy = conditions::while_joining(report.healthy, &after);
     }
     if let Some(permission) = &check.missing_permission {
         report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
@@ -318,6 +321,7 @@ fn report_scale_write(
             // Record the change as the operator's own, so that it is not mistaken for another writer's (R14).
             let (to, at, cause) = (stored, now, ChangeCause::Ours);
             parts.outcome.change = Some(Change { from, to, at, cause });
+            log_scaled(parts.snapshot, from, stored, &why);
             report.events.push(EventNote::rescaled(from, stored, &why));
             report.line = Some(line);
         }

@@ -64,7 +64,13 @@ pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, want
 
 /// Removes the finalizer. A failure is logged, and the next run of `reconcile_members` retries.
 pub(super) async fn release(context: &Context, parts: &mut MembershipParts<'_>) {
-    if let Err(error) = set(context, parts, false).await {
-        tracing::warn!(name = parts.snapshot.name, %error, "failed to remove the finalizer from the autoscaler");
-    }
+    let Err(error) = set(context, parts, false).await else {
+        return;
+    };
+    let Snapshot { namespace, name, .. } = parts.snapshot;
+    let error = match error {
+        ApiError::Forbidden(_) if parts.snapshot.terminating => parts.snapshot.finalizer_advice(),
+        error => error.to_string(),
+    };
+    tracing::warn!(%namespace, %name, %error, "failed to remove the finalizer from the autoscaler");
 }

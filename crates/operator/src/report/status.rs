@@ -5,6 +5,7 @@ mod conditions;
 mod limits;
 mod planning;
 
+use autoscaler_api::Mode;
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
@@ -19,7 +20,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::{CompiledSpec, EffectiveMode};
+use crate::autoscaler::spec::CompiledSpec;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
 pub(crate) use change::{is_worth_writing, refresh_before};
@@ -181,8 +182,8 @@ fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked, effect: &E
 /// Returns the full explanation of a decision, with the warnings and notes about the spec.
 pub(crate) fn summary(decided: &Decided) -> String {
     let text = match decided.seen.mode {
-        EffectiveMode::DryRun => explain::dry_run(&decided.decision),
-        EffectiveMode::Active | EffectiveMode::Paused => explain::summary(&decided.decision),
+        Mode::DryRun => explain::dry_run(&decided.decision),
+        Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
     let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
@@ -296,10 +297,13 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
     let decision = &decided.decision;
     if let Some(foreign) = decision.trail.foreign_change {
         let by = decided.seen.target.last_set_by.as_deref();
-        lines.push(explain::foreign_change(foreign, decision.at, by));
+        lines.push(match reset(decided) {
+            Some(why) => explain::line(foreign, decision.at, " by another writer", &why),
+            None => explain::foreign_change(foreign, decision.at, by),
+        });
     }
     lines.extend(memory.confirmed.iter().map(|attempt| attempt.line.clone()));
-    let is_new_dry_run_change = decided.seen.mode == EffectiveMode::DryRun
+    let is_new_dry_run_change = decided.seen.mode == Mode::DryRun
         && decision.change().is_some()
         && stored.desired_replicas != Some(decision.desired.as_i32());
     if is_new_dry_run_change {
@@ -309,6 +313,13 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
         lines.push(explain::change(decision, *to));
     }
     newest(lines)
+}
+
+/// Describes a change of the replica count by a deployment tool, if an active autoscaler has just found one (R22).
+pub(super) fn reset(Decided { decision, seen, .. }: &Decided) -> Option<String> {
+    let change = decision.trail.foreign_change?;
+    let by = seen.target.last_set_by.as_deref()?;
+    (seen.target.is_set_with_workload && seen.mode == Mode::Active).then(|| explain::reset(change, by))
 }
 
 /// Keeps the newest lines, and clips them to the limits of the schema.

@@ -48,6 +48,13 @@ fn status(history: &str, desired: i32) -> MetricAutoscalerStatus {
     }
 }
 
+/// Returns the status as the operator writes it before its first evaluation.
+fn written(status: &MetricAutoscalerStatus) -> Value {
+    let mut written = json!(status);
+    written["operatorLease"] = json!("metric-autoscaler/metric-autoscaler");
+    written
+}
+
 #[tokio::test(start_paused = true)]
 async fn r21_status_write_contains_the_whole_status_and_its_resource_version() {
     let server = ScriptedServer::default();
@@ -57,9 +64,9 @@ async fn r21_status_write_contains_the_whole_status_and_its_resource_version() {
         let next = status("1 acting", desired);
         assert!(send(&context, &mut autoscaler, &next).await);
         let sent = server.statuses().pop().unwrap();
-        assert_eq!(sent["status"], json!(next), "unchanged fields must be sent too");
+        assert_eq!(sent["status"], written(&next), "unchanged fields must be sent too");
         assert_eq!(sent["metadata"]["resourceVersion"], version);
-        assert_eq!(server.object("web")["status"], json!(next));
+        assert_eq!(server.object("web")["status"], written(&next));
     }
 }
 
@@ -80,7 +87,7 @@ async fn r21_status_from_another_client_is_overwritten_only_after_a_new_evaluati
     assert!(autoscaler.memory.history.uncertain_since.is_some());
     let next = status(&autoscaler.memory.history.encode(), 5);
     assert!(send(&context, &mut autoscaler, &next).await);
-    assert_eq!(server.object("web")["status"], json!(next));
+    assert_eq!(server.object("web")["status"], written(&next));
 }
 
 #[tokio::test(start_paused = true)]
@@ -97,6 +104,6 @@ async fn r21_status_write_is_retried_if_an_unrelated_edit_changed_the_resource_v
         .map(|sent| sent["metadata"]["resourceVersion"].clone())
         .collect();
     assert_eq!(versions, ["1", "2", "3"]);
-    assert_eq!(server.object("web")["status"], json!(next));
+    assert_eq!(server.object("web")["status"], written(&next));
     assert_eq!(autoscaler.memory.history.uncertain_since, None);
 }

@@ -94,6 +94,8 @@ pub(crate) enum Writer {
     HorizontalPodAutoscaler(String),
     /// A KEDA `ScaledObject`.
     ScaledObject(String),
+    /// A `ScaledObject` that is paused in both directions, although its HPA is not.
+    HalfPausedScaledObject(String),
     /// An older MetricAutoscaler.
     MetricAutoscaler(String),
 }
@@ -103,7 +105,7 @@ impl Writer {
     pub(crate) fn describe(&self) -> String {
         match self {
             Self::HorizontalPodAutoscaler(name) => format!("HorizontalPodAutoscaler {name}"),
-            Self::ScaledObject(name) => format!("KEDA ScaledObject {name}"),
+            Self::ScaledObject(name) | Self::HalfPausedScaledObject(name) => format!("KEDA ScaledObject {name}"),
             Self::MetricAutoscaler(name) => format!("MetricAutoscaler {name}, which is older"),
         }
     }
@@ -114,9 +116,9 @@ impl Writer {
 pub(crate) enum Conflict {
     /// No other autoscaler takes precedence.
     None,
-    /// No other autoscaler takes precedence. However, the named HPA has scaling disabled and still keeps the replica
-    /// count within these bounds.
-    KeptWithin(String, Bounds),
+    /// No other autoscaler takes precedence. However, these have scaling disabled, and still keep the replica count
+    /// within their bounds.
+    KeptWithin(Vec<(Writer, Bounds)>),
     /// Another autoscaler takes precedence.
     Writer(Writer),
     /// The result is unknown, because the initial list of the named kind has not arrived. Contains the watch failure,
@@ -248,31 +250,39 @@ impl Conflicts {
                 Listing::Done => {}
             }
         }
+        let scaling = |claims: &Cache<Claim>| {
+            claims.find(namespace, me.target.hash, |it| {
+                it.target == me.target && it.keeps_within.is_none()
+            })
+        };
+        let disabled = |claims: &Cache<Claim>| {
+            let name = claims.find(namespace, me.target.hash, |it| {
+                it.target == me.target && it.keeps_within.is_some()
+            })?;
+            Some((claims.get(namespace, &name)?.keeps_within?, name))
+        };
+        let (hpas, scaled_objects) = (&self.horizontal_pod_autoscalers, &self.scaled_objects);
         // Check `ScaledObject`s first. KEDA also creates an HPA, but the `ScaledObject` is what the user must change.
-        let keda = || {
-            let points_here = |claim: &Claim| claim.target == me.target;
-            self.scaled_objects
-                .find(namespace, me.target.hash, points_here)
-                .map(Writer::ScaledObject)
-        };
-        let hpas = &self.horizontal_pod_autoscalers;
-        let scales = |claim: &Claim| claim.target == me.target && claim.keeps_within.is_none();
-        let hpa = || {
-            hpas.find(namespace, me.target.hash, scales)
-                .map(Writer::HorizontalPodAutoscaler)
-        };
-        let older = |other: &Contender| other.target == me.target && other.beats(me);
-        let older_autoscaler = || {
-            self.metric_autoscalers
-                .find(namespace, me.target.hash, older)
-                .map(Writer::MetricAutoscaler)
-        };
-        if let Some(writer) = keda().or_else(hpa).or_else(older_autoscaler) {
-            return Conflict::Writer(writer);
+        if let Some(name) = scaling(scaled_objects) {
+            return Conflict::Writer(Writer::ScaledObject(name));
         }
-        let keeps = hpas.find(namespace, me.target.hash, |claim| claim.target == me.target);
-        let kept = keeps.and_then(|name| Some((hpas.get(namespace, &name)?.keeps_within?, name)));
-        kept.map_or(Conflict::None, |(bounds, name)| Conflict::KeptWithin(name, bounds))
+        let (of_keda, of_hpa) = (disabled(scaled_objects), disabled(hpas));
+        if let (Some((_, name)), None) = (&of_keda, &of_hpa) {
+            return Conflict::Writer(Writer::HalfPausedScaledObject(name.clone()));
+        }
+        if let Some(name) = scaling(hpas) {
+            return Conflict::Writer(Writer::HorizontalPodAutoscaler(name));
+        }
+        let is_older = |other: &Contender| other.target == me.target && other.beats(me);
+        if let Some(name) = self.metric_autoscalers.find(namespace, me.target.hash, is_older) {
+            return Conflict::Writer(Writer::MetricAutoscaler(name));
+        }
+        let Some((bounds, name)) = of_hpa else {
+            return Conflict::None;
+        };
+        let mut kept = Vec::from_iter(of_keda.map(|(bounds, name)| (Writer::ScaledObject(name), bounds)));
+        kept.push((Writer::HorizontalPodAutoscaler(name), bounds));
+        Conflict::KeptWithin(kept)
     }
 
     /// Returns whether an HPA or KEDA may have scaled the target to zero.

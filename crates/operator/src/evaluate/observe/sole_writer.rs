@@ -9,11 +9,11 @@ use jiff::Timestamp;
 use super::{Input, Obstacle};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
-use crate::workload::conflicts::Conflict;
+use crate::workload::conflicts::{Conflict, Writer};
 use crate::workload::scale_target::TargetView;
 
-/// Fails if another writer controls the target's replicas. If an HPA only enforces its minimum and maximum, narrows the
-/// bounds in `spec` to fit within them.
+/// Fails if another writer controls the target's replicas. If another autoscaler only enforces its minimum and maximum,
+/// narrows the bounds in `spec` to fit within them.
 pub(super) async fn sole_writer(
     input: &Input<'_>,
     memory: &mut Memory,
@@ -23,8 +23,9 @@ pub(super) async fn sole_writer(
     let (me, reference) = (input.contender(), &input.parsed().scale_target_ref);
     let conflict = input.context.conflicts.check(&input.snapshot.namespace, &me).await;
     let checked = check_conflict(conflict, reference).and_then(|kept| {
-        check_unmanaged(reference, target)?;
-        kept.map_or(Ok(()), |(hpa, bounds)| keep_within(&hpa, bounds, spec))
+        check_unmanaged(reference, target, spec)?;
+        kept.iter()
+            .try_for_each(|(other, bounds)| keep_within(other, *bounds, spec))
     });
     checked.map_err(|obstacle| obstacle.with_minimum(spec.policy.bounds, target))?;
     match contended(memory, input.has_members, &spec.policy, target, input.now) {
@@ -46,15 +47,23 @@ impl Obstacle {
     }
 }
 
-/// Fails if another autoscaler has precedence, or if the operator cannot check that. If an HPA only enforces its
-/// minimum and maximum, returns its name and those bounds.
+/// Fails if another autoscaler has precedence, or if the operator cannot check that. Returns the autoscalers that only
+/// enforce their bounds.
 fn check_conflict(
     conflict: Conflict,
     ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
-) -> Result<Option<(String, Bounds)>, Obstacle> {
+) -> Result<Vec<(Writer, Bounds)>, Obstacle> {
     let (reason, message) = match conflict {
-        Conflict::None => return Ok(None),
-        Conflict::KeptWithin(hpa, bounds) => return Ok(Some((hpa, bounds))),
+        Conflict::None => return Ok(Vec::new()),
+        Conflict::KeptWithin(others) => return Ok(others),
+        Conflict::Writer(other @ Writer::HalfPausedScaledObject(_)) => (
+            reason::TARGET_CONFLICT,
+            format!(
+                "{} is paused in both directions, but KEDA has not disabled both in its HPA for {kind} {name}: check that \
+                 KEDA runs, is 2.18.2 or newer, and reports the ScaledObject as Ready",
+                other.describe()
+            ),
+        ),
         Conflict::Writer(other) => (
             reason::TARGET_CONFLICT,
             format!(
@@ -84,13 +93,13 @@ fn check_conflict(
     Err(Obstacle::new(reason, message))
 }
 
-/// Narrows the autoscaler's bounds to fit within those of an HPA that has scaling disabled in both directions. This is
-/// necessary because such an HPA still reverts a replica count outside its bounds.
-fn keep_within(hpa: &str, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(), Obstacle> {
+/// Narrows the autoscaler's bounds to fit within those of another that has scaling disabled in both directions. This is
+/// necessary because the other still reverts a replica count outside its bounds.
+fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(), Obstacle> {
     let ours = spec.policy.bounds;
     let (min, max) = (theirs.min(), theirs.max());
-    let note = format!("HorizontalPodAutoscaler {hpa} keeps the replicas between {min} and {max}");
-    let Ok(both) = Bounds::new(ours.min().max(min), ours.max().min(max)) else {
+    let note = format!("{} keeps the replicas between {min} and {max}", other.describe());
+    let Some(both) = ours.within(theirs) else {
         let message = format!(
             "{note}, which does not overlap the range from minReplicas ({}) to maxReplicas ({})",
             ours.min(),
@@ -106,11 +115,16 @@ fn keep_within(hpa: &str, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(),
 }
 
 /// Fails if a controller or a tool manages the target's replicas, or if the target is being deleted.
-fn check_unmanaged(ScaleTargetRef { kind, name, .. }: &ScaleTargetRef, target: &TargetView) -> Result<(), Obstacle> {
-    let (reason, message) = if let Some(owner) = &target.owner {
+fn check_unmanaged(
+    ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
+    target: &TargetView,
+    spec: &CompiledSpec,
+) -> Result<(), Obstacle> {
+    let (reason, message) = if let Some(owner) = target.owner.as_ref().filter(|_| !spec.ignores_owner) {
         let message = format!(
-            "{kind} {name} is managed by {} {}, which sets its replicas: point scaleTargetRef at that owner; or, if the owner \
-             does not set the replicas, add one replica by hand",
+            "{kind} {name} is managed by {} {}, which has set its replicas: if that owner sets only the initial count, \
+             set spec.ownerCheck: Disabled (for Flagger, see docs/guide/gitops.md); otherwise point scaleTargetRef at \
+             the owner",
             owner.kind, owner.name
         );
         (reason::TARGET_MANAGED, message)
@@ -138,8 +152,11 @@ pub(in crate::evaluate) fn contended(
     now: Timestamp,
 ) -> Option<(String, Option<Restoration>)> {
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);
-    let (contention, restoration) = memory.history.stand_back(policy, replicas, now)?;
-    let restoration = restoration.filter(|_| !has_members);
+    let (contention, restoration) = if has_members {
+        (memory.history.stand_back_with_members(policy, replicas, now)?, None)
+    } else {
+        memory.history.stand_back(policy, replicas, now)?
+    };
     let contended = explain::contended(contention, target.last_set_by.as_deref());
     let message = match restoration {
         Some(due) => format!("{contended}; {}", explain::restoration(due)),
@@ -190,7 +207,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn r22_messages_say_why_conflicts_cannot_be_checked() {
-        let (waiting, forbidden) = (obstacle(Some(500), 1).await.1, obstacle(Some(403), 1).await.1);
+        let (_, waiting) = obstacle(Some(500), 1).await;
+        // A denial counts once a retry has confirmed it, and the watch retries after random delays.
+        let (_, forbidden) = obstacle(Some(403), 60).await;
         // The rest of the first message has the age of the error, which varies with the watch's backoff.
         let (waiting, _) = waiting.split_once(';').unwrap();
         insta::assert_snapshot!([waiting, &forbidden].join("\n"));

@@ -9,12 +9,14 @@
 //!
 //! The full explanation of a decision is in `status.summary`.
 
+use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{
     ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
 use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
+use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::removal::Delay;
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
@@ -25,7 +27,6 @@ use crate::act::{Acted, Effect};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::MembershipState;
-use crate::autoscaler::spec::EffectiveMode;
 use crate::autoscaler::status::{ConditionStates, Finding};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
@@ -185,19 +186,34 @@ fn ready(decided: &Decided) -> Finding {
             "the autoscaler is paused; scale the target to 1 or more to resume",
         ),
         Some(reason) => (Status::False, reason, no_usable_metric(decided)),
-        None if decided.seen.mode == EffectiveMode::DryRun => working(
+        None if decided.seen.mode == Mode::DryRun => working(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
+        None if decision.metrics().len() == 0 => working(working_reason(decision), ONLY_SCHEDULES),
         None if decision.stays_asleep() => {
             working(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
-        None => working(reason::VALID_METRIC_FOUND, "the autoscaler works"),
+        None => working(working_reason(decision), "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary(decided);
     let is_clipped = summary.chars().count() > MAX_SUMMARY;
     (status, reason, if is_clipped { summary } else { message })
+}
+
+/// The message for a decision that has used no metric.
+const ONLY_SCHEDULES: &str = "a minimum or a schedule determines the replicas, so the metrics are not used";
+
+/// Returns the reason of `Ready` and `ScalingActive` for an active autoscaler without a problem.
+fn working_reason(decision: &Decision) -> &'static str {
+    if decision.stays_asleep() {
+        reason::ASLEEP
+    } else if decision.metrics().len() == 0 && decision.schedule().is_some() {
+        reason::SCHEDULED
+    } else {
+        reason::VALID_METRIC_FOUND
+    }
 }
 
 /// Explains why each metric is unusable. Mistakes in the queries come first, because they are the likely cause.
@@ -222,7 +238,7 @@ fn scaling_active(decided: &Decided) -> Finding {
     if let Some(reason) = unreadable(decision) {
         return (Status::False, reason, usable);
     }
-    if decided.seen.mode == EffectiveMode::DryRun {
+    if decided.seen.mode == Mode::DryRun {
         // Include every metric's value. A dry run never scales, so only a change to this message causes its status to
         // be written again (R24).
         let message = format!("{usable}; {}", explain::metrics(decision));
@@ -236,12 +252,7 @@ fn scaling_active(decided: &Decided) -> Finding {
         .map(|step| explain::metric_of(decision, step))
         .filter(|description| !summary.contains(description))
         .fold(usable, |message, description| message + "; " + &description);
-    let reason = if decision.stays_asleep() {
-        reason::ASLEEP
-    } else {
-        reason::VALID_METRIC_FOUND
-    };
-    (Status::True, reason, message)
+    (Status::True, working_reason(decision), message)
 }
 
 /// Lists the metrics by name, such as "usable metrics: load; unusable metrics: queue (Failed)".
@@ -266,7 +277,7 @@ fn usable_metrics(decision: &Decision) -> String {
         .filter_map(list)
         .collect();
     if lists.is_empty() {
-        return "a minimum or a schedule determines the replicas, so the metrics are not used".to_owned();
+        return ONLY_SCHEDULES.to_owned();
     }
     lists.join("; ")
 }
@@ -409,6 +420,11 @@ fn other_limit(decision: &Decision) -> Finding {
         (None, None) => {}
     }
     if let Some(estimated) = explain::estimated(decision) {
+        // New pods wait for their first scrape, which is not worth a warning.
+        let changes = &decision.history.changes;
+        if changes.have_replicas_come(GROWTH_SETTLE.duration(), decision.at) {
+            return (Status::True, reason::AWAITING_SAMPLES, estimated);
+        }
         return (Status::True, reason::SCALE_DOWN_LIMITED_BY_METRIC, estimated);
     }
     if let Some(finding) = corrected(decision) {

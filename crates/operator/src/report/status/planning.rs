@@ -2,6 +2,7 @@
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_api::convert::Calendar;
 use autoscaler_core::{FailureClass, explain};
 use jiff::Timestamp;
 
@@ -44,7 +45,10 @@ pub(super) fn no_forecast(seen: &Seen, metric: &str) -> Option<String> {
 }
 
 fn schedules_valid(planning: &Planning) -> Option<(FeatureReason, String)> {
-    let errors: Vec<String> = planning.calendar.errors.iter().map(ToString::to_string).collect();
+    let Calendar {
+        errors, ineffective, ..
+    } = &planning.calendar;
+    let errors: Vec<String> = errors.iter().chain(ineffective).map(ToString::to_string).collect();
     if !errors.is_empty() {
         return Some((feature::INVALID_SCHEDULE, errors.join("; ")));
     }

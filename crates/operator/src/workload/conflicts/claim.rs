@@ -1,6 +1,6 @@
 //! Extracts from an HPA or a KEDA `ScaledObject` which target it scales, and how.
 
-use autoscaler_core::{Bounds, Replicas};
+use autoscaler_core::{Bounds, Replicas, Seconds};
 use kube::core::DynamicObject;
 use serde_json::Value;
 
@@ -10,8 +10,8 @@ use super::TargetKey;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Claim {
     pub target: TargetKey,
-    /// The replica bounds of an HPA that has scaling disabled in both directions. Such an HPA changes the replica count
-    /// only if it is outside these bounds.
+    /// The replica bounds of an autoscaler that has scaling disabled in both directions. It changes the replica count
+    /// only if that is outside these bounds.
     pub keeps_within: Option<Bounds>,
     /// Whether the autoscaler scales an idle target to zero.
     pub scales_to_zero: bool,
@@ -24,11 +24,9 @@ impl Claim {
             let policy = hpa.data.pointer(&format!("/spec/behavior/{direction}/selectPolicy"));
             policy.and_then(Value::as_str) == Some("Disabled")
         };
-        let bounds = || {
-            let [min, max] = [count(hpa, "minReplicas").unwrap_or(1), count(hpa, "maxReplicas")?];
-            let [min, max] = [min, max].map(|count| Replicas::saturating(count.into()));
-            Bounds::new(min, max).ok()
-        };
+        // The HPA controller leaves a target at 0 alone. A minimum above 1 still shows that the user wants replicas.
+        let min = count(hpa, "minReplicas").filter(|min| *min > 1).unwrap_or(0);
+        let bounds = || bounds(min, count(hpa, "maxReplicas")?);
         Some(Self {
             target: target(hpa, "", None)?,
             keeps_within: bounds().filter(|_| is_disabled("scaleUp") && is_disabled("scaleDown")),
@@ -45,16 +43,29 @@ impl Claim {
         let annotation = |name: &str| annotations?.get(&format!("autoscaling.keda.sh/{name}"));
         let lowest = count(scaled_object, "idleReplicaCount").or(count(scaled_object, "minReplicaCount"));
         // KEDA treats any value that is not false as paused.
-        let is_paused = annotation("paused").is_some_and(|paused| !is_false(paused));
-        if is_paused && annotation("paused-replicas").is_none() {
+        let is_set = |name: &str| annotation(name).is_some_and(|value| !is_false(value));
+        let is_pinned = annotation("paused-replicas").is_some();
+        if is_set("paused") && !is_pinned {
             return None;
         }
+        let only_serves_metrics = is_set("paused-scale-in") && is_set("paused-scale-out") && !is_pinned;
+        let min = count(scaled_object, "minReplicaCount").unwrap_or(0);
+        let max = count(scaled_object, "maxReplicaCount").unwrap_or(100);
         Some(Self {
             target: target(scaled_object, "apps/v1", Some("Deployment"))?,
-            keeps_within: None,
+            keeps_within: bounds(min, max).filter(|_| only_serves_metrics),
             scales_to_zero: lowest.unwrap_or(0) == 0,
         })
     }
+}
+
+/// Returns the bounds from `min` to `max`, unless they are crossed.
+fn bounds(min: i64, max: i64) -> Option<Bounds> {
+    let [min, max] = [min, max].map(|count| Replicas::saturating(count.into()));
+    if min == Replicas::ZERO {
+        return Bounds::from_zero(max, Seconds::ZERO).ok();
+    }
+    Bounds::new(min, max).ok()
 }
 
 /// Returns a replica count field of the object's spec.
@@ -126,7 +137,7 @@ mod tests {
     }
 
     #[rstest]
-    #[case::neither(json!({"scaleUp": {"selectPolicy": "Disabled"}, "scaleDown": {"selectPolicy": "Disabled"}}), Some((1, 5)))]
+    #[case::neither(json!({"scaleUp": {"selectPolicy": "Disabled"}, "scaleDown": {"selectPolicy": "Disabled"}}), Some((0, 5)))]
     #[case::one(json!({"scaleDown": {"selectPolicy": "Disabled"}}), None)]
     #[case::both(json!({}), None)]
     fn r22_hpa_with_both_directions_disabled_only_enforces_its_bounds(
@@ -136,8 +147,29 @@ mod tests {
         let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
         let spec = json!({"scaleTargetRef": reference, "maxReplicas": 5, "behavior": behavior});
         let claim = Claim::from_hpa(&object(&json!({}), &spec)).unwrap();
-        let expected = expected.map(|(min, max)| Bounds::new(Replicas::new(min), Replicas::new(max)).unwrap());
-        assert_eq!(claim.keeps_within, expected);
+        assert_eq!(
+            claim.keeps_within.map(|it| (it.lowest().get(), it.max().get())),
+            expected
+        );
+    }
+
+    #[rstest]
+    #[case::both(&["paused-scale-in", "paused-scale-out"], json!({}), Some((0, 100)))]
+    #[case::with_a_minimum(&["paused-scale-in", "paused-scale-out"], json!({"minReplicaCount": 1}), Some((1, 100)))]
+    #[case::one(&["paused-scale-in"], json!({}), None)]
+    #[case::pinned(&["paused-scale-in", "paused-scale-out", "paused-replicas"], json!({}), None)]
+    fn r22_scaled_object_with_both_directions_paused_only_enforces_its_bounds(
+        #[case] names: &[&str],
+        #[case] mut spec: Value,
+        #[case] expected: Option<(u32, u32)>,
+    ) {
+        let annotations = names.iter().map(|name| (format!("autoscaling.keda.sh/{name}"), "1"));
+        spec["scaleTargetRef"] = json!({"name": "web"});
+        let claim = Claim::from_scaled_object(&object(&annotations.collect(), &spec)).unwrap();
+        assert_eq!(
+            claim.keeps_within.map(|it| (it.lowest().get(), it.max().get())),
+            expected
+        );
     }
 
     #[rstest]

@@ -9,7 +9,7 @@ use kube::core::{DynamicObject, Selector};
 use serde_json::Value;
 
 use super::rollout::rolls;
-use super::writers::{Owner, applied_by, last_set_by};
+use super::writers::{Owner, applied_by, last_set_by, writes_workload};
 
 /// The default `progressDeadlineSeconds` of a Deployment. It is also used for StatefulSets, which have no such field.
 const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
@@ -48,6 +48,8 @@ pub(crate) struct TargetView {
     pub applied_by: Option<String>,
     /// The last field manager other than the operator that set `spec.replicas`.
     pub last_set_by: Option<String>,
+    /// Whether that field manager also writes the pod template, as a deployment tool does.
+    pub is_set_with_workload: bool,
     /// The message of the `ReplicaFailure` condition, which explains why pods cannot be created.
     pub failure: Option<String>,
     /// The message of the `Progressing` condition if a rollout has exceeded its deadline.
@@ -118,7 +120,8 @@ impl TargetView {
             first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
             owner: Owner::from_metadata(metadata),
             applied_by: applied_by(managers),
-            last_set_by: last_set_by(managers),
+            last_set_by: last_set_by(managers).and_then(|entry| entry.manager.clone()),
+            is_set_with_workload: last_set_by(managers).is_some_and(writes_workload),
             failure: message(condition(&object.data, "ReplicaFailure", "True")),
             timed_out: message(condition(&object.data, "Progressing", "False")),
             terminating: metadata.deletion_timestamp.is_some(),

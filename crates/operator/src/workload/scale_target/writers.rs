@@ -42,7 +42,7 @@ impl Owner {
 fn is_left_to_others(managers: &[ManagedFieldsEntry]) -> bool {
     let mut owners = managers.iter().filter(|entry| owns_replicas(entry)).peekable();
     let applies_pods =
-        |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply") && owns(entry, "/f:spec/f:template");
+        |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply") && writes_workload(entry);
     let is_known = owners.peek().is_some() || managers.iter().any(applies_pods);
     is_known && owners.all(|entry| entry.subresource.as_deref() == Some("scale"))
 }
@@ -60,13 +60,17 @@ pub(super) fn applied_by(managers: &[ManagedFieldsEntry]) -> Option<String> {
 }
 
 /// Returns the last manager other than the operator that set `spec.replicas`.
-pub(super) fn last_set_by(managers: &[ManagedFieldsEntry]) -> Option<String> {
+pub(super) fn last_set_by(managers: &[ManagedFieldsEntry]) -> Option<&ManagedFieldsEntry> {
     managers
         .iter()
         .filter(|entry| owns_replicas(entry))
         .filter(|entry| entry.manager.as_deref() != Some(FIELD_MANAGER))
         .max_by_key(|entry| entry.time.as_ref().map(|time| time.0))
-        .and_then(|entry| entry.manager.clone())
+}
+
+/// Returns whether a manager wrote the pod template too. A user or an autoscaler that only scales does not.
+pub(super) fn writes_workload(entry: &ManagedFieldsEntry) -> bool {
+    owns(entry, "/f:spec/f:template")
 }
 
 fn owns_replicas(entry: &ManagedFieldsEntry) -> bool {
@@ -122,7 +126,10 @@ mod tests {
             manager("kubectl", "Update", "f:replicas", 5),
             manager(FIELD_MANAGER, "Update", "f:replicas", 6),
         ];
-        assert_eq!(last_set_by(&managers(&found)).as_deref(), Some("kubectl"));
+        assert_eq!(
+            last_set_by(&managers(&found)).unwrap().manager.as_deref(),
+            Some("kubectl")
+        );
     }
 
     #[rstest]

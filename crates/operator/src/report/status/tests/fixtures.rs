@@ -39,6 +39,7 @@ pub(super) fn target() -> TargetView {
         owner: None,
         applied_by: None,
         last_set_by: Some("kubectl".to_owned()),
+        is_set_with_workload: false,
         template: Some("1".to_owned()),
         failure: None,
         timed_out: None,
@@ -67,8 +68,8 @@ pub(super) fn decided_at<const N: usize>(
     now: Timestamp,
 ) -> Box<Decided> {
     let spec = autoscaler.spec.clone().unwrap();
-    let mode = EffectiveMode::new(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
-    let standing = if mode == EffectiveMode::Active {
+    let mode = crate::autoscaler::spec::limited_mode(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
+    let standing = if mode == Mode::Active {
         Standing::Acts
     } else {
         Standing::Reports
@@ -91,6 +92,7 @@ pub(super) fn decided_at<const N: usize>(
     let seen = Seen {
         missing_forecasts: Vec::new(),
         cap_reading: None,
+        conflict: None,
         owned_pods: std::collections::HashMap::new(),
         history: None,
         details: autoscaler_core::Details::default(),
