@@ -68,8 +68,10 @@ impl Autoscaler {
     /// Returns a copy with these settings applied. Fails if a setting names an unknown field.
     pub(crate) fn with(&self, settings: &[Setting]) -> Result<Self> {
         let mut object = self.object.clone();
-        if self.spec.metrics.is_empty() && self.spec.queue.is_none() && settings.iter().any(Setting::is_metric_field) {
-            object["spec"]["metrics"] = serde_json::to_value([&self.metrics[0].spec])?;
+        if let ([], [default]) = (&self.spec.metrics[..], &self.metrics[..])
+            && settings.iter().any(Setting::is_metric_field)
+        {
+            object["spec"]["metrics"] = serde_json::to_value([&default.spec])?;
         }
         for setting in settings {
             setting

@@ -9,10 +9,13 @@ mod metadata;
 mod schedules;
 mod yaml;
 
-use anyhow::{Result, ensure};
+use std::collections::HashMap;
+
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
+pub(crate) use self::keda::kept::only_serves_metrics;
 use crate::cluster::Cluster;
 use crate::documents::{self, Document};
 use crate::selection::{Filter, Selection};
@@ -24,7 +27,25 @@ pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 /// The metadata keys of KEDA's Prometheus trigger that can select a tenant.
 pub(crate) const TENANT_FIELDS: [&str; 4] = ["customHeaders", "namespace", "queryParameters", "cortexOrgID"];
 
-pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
+#[derive(Debug, clap::Args)]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    selection: Selection,
+    /// Let KEDA keep its triggers and serve them as external metrics, while an active `MetricAutoscaler` scales. Prints
+    /// both objects
+    #[arg(long)]
+    keep_keda: bool,
+}
+
+pub(crate) async fn run(
+    Arguments { selection, keep_keda }: Arguments,
+    cluster: &Cluster,
+    out: &mut CommandOutput,
+) -> Result<()> {
+    ensure!(
+        !keep_keda || !selection.has_files(),
+        "--keep-keda reads the metric names from KEDA's HPA, so it needs a cluster: write so/NAME instead of -f"
+    );
     let mut converter = Converter {
         filter: selection.filter()?,
         namespace: cluster.given_namespace().filter(|_| selection.has_files()),
@@ -44,9 +65,17 @@ pub(crate) async fn run(selection: Selection, cluster: &Cluster, out: &mut Comma
         let manifests = cluster
             .manifests(selection.all_namespaces, &[HPA, SCALED_OBJECT], &mut out.warnings)
             .await?;
+        let hpas: HashMap<_, _> = manifests
+            .iter()
+            .filter_map(|it| Some((it.scaled_object()?, &it.object)))
+            .collect();
         for manifest in converter.filter.autoscalers(&manifests)? {
             let place = format!("namespace {}", manifest.identity()[0]);
-            let outcome = converter.object(&manifest.object, &place);
+            let outcome = if keep_keda && manifest.kind() == SCALED_OBJECT {
+                converter.beside_keda(&manifest.object, hpas.get(&manifest.identity()).copied(), &place)
+            } else {
+                converter.object(&manifest.object, &place)
+            };
             if outcome != Outcome::Unchanged {
                 converter.append(&outcome.into_yaml(&manifest.object));
             }
@@ -136,20 +165,9 @@ impl Converter<'_> {
         let Some(draft) = self.convert_all_triggers(object) else {
             return Outcome::Unchanged;
         };
-        let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
-        self.seen.push(json!({"kind": kind, "metadata": {"name": name}}));
-        let about = format!("{kind} {name} ({place})");
+        let about = self.note_seen(object, place);
         let error = match draft {
-            Ok(draft) => {
-                for Note { place, text, .. } in &draft.notes {
-                    if place == draft::MODE {
-                        self.dry_run = Some(text.clone());
-                    } else {
-                        self.out.warnings.push(format!("{about}: {text}"));
-                    }
-                }
-                return Outcome::Converted(yaml::write(&draft.object, &draft.notes));
-            }
+            Ok(draft) => return Outcome::Converted(self.write(&draft, &about)),
             Err(error) => format!("{about} was not converted: {error:#}"),
         };
         let Some(Ok(draft)) = keda::with_placeholders(object).and_then(|object| self.convert_all_triggers(&object))
@@ -162,6 +180,38 @@ impl Converter<'_> {
             .push(format!("{error}. A draft follows it as a comment"));
         let text = format!("---\n{}", yaml::write(&draft.object, &draft.notes));
         Outcome::Draft(text.lines().flat_map(|line| ["# ", line, "\n"]).collect())
+    }
+
+    /// Converts a `ScaledObject` for `--keep-keda`. `hpa` is the HPA that KEDA has created for it.
+    fn beside_keda(&mut self, object: &Value, hpa: Option<&Value>, place: &str) -> Outcome {
+        let about = self.note_seen(object, place);
+        let hpa = hpa.context("KEDA has created no HPA for it: check that it is Ready, and not paused");
+        match hpa.and_then(|hpa| keda::kept::convert(object, hpa)) {
+            Ok(drafts) => Outcome::Converted(drafts.map(|draft| self.write(&draft, &about)).join("---\n")),
+            Err(error) => {
+                self.out.errors.push(format!("{about} was not converted: {error:#}"));
+                Outcome::Unchanged
+            }
+        }
+    }
+
+    /// Records that an object was selected, and returns how messages name it.
+    fn note_seen(&mut self, object: &Value, place: &str) -> String {
+        let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap_or("?"));
+        self.seen.push(json!({"kind": kind, "metadata": {"name": name}}));
+        format!("{kind} {name} ({place})")
+    }
+
+    /// Returns the YAML of a draft, and repeats its notes as warnings.
+    fn write(&mut self, draft: &Draft, about: &str) -> String {
+        for Note { place, text, .. } in &draft.notes {
+            if place == draft::MODE && draft.object["spec"]["mode"] == "DryRun" {
+                self.dry_run = Some(text.clone());
+            } else {
+                self.out.warnings.push(format!("{about}: {text}"));
+            }
+        }
+        yaml::write(&draft.object, &draft.notes)
     }
 
     /// Converts an object with all of its triggers. Returns `None` for a kind that is not an autoscaler to convert.

@@ -154,6 +154,8 @@ impl<'a> Linter<'a> {
         match Autoscaler::from_manifest(manifest) {
             Err(_) if !mistakes.is_empty() => {}
             Err(error) if kind == KIND => mistakes.push(spec::rejection(&error)),
+            // The `MetricAutoscaler` that reads its metrics is checked instead.
+            Err(_) if kind == SCALED_OBJECT && !manifest.acts() => {}
             Err(error) => {
                 self.warnings.push(format!("{kind} {name} is not checked: {error:#}"));
                 return Ok(findings);

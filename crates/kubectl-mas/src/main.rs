@@ -6,6 +6,7 @@ mod completion;
 mod convert;
 mod datadog;
 mod documents;
+mod leader;
 mod lint;
 mod manifest;
 mod metric;
@@ -29,7 +30,7 @@ use serde::Serialize;
 
 use crate::cluster::Cluster;
 use crate::report::Report;
-use crate::selection::{Name, Selection};
+use crate::selection::Name;
 
 #[cfg(target_env = "musl")]
 #[global_allocator]
@@ -62,8 +63,9 @@ enum Command {
     /// Convert HPAs and KEDA objects to MetricAutoscalers in dry-run mode, and print them
     #[command(after_help = "Examples:
   kubectl mas convert -f old.yaml > new.yaml   # other documents are printed unchanged
-  kubectl mas convert hpa/web -n shop          # from the cluster")]
-    Convert(Selection),
+  kubectl mas convert hpa/web -n shop          # from the cluster
+  kubectl mas convert --keep-keda so/worker    # any trigger type, without an exporter")]
+    Convert(convert::Arguments),
     /// Explain a MetricAutoscaler's replica count, and any problem that blocks scaling
     #[command(after_help = "Examples:
   kubectl mas why web -n shop")]
@@ -146,15 +148,16 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
     match command {
         Command::Replay(arguments) => replay::run(*arguments, &cluster, out).await?,
         Command::Lint(arguments) => lint::run(*arguments, &cluster, out).await?,
-        Command::Convert(selection) => convert::run(selection, &cluster, out).await?,
+        Command::Convert(arguments) => convert::run(arguments, &cluster, out).await?,
         Command::Version => out.output = format!("kubectl-mas {}\n", env!("CARGO_PKG_VERSION")),
         Command::Why { name, output } => {
             ensure!(
                 name.kind.is_none_or(|kind| kind == KIND),
                 "why explains only MetricAutoscalers: use kubectl describe {name}, or kubectl mas replay {name}"
             );
-            let report = Report::new(&cluster.get(&name.name).await?, jiff::Timestamp::now());
-            out.output = formatted(output, &report, || report.why())?;
+            let mut reports = [Report::new(&cluster.get(&name.name).await?, jiff::Timestamp::now())];
+            leader::check(&cluster, &mut reports, &mut out.warnings).await;
+            out.output = formatted(output, &reports[0], || reports[0].why())?;
         }
         Command::List {
             problems,
@@ -174,6 +177,7 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
                 };
                 out.warnings.push(format!("there is no MetricAutoscaler{hint}"));
             }
+            leader::check(&cluster, &mut reports, &mut out.warnings).await;
             reports.retain(|report| !problems || report.has_problems());
             reports.sort_by_key(Report::rank);
             let table = || report::table(&reports, all_namespaces, output == Some(Output::Wide));

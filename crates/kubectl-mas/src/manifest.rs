@@ -9,7 +9,7 @@ use autoscaler_api::KIND;
 use serde_json::Value;
 
 use self::lines::Lines;
-use crate::convert::{HPA, SCALED_OBJECT};
+use crate::convert::{HPA, SCALED_OBJECT, only_serves_metrics};
 use crate::documents::{self, Document};
 
 pub(crate) const AUTOSCALERS: [&str; 3] = [KIND, HPA, SCALED_OBJECT];
@@ -91,17 +91,29 @@ impl Manifest {
     /// Returns whether the object is an autoscaler. An HPA that KEDA created does not count, because its `ScaledObject`
     /// is counted instead.
     pub(crate) fn is_autoscaler(&self) -> bool {
-        let mut owners = self.object["metadata"]["ownerReferences"]
-            .as_array()
-            .into_iter()
-            .flatten();
-        AUTOSCALERS.contains(&self.kind()) && !owners.any(|owner| owner["kind"] == SCALED_OBJECT)
+        AUTOSCALERS.contains(&self.kind()) && self.scaled_object().is_none()
     }
 
-    /// Returns whether an autoscaler writes its target's replicas, that is, whether it is neither in a dry run nor
-    /// paused.
+    /// Returns the identity of the `ScaledObject` that owns this object, if one does.
+    pub(crate) fn scaled_object(&self) -> Option<Identity<'_>> {
+        let owners = self.object["metadata"]["ownerReferences"].as_array()?;
+        let owner = owners.iter().find(|owner| owner["kind"] == SCALED_OBJECT)?;
+        Some([
+            self.text("/metadata/namespace"),
+            SCALED_OBJECT,
+            owner["name"].as_str().unwrap_or_default(),
+        ])
+    }
+
+    /// Returns whether an autoscaler scales its target: it is neither in a dry run, nor paused, nor disabled in both
+    /// directions (R22).
     pub(crate) fn acts(&self) -> bool {
-        !["DryRun", "Paused"].contains(&self.text("/spec/mode"))
+        let is_disabled = |direction| self.object["spec"]["behavior"][direction]["selectPolicy"] == "Disabled";
+        match self.kind() {
+            HPA => !(is_disabled("scaleUp") && is_disabled("scaleDown")),
+            SCALED_OBJECT => !only_serves_metrics(&self.object),
+            _ => !["DryRun", "Paused"].contains(&self.text("/spec/mode")),
+        }
     }
 
     pub(crate) fn is_from_a_file(&self) -> bool {

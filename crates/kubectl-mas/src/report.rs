@@ -50,6 +50,9 @@ pub(crate) struct Report {
     /// The scale target, the mode and the replica bounds, for `-o wide`.
     #[serde(skip)]
     settings: [String; 4],
+    /// The value of `status.operatorLease`.
+    #[serde(skip)]
+    pub(crate) lease: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -84,9 +87,10 @@ impl Report {
         let queue = status.current_metrics.iter().find(is_queue);
         Self {
             queue: queue.and_then(|metric| metric.reason.clone()),
+            lease: object.data["status"]["operatorLease"].as_str().map(str::to_owned),
             settings: [
                 target,
-                text(&spec["mode"]),
+                text(object.data["status"].get("effectiveMode").unwrap_or(&spec["mode"])),
                 text(&spec["minReplicas"]),
                 text(&spec["maxReplicas"]),
             ],
@@ -98,6 +102,12 @@ impl Report {
             summary: status.summary,
             problems,
         }
+    }
+
+    /// Adds the problem that the operator is not running. It comes first, because the rest of the status is outdated.
+    pub(crate) fn note_no_leader(&mut self, message: String) {
+        let (rank, reason) = (0, "NoLeader".to_owned());
+        self.problems.insert(0, Problem { rank, reason, message });
     }
 
     pub(crate) fn has_problems(&self) -> bool {
@@ -167,6 +177,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             .iter()
             .find(|condition| condition.type_ == of.as_str())
     };
+    let is_joining = find(ConditionType::MembershipStable).is_some_and(|it| it.reason == reason::MEMBER_JOINING);
     for (rank, of) in CONDITIONS.into_iter().enumerate() {
         // Skip `AbleToScale` if it has the same reason as `Ready`, because it then only states a consequence of the
         // same problem.
@@ -175,8 +186,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
                 && find(ConditionType::Ready).is_some_and(|ready| ready.reason == found.reason)
         };
         let found = find(of).filter(|found| !follows_ready(found));
-        let is_listed =
-            |found: &&Condition| is_a_problem(of, &found.status, &found.reason) || has_lasted(found, status, now);
+        let is_listed = |found: &&Condition| is_a_problem(of, found, is_joining) || has_lasted(found, status, now);
         if let Some(condition) = found.filter(is_listed) {
             add(rank, &condition.reason, &condition.message);
         }
@@ -202,10 +212,11 @@ fn has_lasted(condition: &Condition, status: &MetricAutoscalerStatus, now: Times
     SLOW_LIMITS.contains(&condition.reason.as_str()) && is_old && !counts_down
 }
 
-fn is_a_problem(of: ConditionType, status: &str, reason: &str) -> bool {
+fn is_a_problem(of: ConditionType, Condition { status, reason, .. }: &Condition, is_joining: bool) -> bool {
     match of {
         ConditionType::MembershipStable => needs_attention(reason),
-        ConditionType::ScalingLimited => LIMITS.contains(&reason),
+        ConditionType::ScalingLimited => LIMITS.contains(&reason.as_str()),
+        ConditionType::MembershipHealthy if is_joining => status == "False",
         // A condition with the reason `NotEvaluated` is not listed, because `Ready` has the cause.
         _ => status != of.good().as_str() && (of == ConditionType::Ready || reason != reason::NOT_EVALUATED),
     }

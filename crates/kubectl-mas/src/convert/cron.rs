@@ -1,25 +1,88 @@
 //! Parses a KEDA `cron` trigger, and converts it to a query where `schedules` cannot replace it. PromQL knows only UTC,
 //! so the query widens each period to cover both standard time and daylight saving time in the trigger's time zone.
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 pub(super) const DAY: i32 = 86_400;
-pub(super) const WEEK: i32 = 7 * DAY;
+const WEEK: i32 = 7 * DAY;
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 /// The offset of the first Sunday after the Unix epoch, which was a Thursday.
 const FIRST_SUNDAY: i32 = 3 * DAY;
 
-/// Returns the query and a note that explains it. The query returns `replicas` from each time that matches the cron
-/// schedule `start` until the next that matches `end`, and 0 otherwise.
+/// The time after which a trigger repeats.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cycle {
+    /// A week from Sunday.
+    Week,
+    /// A month of 31 days. With `ends_with_last`, its last day stands for that of any month.
+    Month { ends_with_last: bool },
+}
+
+impl Cycle {
+    pub(super) const fn seconds(self) -> i32 {
+        match self {
+            Self::Week => WEEK,
+            Self::Month { .. } => 31 * DAY,
+        }
+    }
+}
+
+/// The times at which a trigger is active.
+#[derive(Debug)]
+pub(super) struct Periods {
+    pub(super) cycle: Cycle,
+    /// The start of each period in seconds since the start of the cycle, and its length.
+    pub(super) list: Vec<(i32, i32)>,
+}
+
+impl Periods {
+    /// Parses the two cron schedules of a trigger. As in KEDA, a period lasts from the latest start until each end.
+    /// [Whole days](is_whole_days) last until the next end instead.
+    pub(super) fn new([start, end]: [&str; 2]) -> Result<Self> {
+        let of_month = [start, end].map(|schedule| schedule.split_whitespace().nth(2).unwrap_or("*"));
+        let cycle = match of_month {
+            ["*" | "?", "*" | "?"] => Cycle::Week,
+            _ => Cycle::Month {
+                ends_with_last: of_month.iter().any(|days| days.contains(['L', 'l'])),
+            },
+        };
+        let (starts, ends) = (moments(start, cycle)?, moments(end, cycle)?);
+        let between = |start: &i32, end: &i32| (end - start).rem_euclid(cycle.seconds());
+        let until_end = |end: &i32| {
+            let length = starts.iter().map(|start| between(start, end)).min().unwrap_or_default();
+            (end - length, length)
+        };
+        let from_start = |start: &i32| {
+            let length = ends.iter().map(|end| between(start, end)).min().unwrap_or_default();
+            (*start, length.max(DAY))
+        };
+        let list = if is_whole_days(start) {
+            starts.iter().map(from_start).collect()
+        } else {
+            ends.iter().map(until_end).collect()
+        };
+        Ok(Self { cycle, list })
+    }
+}
+
+/// Returns whether a cron schedule matches every minute of its days.
+pub(super) fn is_whole_days(schedule: &str) -> bool {
+    schedule.split_whitespace().take(2).eq(["*", "*"])
+}
+
+/// Returns the query and a note that explains it. The query returns `replicas` during the trigger's periods, and 0
+/// otherwise.
 pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Result<(String, String)> {
     let (west, east) = offsets(zone)?;
-    let query = format!(
-        "{replicas} * ({})",
-        is_open(&moments(start)?, &moments(end)?, (west, east))
+    let periods = Periods::new([start, end])?;
+    ensure!(
+        periods.cycle == Cycle::Week,
+        "days of the month need a schedule, and all schedules must have one time zone"
     );
+    let query = format!("{replicas} * ({})", is_open(&periods.list, (west, east)));
     let hours = f64::from(east - west) / 3_600.0;
     let longer = (east > west).then(|| format!(", extended by {hours} h to cover daylight saving time"));
     Ok((
@@ -31,67 +94,61 @@ pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Resul
     ))
 }
 
-/// Returns the periods of a trigger, each with its start in seconds since Sunday 00:00 and its length.
-pub(super) fn periods([start, end]: [&str; 2]) -> Result<Vec<(i32, i32)>> {
-    let starts = moments(start)?;
-    let period = |end: i32| (end - length(&starts, end), length(&starts, end));
-    Ok(moments(end)?.into_iter().map(period).collect())
-}
-
-/// Returns the seconds from the latest start until `end`.
-fn length(starts: &[i32], end: i32) -> i32 {
-    let lengths = starts.iter().map(|start| (end - start).rem_euclid(WEEK));
-    lengths.min().unwrap_or_default()
-}
-
-/// Builds a PromQL expression that is 1 during a scheduled period and 0 otherwise. `starts` and `ends` are seconds
-/// since Sunday 00:00.
-fn is_open(starts: &[i32], ends: &[i32], (west, east): (i32, i32)) -> String {
-    let period = if (starts.len(), ends.len()) == (7, 7) {
-        DAY
+/// Builds a PromQL expression that is 1 during the periods of a week, and 0 otherwise.
+fn is_open(periods: &[(i32, i32)], (west, east): (i32, i32)) -> String {
+    let is_daily = periods.len() == 7 && periods.iter().all(|(_, length)| *length == periods[0].1);
+    let (periods, cycle) = if is_daily {
+        (&periods[..1], DAY)
     } else {
-        WEEK
+        (periods, WEEK)
     };
-    let window = |end: &i32| {
-        let length = length(starts, *end);
-        let first = (FIRST_SUNDAY + end - length - east).rem_euclid(period);
-        format!("(time() - {first}) % {period} < bool {}", length + east - west)
+    let window = |(start, length): &(i32, i32)| {
+        let first = (FIRST_SUNDAY + start - east).rem_euclid(cycle);
+        format!("(time() - {first}) % {cycle} < bool {}", length + east - west)
     };
-    let windows: Vec<String> = ends.iter().filter(|end| **end < period).map(window).collect();
+    let windows: Vec<String> = periods.iter().map(window).collect();
     match windows.as_slice() {
         [only] => only.clone(),
         _ => format!("({}) > bool 0", windows.join(") + (")),
     }
 }
 
-/// Parses a cron schedule into the times at which it fires, in seconds since Sunday 00:00.
-pub(super) fn moments(schedule: &str) -> Result<Vec<i32>> {
+/// Parses a cron schedule into the times at which it fires, in seconds since the start of the cycle. A schedule for
+/// whole days fires at their start.
+pub(super) fn moments(schedule: &str, cycle: Cycle) -> Result<Vec<i32>> {
     let unsupported = || {
         format!(
-            "cannot convert the schedule {schedule:?}: it must have a single time of day, and may restrict only the \
-             days of the week"
+            "cannot convert the schedule {schedule:?}: it must have one time of day or whole days, and the trigger may \
+             restrict either the days of the week or those of the month"
         )
     };
-    let [minute, hour, "*" | "?", "*", days] = schedule.split_whitespace().collect::<Vec<_>>()[..] else {
-        bail!(unsupported());
+    let (minute, hour, days, all) = match (cycle, &schedule.split_whitespace().collect::<Vec<_>>()[..]) {
+        (Cycle::Week, &[minute, hour, _, "*", days]) => (minute, hour, days, "0-6"),
+        (Cycle::Month { .. }, &[minute, hour, days, "*", "*" | "?"]) => (minute, hour, days, "1-31"),
+        _ => bail!(unsupported()),
     };
     let number = |text: &str, below| text.parse().ok().filter(|number| (0..below).contains(number));
-    let (hour, minute) = number(hour, 24).zip(number(minute, 60)).with_context(unsupported)?;
-    let day = |text: &str| {
-        (0..)
-            .zip(DAYS)
-            .find(|(_, name)| name.eq_ignore_ascii_case(text))
-            .map(|(day, _)| day)
-            .or(number(text, 7))
+    let time = number(hour, 24).zip(number(minute, 60));
+    let (hour, minute) = time
+        .or(is_whole_days(schedule).then_some((0, 0)))
+        .with_context(unsupported)?;
+    let day = |text: &str| match cycle {
+        Cycle::Week => {
+            let named = (0..).zip(DAYS).find(|(_, name)| name.eq_ignore_ascii_case(text));
+            // Both 0 and 7 are Sunday.
+            named.map(|(day, _)| day).or(number(text, 8))
+        }
+        Cycle::Month { .. } if text.eq_ignore_ascii_case("L") => Some(30),
+        Cycle::Month { .. } => number(text, 32).filter(|day| *day > 0).map(|day| day - 1),
     };
     let mut moments = Vec::new();
-    for range in days.replace(['*', '?'], "0-6").split(',') {
+    for range in days.replace(['*', '?'], all).split(',') {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
         let (first, last) = day(first)
             .zip(day(last))
             .filter(|(first, last)| first <= last)
             .with_context(unsupported)?;
-        moments.extend((first..=last).map(|day| day * DAY + hour * 3_600 + minute * 60));
+        moments.extend((first..=last).map(|day| day * DAY % cycle.seconds() + hour * 3_600 + minute * 60));
     }
     moments.sort_unstable();
     moments.dedup();
@@ -134,24 +191,24 @@ mod tests {
         #[case] offsets: (i32, i32),
         #[case] expected: &str,
     ) {
-        assert_eq!(
-            is_open(&moments(start).unwrap(), &moments(end).unwrap(), offsets),
-            expected
-        );
+        assert_eq!(is_open(&Periods::new([start, end]).unwrap().list, offsets), expected);
     }
 
     #[test]
     fn unsupported_schedules_are_rejected() {
         for schedule in [
             "*/5 7 * * *",
-            "0 7 1 * *",
+            "0 7 1 * 1",
+            "0 7 0 * *",
+            "0 7 1 1 *",
+            "* 7 * * *",
             "0 24 * * *",
             "0 7 * * 5-1",
             "0 7 * * */2",
             "@daily",
             "",
         ] {
-            assert!(moments(schedule).is_err(), "{schedule}");
+            assert!(Periods::new([schedule, "0 9 * * *"]).is_err(), "{schedule}");
         }
     }
 }

@@ -2,7 +2,7 @@
 //! that HPAs and `ScaledObject`s share.
 
 use anyhow::{Context, Result, bail, ensure};
-use autoscaler_api::v1beta1::{Metric, Spec, VERSION};
+use autoscaler_api::v1beta1::{Spec, VERSION};
 use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
@@ -152,10 +152,8 @@ fn ensure_rules(spec: &Spec) -> Result<()> {
         );
     }
     if spec.min_replicas == 0 {
-        let wakes =
-            |metric: &Metric| metric.prometheus.is_some() || metric.external.is_some() || metric.object.is_some();
         ensure!(
-            spec.queue.is_some() || spec.metrics.iter().any(wakes),
+            spec.has_waking_metric() || spec.is_woken_only_by_schedules(),
             "minReplicas is 0, and no metric could wake the target"
         );
         let scale_up = &json!(spec.behavior)["scaleUp"];

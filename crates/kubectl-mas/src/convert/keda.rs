@@ -5,6 +5,7 @@ mod exporters;
 mod fields;
 mod formula;
 mod kafka;
+pub(super) mod kept;
 mod placeholder;
 mod triggers;
 
@@ -16,9 +17,9 @@ use serde_json::{Value, json};
 use self::fields::{count, flag, optional};
 pub(super) use self::placeholder::with_placeholders;
 use self::triggers::Converted;
-use super::cron;
+use super::cron::{self, Periods};
 use super::draft::{Draft, Effect, is_label};
-use super::schedules::Week;
+use super::schedules::minimums;
 use crate::prometheus::bracketed;
 
 /// The seconds between two decisions of KEDA's HPA, which is also the operator's default.
@@ -50,8 +51,7 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
         draft.note_effect(Effect::Uncertain, "/spec/metrics/0", text);
     }
     let triggers = combined.as_ref().map_or(triggers, |trigger| vec![trigger]);
-    let least = count(spec, "minReplicaCount")?.unwrap_or(0);
-    let most = count(spec, "maxReplicaCount")?.unwrap_or(100);
+    let (least, most) = bounds(spec)?;
     let idle = count(spec, "idleReplicaCount")?;
     let would_sleep = least == 0 || idle == Some(0);
     let (schedules, triggers) = split_triggers(triggers, (least, most), would_sleep);
@@ -67,12 +67,50 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     // metric. With a `value` target, a cap on the lag is not a cap on the replicas.
     let is_alone = converted.len() == 1 && !(sleeps && least > 1) && converted[0].metric["target"]["value"].is_null();
     let metrics = all_metrics(draft, &converted, sleeps.then_some(least), is_alone);
+    // KEDA ignores CPU and memory when it decides whether to scale to zero.
+    let follows_schedules = schedules.is_some() && is_complete && !sleeps && (would_sleep || converted.is_empty());
+    let min = if sleeps || follows_schedules { 0 } else { least.max(1) };
+    set_fields(draft, object, (min, most), metrics)?;
+    if let Some((zone, schedules)) = schedules {
+        draft.spec()["timeZone"] = zone.into();
+        draft.spec()["schedules"] = schedules.into();
+    }
+    if follows_schedules {
+        draft.spec()["cooldown"] = Value::Null;
+        let text = "while no scheduled minimum applies, the target is scaled to zero, as fast as behavior.scaleDown \
+                    allows, and without cooldownPeriod";
+        draft.note("/spec/schedules", text);
+    }
+    let start = |trigger: &Value| optional(&trigger["metadata"], "start").filter(|_| trigger["type"] == "cron");
+    let starts = spec["triggers"].as_array().into_iter().flatten().filter_map(start);
+    for start in starts.filter(|start| cron::is_whole_days(start)) {
+        let text = format!(
+            "the cron start {start:?} became whole days. KEDA is not active on such days, because the next start always \
+             comes before the next end"
+        );
+        draft.note_effect(Effect::Uncertain, "/spec", text);
+    }
+    if is_alone && let Some(consumers) = &converted[0].consumers {
+        kafka::complete_alone(draft, consumers);
+    }
+    Ok(())
+}
+
+/// Returns `minReplicaCount` and `maxReplicaCount`, or KEDA's defaults.
+fn bounds(spec: &Value) -> Result<(u32, u32)> {
+    let least = count(spec, "minReplicaCount")?.unwrap_or(0);
+    Ok((least, count(spec, "maxReplicaCount")?.unwrap_or(100)))
+}
+
+/// Sets the bounds and the metrics, and converts the fields that do not depend on the triggers.
+fn set_fields(draft: &mut Draft, object: &Value, (min, max): (u32, u32), metrics: Vec<Value>) -> Result<()> {
+    let spec = &object["spec"];
     // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
     let interval = count(spec, "pollingInterval")?.filter(|seconds| *seconds < HPA_INTERVAL);
-    let wait = count(spec, "cooldownPeriod")?.filter(|_| sleeps);
+    let wait = count(spec, "cooldownPeriod")?.filter(|_| min == 0);
     let fields = [
-        ("minReplicas", json!(if sleeps { 0 } else { least.max(1) })),
-        ("maxReplicas", json!(most)),
+        ("minReplicas", json!(min)),
+        ("maxReplicas", json!(max)),
         ("intervalSeconds", json!(interval)),
         ("metrics", metrics.into()),
         ("behavior", behavior(draft, object)),
@@ -82,17 +120,13 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
         ),
         (
             "fallback",
-            fallback(&spec["fallback"], interval.unwrap_or(HPA_INTERVAL), most)?,
+            fallback(&spec["fallback"], interval.unwrap_or(HPA_INTERVAL), max)?,
         ),
     ];
     for (name, value) in fields {
         draft.spec()[name] = value;
     }
-    set_schedules(draft, schedules);
     note_differences(draft, spec);
-    if is_alone && let Some(consumers) = &converted[0].consumers {
-        kafka::complete_alone(draft, consumers);
-    }
     Ok(())
 }
 
@@ -128,24 +162,13 @@ fn all_metrics(draft: &mut Draft, converted: &[Converted], while_active: Option<
     metrics
 }
 
-fn set_schedules(draft: &mut Draft, schedules: Option<Schedules>) {
-    if let Some((zone, schedules)) = schedules {
-        if schedules.iter().any(|schedule| schedule["maxReplicas"] == 0) {
-            let text = "outside the cron periods the target is scaled to zero, as fast as behavior.scaleDown allows, and without cooldownPeriod";
-            draft.note("/spec/schedules", text);
-        }
-        draft.spec()["timeZone"] = zone.into();
-        draft.spec()["schedules"] = schedules.into();
-    }
-}
-
 /// A time zone and the schedules in it.
 type Schedules = (String, Vec<Value>);
 
 /// Converts those `cron` triggers to schedules for which that is exact, and returns them and the other triggers.
 ///
-/// All schedules share the time zone of the first. Nothing is converted unless a metric remains, because the target
-/// could then never scale down.
+/// All schedules share the time zone of the first. Nothing is converted if the other triggers give no metric, because
+/// the target could then never scale down.
 fn split_triggers(
     triggers: Vec<&Value>,
     (least, most): (u32, u32),
@@ -153,7 +176,7 @@ fn split_triggers(
 ) -> (Option<Schedules>, Vec<&Value>) {
     // With `idleReplicaCount`, `minReplicaCount` applies only while a trigger is active.
     let floor = if would_sleep { least } else { 0 };
-    let (mut zone, mut schedules, mut periods, mut others) = (None, Vec::new(), Vec::new(), Vec::new());
+    let (mut zone, mut schedules, mut others) = (None, Vec::new(), Vec::new());
     for (trigger, number) in triggers.iter().copied().zip(1..) {
         match exact_cron(trigger).filter(|(own, ..)| own == zone.get_or_insert_with(|| own.clone())) {
             Some((_, replicas, own)) => {
@@ -161,30 +184,25 @@ fn split_triggers(
                     .as_str()
                     .filter(|name| is_label(name) && name.len() <= MAX_METRIC_NAME - 3);
                 let name = name.map_or_else(|| format!("cron{number}"), str::to_owned);
-                schedules.extend(Week::new(&own).schedules(&name, "minReplicas", replicas.max(floor).min(most)));
-                periods.extend(own);
+                schedules.extend(minimums(&own, &name, replicas.max(floor).min(most)));
             }
             None => others.push(trigger),
         }
     }
-    // KEDA ignores CPU and memory when it decides whether to scale to zero.
-    let is_resource = |trigger: &&Value| trigger["type"] == "cpu" || trigger["type"] == "memory";
-    if would_sleep && others.iter().all(is_resource) {
-        schedules.extend(
-            Week::new(&periods)
-                .complement()
-                .schedules("outside.cron", "maxReplicas", 0),
-        );
+    // Without metrics, `minReplicas` must be 0, or the autoscaler would get the default CPU metric.
+    if others.is_empty() && !would_sleep {
+        schedules.push(json!({"name": "outside.cron", "minReplicas": least, "from": "00:00", "until": "24:00"}));
     }
     let is_metric = |trigger: &&Value| trigger["type"] != "cron" && triggers::convert(trigger).is_ok();
-    match zone.filter(|_| others.iter().any(is_metric) && schedules.len() <= MAX_SCHEDULES) {
+    let can_scale_down = others.is_empty() || others.iter().any(is_metric);
+    match zone.filter(|_| can_scale_down && schedules.len() <= MAX_SCHEDULES) {
         Some(zone) => (Some((zone, schedules)), others),
         None => (None, triggers),
     }
 }
 
 /// The time zone, the replicas and the periods of a `cron` trigger.
-type Cron = (String, u32, Vec<(i32, i32)>);
+type Cron = (String, u32, Periods);
 
 /// Returns the settings of a `cron` trigger, if a schedule can replace it.
 fn exact_cron(trigger: &Value) -> Option<Cron> {
@@ -194,11 +212,9 @@ fn exact_cron(trigger: &Value) -> Option<Cron> {
     let replicas = count(metadata, "desiredReplicas")
         .ok()?
         .filter(|replicas| *replicas > 0)?;
-    let periods = cron::periods([&start?, &end?]).ok()?;
-    periods
-        .iter()
-        .all(|(_, length)| *length > 0)
-        .then_some((zone, replicas, periods))
+    let periods = Periods::new([&start?, &end?]).ok()?;
+    let is_exact = periods.list.iter().all(|(_, length)| *length > 0);
+    is_exact.then_some((zone, replicas, periods))
 }
 
 /// Returns the HPA's `behavior`, with each direction disabled that an annotation has paused.

@@ -221,18 +221,35 @@ fn cron_trigger_beside_a_metric_becomes_a_schedule_in_the_first_time_zone() {
 #[test]
 fn cron_trigger_beside_cpu_switches_the_target_off_between_its_periods() {
     let cpu = "{type: cpu, metricType: Utilization, metadata: {value: '60'}}";
-    let maximums = |more| {
-        let spec = spec_of(&scaled_object(more, &[cpu, &cron("Europe/Berlin")]));
-        let schedules = spec["schedules"].as_array().unwrap().iter();
-        schedules.filter(|schedule| schedule["maxReplicas"] == 0).count()
-    };
-    assert_eq!([maximums("minReplicaCount: 0"), maximums("minReplicaCount: 1")], [2, 0]);
+    for least in [0, 1] {
+        let spec = spec_of(&scaled_object(
+            &format!("minReplicaCount: {least}"),
+            &[cpu, &cron("Europe/Berlin")],
+        ));
+        assert_eq!(
+            (&spec["minReplicas"], spec["schedules"].as_array().unwrap().len()),
+            (&json!(least), 1)
+        );
+    }
 }
 
 #[test]
-fn scaled_object_with_only_cron_triggers_is_converted_to_queries() {
-    let spec = spec_of(&scaled_object("", &[&cron("Europe/Berlin")]));
-    assert!(spec["schedules"].is_null() && spec["metrics"][0]["prometheus"].is_object());
+fn scaled_object_with_only_cron_triggers_needs_no_metric() {
+    for (more, minimums) in [
+        ("cooldownPeriod: 60", json!([5])),
+        ("minReplicaCount: 2", json!([5, 2])),
+    ] {
+        let spec = spec_of(&scaled_object(more, &[&cron("Europe/Berlin")]));
+        assert_eq!(
+            [&spec["minReplicas"], &spec["metrics"], &spec["cooldown"]],
+            [&json!(0), &Value::Null, &Value::Null]
+        );
+        let schedules = spec["schedules"].as_array().unwrap().iter();
+        assert_eq!(
+            schedules.map(|it| it["minReplicas"].clone()).collect::<Value>(),
+            minimums
+        );
+    }
 }
 
 #[test]

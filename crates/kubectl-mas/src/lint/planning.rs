@@ -1,5 +1,6 @@
 //! Finds mistakes in schedules, and metrics that do not suit a forecast.
 
+use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
 use autoscaler_api::v1beta1::Queue;
 
@@ -9,10 +10,16 @@ use crate::metric::Metric;
 use crate::setting::pointer;
 
 pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mistake> {
-    let errors = Calendar::new(spec).errors.into_iter();
-    let mut mistakes: Vec<_> = errors
-        .map(|error| Mistake::new(Rule::Invalid, pointer(&error.path), error.message))
-        .collect();
+    let calendar = Calendar::new(spec);
+    let mistake = |error: SpecError| Mistake::new(Rule::Invalid, pointer(&error.path), error.message);
+    let mut mistakes: Vec<_> = calendar.errors.into_iter().map(mistake).collect();
+    // Only a warning, because the autoscaler still works.
+    mistakes.extend(
+        calendar
+            .ineffective
+            .into_iter()
+            .map(|error| mistake(error).guessed(true)),
+    );
     if spec.forecast.is_none() {
         return mistakes;
     }

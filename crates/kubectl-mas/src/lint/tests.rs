@@ -320,7 +320,7 @@ async fn lint_reports_an_unsuitable_forecast_and_an_unknown_time_zone(
     "10 NoForecast"
 )]
 #[tokio::test]
-async fn r36_mistakes_in_counting_jobs_are_found(#[case] fields: &str, #[case] expected: &str) {
+async fn r39_mistakes_in_counting_jobs_are_found(#[case] fields: &str, #[case] expected: &str) {
     let head = WEB.split("  metrics:").next().unwrap();
     let found = linted(&format!("{head}  minReplicas: 0\n  {fields}\n")).await;
     assert_eq!(found.len(), usize::from(!expected.is_empty()), "{found:?}");

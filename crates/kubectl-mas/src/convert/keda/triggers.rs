@@ -74,8 +74,8 @@ pub(super) fn metrics(draft: &mut Draft, triggers: &[&Value]) -> Result<(Vec<Con
         );
         metrics.push(converted);
     }
-    ensure!(!metrics.is_empty(), unsupported.join("; "));
     let is_complete = unsupported.is_empty();
+    ensure!(is_complete || !metrics.is_empty(), unsupported.join("; "));
     for why in unsupported {
         draft.note_effect(Effect::DroppedTrigger, "/spec/metrics", why);
     }
@@ -149,7 +149,7 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
                 vec![note],
             )
         }
-        _ => bail!("write a query on the metrics of that system's Prometheus exporter"),
+        _ => bail!("use --keep-keda, or write a query on the metrics of that system's Prometheus exporter"),
     };
     Ok(Converted {
         metric,
