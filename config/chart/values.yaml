@@ -59,7 +59,7 @@ monitoring:
 
 # For autoscalers with spec.membership (docs/guide/stateful.md).
 members:
-  # The namespaces that have such autoscalers. The membership role is bound in each.
+  # The namespaces that have such autoscalers. The membership role is bound in each that exists.
   namespaces: []
   # Also let the operator list nodes, and remove its finalizer in a namespace that is being deleted.
   clusterRights: false
@@ -83,6 +83,13 @@ otherKinds: []
 
 # Any other flag, as its variable (docs/reference/flags.md): {MAX_MODE: dryrun}
 env: {}
+
+# Sidecars of the operator, such as a proxy that signs queries. ../values has them for Amazon, Google and Azure. The
+# operator uses port 8080.
+extraContainers: []
+serviceAccount:
+  # For a cloud's workload identity: {eks.amazonaws.com/role-arn: ROLE}
+  annotations: {}
 
 # One replica is the leader, and the others are standbys.
 replicas: 2

@@ -52,6 +52,25 @@ fn every_documented_value_changes_the_rendered_chart() {
     }
 }
 
+#[rstest]
+fn managed_prometheus_is_queried_through_a_sidecar(#[values("amazon", "google", "azure")] cloud: &str) {
+    let values = std::fs::read_to_string(built(&format!("config/values/{cloud}.yaml"))).unwrap();
+    let containers = only("Deployment", &values)["spec"]["template"]["spec"]["containers"].take();
+    let mut variables = containers[0]["env"].as_array().unwrap().iter();
+    let url = variables.find(|it| it["name"] == "PROMETHEUS_URL").unwrap()["value"]
+        .as_str()
+        .unwrap();
+    let address = url.split('/').nth(2).unwrap();
+    let port = address.strip_prefix("127.0.0.1:").unwrap();
+    // Azure's proxy takes only a port.
+    assert!(
+        containers[1]
+            .to_string()
+            .contains(if cloud == "azure" { port } else { address })
+    );
+    assert!(only("ServiceAccount", &values)["metadata"]["annotations"].is_object());
+}
+
 #[test]
 fn header_values_are_rendered_literally() {
     let values =

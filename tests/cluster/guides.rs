@@ -11,6 +11,8 @@ use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{OPERATOR_IMAGE, PROGRAM_ADDRESS};
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
 
+use serde_json::{Value, json};
+
 use crate::chart::row_values;
 use crate::installation::{CHART, DEADLINE};
 use crate::test_namespace::{OPERATOR, TestNamespace, with_unchecked_namespace};
@@ -42,6 +44,39 @@ async fn commands_in_the_guides_set_up_workloads_that_scale() {
         ns.nothing_was_forbidden();
         uninstall(ns).await;
         in_one_namespace(ns).await;
+    })
+    .await;
+}
+
+/// A TCP proxy on 127.0.0.1, in place of a cloud's proxy.
+const PROXY: &str = "
+import socket, threading
+def pump(source, sink):
+    while data := source.recv(65536):
+        sink.sendall(data)
+    sink.shutdown(socket.SHUT_WR)
+server = socket.create_server(('127.0.0.1', 9090))
+while True:
+    client, upstream = server.accept()[0], socket.create_connection(('prometheus.monitoring', 9090))
+    for ends in (client, upstream), (upstream, client):
+        threading.Thread(target=pump, args=ends, daemon=True).start()
+";
+
+#[tokio::test]
+async fn operator_queries_through_a_sidecar_with_the_values_for_a_cloud() {
+    with_unchecked_namespace("sidecar", async |ns| {
+        ns.installation.uninstall().await;
+        let mut values: Value = serde_saphyr::from_str(include_str!("../../config/values/google.yaml")).unwrap();
+        values["extraContainers"][0]["image"] = json!("localhost/python:1");
+        values["extraContainers"][0]["args"] = json!(["-c", PROXY]);
+        ns.installation.reader.write("sidecar.json", &values.to_string()).await;
+        let command = format!(
+            "helm install metric-autoscaler {CHART} -n metric-autoscaler --create-namespace --wait -f sidecar.json"
+        );
+        run(ns, &command).await;
+        ns.start_autoscaled_web(3).await;
+        ns.installation.uninstall_chart().await;
+        run(ns, "kubectl delete -f dist/crds.yaml").await;
     })
     .await;
 }

@@ -14,6 +14,20 @@ installation for the whole cluster must fail instead of scaling everything twice
 {{ $text }}
 {{- end -}}
 
+{{/*
+(list $ NAMES): renders a JSON list of those namespaces in which a RoleBinding can be created, so that a deleted one does
+not fail every upgrade. Without a cluster, as in `helm template`, it lists all. A namespaced release may not read any.
+*/}}
+{{- define "metric-autoscaler.existing" -}}
+{{- $names := last . | default list | uniq -}}
+{{- $release := (first .).Release.Namespace -}}
+{{- range without $names $release -}}
+  {{- $phase := dig "status" "phase" "" (lookup "v1" "Namespace" "" .) -}}
+  {{- if and (ne $phase "Active") (lookup "v1" "Namespace" "" "kube-system") }}{{ $names = without $names . }}{{ end -}}
+{{- end -}}
+{{ toJson $names }}
+{{- end -}}
+
 {{/* Renders a value as text. Helm reads numbers as floats, and would print the tenant 1234567 with an exponent. */}}
 {{- define "metric-autoscaler.text" -}}
 {{ kindIs "string" . | ternary . (toJson .) }}

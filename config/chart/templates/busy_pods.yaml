@@ -6,7 +6,7 @@
 {{- end }}
 ---
 {{ include "metric-autoscaler.config" (list . "guard/busy_pods") }}
-{{- range uniq $namespaces }}
+{{- range include "metric-autoscaler.existing" (list . $namespaces) | fromJsonArray }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

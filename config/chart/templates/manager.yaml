@@ -42,6 +42,7 @@
   {{- $_ = set $pod.spec "volumes" (append $pod.spec.volumes $volume) }}
   {{- $_ = set $container "volumeMounts" (append $container.volumeMounts (dict "name" $volume.name "mountPath" $path "readOnly" true)) }}
 {{- end }}
+{{- $_ = set $pod.spec "containers" (concat $pod.spec.containers (.Values.extraContainers | default list)) }}
 {{ toYaml $deployment }}
 {{- range list "manager/pod_disruption_budget" "manager/service" "network/ingress" }}
 ---

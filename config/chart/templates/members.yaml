@@ -1,5 +1,5 @@
 {{- $operator := list (dict "kind" "ServiceAccount" "name" "metric-autoscaler" "namespace" .Release.Namespace) | toJson }}
-{{- range .Values.members.namespaces }}
+{{- range include "metric-autoscaler.existing" (list . .Values.members.namespaces) | fromJsonArray }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

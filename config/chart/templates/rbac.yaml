@@ -1,4 +1,8 @@
-{{- $files := list "rbac/service_account" "rbac/lease" "rbac/leader_role" "rbac/leader_role_binding" }}
+{{- $account := include "metric-autoscaler.config" (list . "rbac/service_account") | fromYaml }}
+{{- with get (.Values.serviceAccount | default dict) "annotations" }}{{ $_ := set $account.metadata "annotations" . }}{{ end }}
+{{ toYaml $account }}
+
+{{- $files := list "rbac/lease" "rbac/leader_role" "rbac/leader_role_binding" }}
 {{- if not .Values.namespaced }}
   {{- $files = concat $files (list "crd/user_roles" "rbac/metrics_role" "rbac/profile_role" "rbac/membership_role" "priority/flow_schema") }}
 {{- end }}
