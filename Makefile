@@ -78,7 +78,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 50 minutes o
 test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-queues test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
+	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
 ##@ Single suites
 
@@ -112,7 +112,7 @@ FILTER ?=
 test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
 	@# The tests mostly wait, so more of them run at once than there are cores. The skipped modules have their own targets.
 	$(CARGO) test --locked --workspace --test apiserver -- --test-threads 12 \
-		--skip membership:: --skip backends:: --skip side_by_side:: --skip real_queues:: $(FILTER)
+		--skip membership:: --skip backends:: --skip side_by_side:: --skip real_queues:: --skip integrations:: $(FILTER)
 
 .PHONY: test-extended
 test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
@@ -138,6 +138,16 @@ test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and 
 	@$(call packages,mvn,maven)
 	@# Few tests at once, because workers that wait for a processor would distort the figures.
 	$(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 2 $(or $(FILTER),real_queues::)
+
+# Runs in its own network namespace, because these controllers listen on every address.
+IN_OWN_NETWORK := ["unshare", "--map-root-user", "--net", "sh", "-c", "ip link set lo up && exec \"$$0\" \"$$@\""]
+
+.PHONY: test-integrations
+test-integrations: programs tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts and Helm (Linux, micromamba; FILTER=integrations::keda)
+	@$(call packages,ip,iproute2)
+	@$(PROGRAMS)/testkit binaries --integrations
+	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = $(IN_OWN_NETWORK)' \
+		-- --nocapture --test-threads 3 $(or $(FILTER),integrations::)
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)

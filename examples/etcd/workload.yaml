@@ -12,6 +12,8 @@ data:
   etcd.yaml: |
     auto-compaction-mode: periodic
     auto-compaction-retention: 1h
+    # The JSON API, which the operator uses. With a configuration file, etcd 3.4 does not serve it by default.
+    enable-grpc-gateway: true
   # With TLS, all members share a certificate for *.etcd.NAMESPACE.svc.cluster.local, with the usages `server auth` and
   # `client auth`. Mount its Secret into both containers at /etc/etcd-tls, and let CLIENT_URL and LISTEN_CLIENT_URL begin with
   # https. Port 2381 needs no certificate: add it to the container and to the Service etcd, and use it in readinessProbe and

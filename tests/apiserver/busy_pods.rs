@@ -101,7 +101,7 @@ async fn r34_least_busy_pods_go_when_the_wait_ends_and_a_restart_does_not_prolon
 
 #[tokio::test]
 async fn r34_failing_query_blocks_only_scaling_down() {
-    let workers = Workers::deployment("busy-failing", &[0, 0, 0]).await;
+    let workers = Workers::deployment("busy-failing", &[1, 0, 0]).await;
     let env = &workers.env;
     env.proxy.inject_for(JOBS, Fault::Hang);
     let _operator = env.operator().await;
@@ -115,8 +115,8 @@ async fn r34_failing_query_blocks_only_scaling_down() {
     // The two new pods have no series, so they count as busy.
     env.proxy.clear();
     env.set_load(100.0).await;
-    env.wait_replicas("Deployment", "web", 2).await;
-    workers.wait_left(&[]).await;
+    env.wait_replicas("Deployment", "web", 3).await;
+    workers.wait_left(&[0]).await;
     env.wait_condition("web", "AbleToSelectPods", "True", "IdlePodsFirst")
         .await;
 }

@@ -40,7 +40,7 @@ async fn each_action_logs_one_json_line_without_tokens_or_queries() {
     let lines = lines(&env, "json");
     let scaled: Vec<&Value> = lines.iter().filter(|line| line.get("to").is_some()).collect();
     assert_eq!(scaled.len(), 1, "{scaled:#?}");
-    assert_eq!((&scaled[0]["name"], &scaled[0]["to"]), (&"web".into(), &"3".into()));
+    assert_eq!((&scaled[0]["name"], &scaled[0]["to"]), (&"web".into(), &3.into()));
     let is_warning = |line: &&Value| line["name"] == "lost" && line["condition"] == "Ready" && line["level"] == "WARN";
     let warnings: Vec<&Value> = lines.iter().filter(is_warning).collect();
     assert_eq!(warnings.len(), 1, "{warnings:#?}");

@@ -45,10 +45,10 @@ fn every_config_directory_is_tested() {
     let names: BTreeSet<String> = directories
         .map(|entry| entry.file_name().into_string().unwrap())
         .collect();
-    // These three have their own tests. Profiles cannot be applied until their CRD is served.
+    // These have their own tests. Profiles cannot be applied until their CRD is served.
     let tested = TARGETS
         .into_iter()
-        .chain(["profiles", "chart", "overlays"])
+        .chain(["profiles", "chart", "overlays", "values"])
         .map(str::to_owned);
     assert_eq!(names, tested.collect());
 }

@@ -141,6 +141,8 @@ async fn r10_pods_without_a_series_count_as_idle_in_a_scale_up() {
         status.decisions.iter().any(|line| mentions(line, &terms)).then_some(())
     })
     .await;
+    env.wait_summary_mentions("web", &["300 per pod", "counted as idle", "within tolerance"])
+        .await;
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! `spec.queue` together with each other feature, and with lost, late and doubled data (R36). The test exports the
+//! `spec.queue` together with each other feature, and with lost, late and doubled data (R39). The test exports the
 //! queue's series. `real_queues.rs` has real brokers and workers.
 
 use std::time::Duration;
@@ -50,7 +50,7 @@ async fn assert_stays(env: &TestEnv, operator: &Operator, replicas: u32) {
 }
 
 #[tokio::test]
-async fn r36_queue_is_explained_and_the_largest_proposal_wins() {
+async fn r39_queue_is_explained_and_the_largest_proposal_wins() {
     let env = started("queue-metric", 1, 600.0, 12.0).await;
     env.set_load(100.0).await;
     let metric = json!({"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
@@ -72,7 +72,7 @@ async fn r36_queue_is_explained_and_the_largest_proposal_wins() {
 }
 
 #[tokio::test]
-async fn r36_queue_scales_to_zero_and_wakes_without_the_series_of_its_workers() {
+async fn r39_queue_scales_to_zero_and_wakes_without_the_series_of_its_workers() {
     let env = started("queue-zero", 2, 0.0, 1.0).await;
     let operator = autoscale(&env, json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 1}})).await;
     env.wait_wanted("Deployment", "web", 1).await;
@@ -94,7 +94,7 @@ async fn r36_queue_scales_to_zero_and_wakes_without_the_series_of_its_workers() 
 }
 
 #[tokio::test]
-async fn r36_backlog_that_only_the_workers_export_keeps_the_last_replica() {
+async fn r39_backlog_that_only_the_workers_export_keeps_the_last_replica() {
     let workers = Workers::deployment("queue-own", &[0]).await;
     let env = &workers.env;
     set(env, "running", 0.0).await;
@@ -105,7 +105,7 @@ async fn r36_backlog_that_only_the_workers_export_keeps_the_last_replica() {
 }
 
 #[tokio::test]
-async fn r36_scale_down_of_a_queue_spares_its_busy_pods() {
+async fn r39_scale_down_of_a_queue_spares_its_busy_pods() {
     let workers = Workers::deployment("queue-busy", &[0, 1, 0, 1]).await;
     let env = &workers.env;
     set(env, "waiting", 0.0).await;
@@ -134,7 +134,7 @@ async fn r36_scale_down_of_a_queue_spares_its_busy_pods() {
 }
 
 #[tokio::test]
-async fn r36_queue_is_limited_by_a_cap_and_by_schedules() {
+async fn r39_queue_is_limited_by_a_cap_and_by_schedules() {
     let env = started("queue-limits", 1, 840.0, 1.0).await;
     let _operator = autoscale(&env, json!({"maxReplicasFrom": {"query": "vector(5)"}})).await;
     let limit = env
@@ -155,7 +155,7 @@ async fn r36_queue_is_limited_by_a_cap_and_by_schedules() {
 }
 
 #[tokio::test]
-async fn r36_rollout_blocks_only_the_scale_down_of_a_queue() {
+async fn r39_rollout_blocks_only_the_scale_down_of_a_queue() {
     let env = started("queue-rollout", 4, 0.0, 4.0).await;
     let _operator = autoscale(&env, json!({})).await;
     // No node has that label, so the rollout hangs.
@@ -171,7 +171,7 @@ async fn r36_rollout_blocks_only_the_scale_down_of_a_queue() {
 }
 
 #[tokio::test]
-async fn r36_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fallback() {
+async fn r39_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fallback() {
     let env = started("queue-lost", 4, 0.0, 4.0).await;
     let operator = autoscale(&env, json!({"fallback": {"minReplicas": 8, "afterSeconds": 2}})).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
@@ -191,7 +191,7 @@ async fn r36_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fa
 }
 
 #[tokio::test]
-async fn r36_worker_that_is_not_scraped_counts_as_fully_loaded() {
+async fn r39_worker_that_is_not_scraped_counts_as_fully_loaded() {
     let workers = Workers::deployment("queue-unscraped", &[0; 4]).await;
     let env = &workers.env;
     set(env, "waiting", 0.0).await;
@@ -217,7 +217,7 @@ async fn r36_worker_that_is_not_scraped_counts_as_fully_loaded() {
 }
 
 #[tokio::test]
-async fn r36_late_arrivals_count_in_full() {
+async fn r39_late_arrivals_count_in_full() {
     plane().await;
     let late = (Duration::from_mins(30), Duration::from_mins(2));
     let options =
@@ -232,7 +232,7 @@ async fn r36_late_arrivals_count_in_full() {
 }
 
 #[tokio::test]
-async fn r36_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
+async fn r39_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
     plane().await;
     let old = r#"waiting{job="exporter",instance="old:80",pod="exporter-old"}"#;
     let options = PrometheusOptions::default().with_history(old, Duration::from_hours(1), SCRAPE, |_| 360.0);

@@ -26,7 +26,7 @@ const PHASES: [(f64, f64); 4] = [(7.0, 3.5), (10.0, 3.5), (5.0, 7.0), (7.0, 3.5)
 
 #[rstest]
 #[tokio::test]
-async fn r36_stream_of_short_jobs_is_served_from_zero_through_a_step_and_a_broker_outage(
+async fn r39_stream_of_short_jobs_is_served_from_zero_through_a_step_and_a_broker_outage(
     #[values(System::Celery, System::Kafka, System::Rq, System::Rabbitmq)] system: System,
 ) {
     let (ours, theirs) = join!(Pool::start(system, 0), Pool::start(system, 0));
@@ -111,7 +111,7 @@ async fn r34_no_long_job_is_interrupted_or_stranded_on_the_way_to_zero(
 }
 
 #[tokio::test]
-async fn r36_short_jobs_that_never_wait_keep_the_last_replica() {
+async fn r39_short_jobs_that_never_wait_keep_the_last_replica() {
     let pool = Pool::start(System::Rq, 1).await;
     pool.serve(&[Job::new(0.0, 0.1)]).await;
     pool.wait_finished(1).await;

@@ -6,10 +6,11 @@ use std::time::Duration;
 use acceptance::docs::{marked, spec_of};
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
+use autoscaler_testkit::wait::eventually;
 use serde_json::json;
 
 use crate::brokers;
-use crate::test_env::{Operator, TestEnv, assert_mentions};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_mentions};
 
 const WEB_REPLICAS: &str = r#"kube_deployment_spec_replicas{deployment="web"}"#;
 const PARTITIONS: &str = r#"kafka_topic_partitions{topic="orders"}"#;
@@ -182,4 +183,60 @@ async fn kafka_node_pool_changes_by_one_broker_and_then_waits() {
         )
     });
     assert_eq!(wait.await.as_mins(), 60);
+}
+
+#[tokio::test]
+async fn last_weeks_load_keeps_seven_of_ten_replicas_in_an_outage_and_is_ignored_without_history() {
+    let (week, hour) = (Duration::from_hours(7 * 24), Duration::from_hours(1));
+    let last_week = (week + hour, week.saturating_sub(hour));
+    let options = PrometheusOptions::default().with_history_until(
+        r#"load{namespace="shop"}"#,
+        last_week,
+        Duration::from_secs(15),
+        |_| 1_000.0,
+    );
+    let env = TestEnv::with_prometheus("recipe-last-week", options).await;
+    env.set_load(1_000.0).await;
+    let operator = env.operator().await;
+    for (name, namespace) in [("web", "shop"), ("new", env.namespace.as_str())] {
+        env.workload("Deployment", name, 10).await;
+        let mut spec = spec_of(&marked("recipe-last-week"), namespace);
+        let load = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+        spec["metrics"] = json!([load, spec["metrics"][0]]);
+        env.create(&env.beta("Deployment", name, spec)).await;
+    }
+    env.set_load(50.0).await;
+    env.wait_wanted("Deployment", "new", 1).await;
+    env.wait_wanted("Deployment", "web", 7).await;
+    operator.wait_evaluations(6).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 7);
+}
+
+#[tokio::test]
+async fn custom_resource_scales_once_its_crd_is_patched() {
+    let env = TestEnv::new("recipe-subresource").await;
+    let size = json!({"type": "object", "properties": {"size": {"type": "integer"}}});
+    let schema = json!({"openAPIV3Schema": {"type": "object", "properties": {"spec": size, "status": size}}});
+    let version =
+        json!({"name": "v1", "served": true, "storage": true, "schema": schema, "subresources": {"status": {}}});
+    let definition = json!({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "engines.example.com"},
+        "spec": {"group": "example.com", "names": {"kind": "Engine", "plural": "engines"}, "scope": "Namespaced", "versions": [version]},
+    });
+    env.create(&definition.to_string()).await;
+    let engine = "{apiVersion: example.com/v1, kind: Engine, metadata: {name: web}, spec: {size: 1}}";
+    let manifest = format!("---\n{engine}");
+    eventually("engines are served", DEADLINE, || env.typed("create -f -", &manifest)).await;
+    let rule = "{apiGroups: [example.com], resources: [engines, engines/scale], verbs: [get, list, watch, patch]}";
+    brokers::grant(&env, &[rule]).await;
+    env.set_load(400.0).await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "Engine", "web", "").await;
+    env.wait_condition("web", "Ready", "False", "TargetHasNoScale").await;
+    env.shell(&marked("recipe-scale-subresource")[0]).await;
+    env.wait_status("web", "the engine is scaled", |status| {
+        (status.current_replicas == Some(4)).then_some(())
+    })
+    .await;
+    assert_eq!(env.api("Engine").get("web").await.unwrap().data["spec"]["size"], 4);
 }

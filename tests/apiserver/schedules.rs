@@ -1,13 +1,16 @@
 //! Schedules (R32) with the real operator. `crates/core` tests their times and their precedence.
 
-use acceptance::docs::marked;
+use acceptance::docs::{marked, spec_of};
+use autoscaler_testkit::fault_proxy::Fault;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
+use crate::per_pod;
+use crate::plugin::as_admin;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns a schedule that began an hour ago, or begins `hours` from now, and lasts for two hours.
-fn schedule(name: &str, field: &str, replicas: u32, hours: i64) -> Value {
+pub(crate) fn schedule(name: &str, field: &str, replicas: u32, hours: i64) -> Value {
     let zone = jiff::tz::TimeZone::get("Asia/Kathmandu").unwrap();
     let at = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).to_zoned(zone.clone());
     let [from, until] = [hours - 1, hours + 1].map(|hours| at(hours).strftime("%H:%M").to_string());
@@ -90,6 +93,10 @@ async fn r32_api_server_rejects_schedules_whose_replica_counts_cannot_work() {
             "minReplicas, maxReplicas or both",
         ),
         (with_members, "membership"),
+        (
+            json!({"minReplicas": 0, "timeZone": "UTC", "schedules": [schedule("a", "maxReplicas", 0, 0)]}),
+            "a schedule must have a minReplicas",
+        ),
         (json!({"forecast": {"readyAfterSeconds": 3601}}), "readyAfterSeconds"),
     ] {
         let manifest = env.beta("StatefulSet", "web", fields);
@@ -106,4 +113,83 @@ async fn r32_guides_schedules_are_valid() {
     let _operator = env.operator().await;
     env.wait_condition("web", "SchedulesValid", "True", "ValidSchedules")
         .await;
+}
+
+#[tokio::test]
+async fn r32_target_without_metrics_follows_its_schedules_and_is_off_outside_them() {
+    let mut env = TestEnv::new("schedule-only").await;
+    env.source = None;
+    env.workload("Deployment", "web", 1).await;
+    let mut spec = spec_of(&marked("schedule-only"), "shop");
+    spec["timeZone"] = json!("Asia/Kathmandu");
+    spec["schedules"] = json!([schedule("office", "minReplicas", 3, 6)]);
+    env.create(&env.beta("Deployment", "web", spec)).await;
+    let _operator = env.operator().await;
+    let summary = env.wait_summary("web", "Ready", "True", "Asleep").await;
+    assert_mentions(&summary, &["off until", "paused-until"]);
+    assert!(summary.contains("+05:45"), "{summary}");
+
+    let (office, peak) = (
+        schedule("office", "minReplicas", 3, 0),
+        schedule("peak", "minReplicas", 5, 0),
+    );
+    let typo = json!({"name": "office", "minReplicas": 3, "from": "8am", "until": "18:00"});
+    let past = json!({"name": "launch", "minReplicas": 3, "from": "2026-01-01T08:00", "until": "2026-01-01T09:00"});
+    for (schedules, replicas, reason) in [
+        (json!([office, peak]), 5, "Scheduled"),
+        (json!([office]), 3, "Scheduled"),
+        (json!([past]), 0, "Asleep"),
+        (json!([typo]), 1, "Scheduled"),
+    ] {
+        env.edit("web", json!({"spec": {"schedules": schedules}})).await;
+        env.wait_replicas("Deployment", "web", replicas).await;
+        env.wait_condition("web", "Ready", "True", reason).await;
+        assert_eq!(env.status("web").await.current_metrics, []);
+    }
+    env.wait_summary_mentions("web", &["invalid", "one replica"]).await;
+    assert_eq!(env.events("web", "MetricMissing").await, []);
+}
+
+#[tokio::test]
+async fn r32_per_pod_metric_scales_within_a_period_and_lost_data_does_not_keep_the_target_on() {
+    let env = TestEnv::new("schedule-per-pod").await;
+    env.workload("StatefulSet", "web", 0).await;
+    per_pod::set(&env, "web-0", 300.0).await;
+    let metric = json!({"prometheus": {"query": "load_of_pod", "perPod": {}}, "target": {"averageValue": 100}});
+    let on = [schedule("office", "minReplicas", 1, 0)];
+    let fields = json!({"minReplicas": 0, "metrics": [metric], "timeZone": "Asia/Kathmandu", "schedules": on});
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    let _operator = env.operator().await;
+    env.wait_wanted("StatefulSet", "web", 3).await;
+    env.proxy.inject(Fault::HangUp);
+    let later = [schedule("office", "minReplicas", 1, 6)];
+    env.edit("web", json!({"spec": {"schedules": later}})).await;
+    env.wait_wanted("StatefulSet", "web", 0).await;
+    assert_mentions(
+        &env.wait_condition("web", "Ready", "True", "Asleep").await,
+        &["not used"],
+    );
+}
+
+#[tokio::test]
+async fn r32_day_of_the_month_applies_and_a_minimum_without_effect_is_reported() {
+    let env = TestEnv::new("schedule-month").await;
+    env.set_load(10.0).await;
+    env.workload("Deployment", "web", 3).await;
+    let today = Timestamp::now().in_tz("UTC").unwrap().date();
+    let days = [today, today.tomorrow().unwrap()].map(|date| format!("{}th", date.day()));
+    let closing = json!({"name": "closing", "minReplicas": 6, "days": days, "from": "00:00", "until": "00:00"});
+    let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 50}}]);
+    let schedules = [closing, schedule("evening", "minReplicas", 1, 0)];
+    let fields = json!({"minReplicas": 3, "metrics": metrics, "timeZone": "UTC", "schedules": schedules});
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "web", 6).await;
+    let message = env
+        .wait_condition("web", "SchedulesValid", "False", "InvalidSchedule")
+        .await;
+    assert_mentions(&message, &["spec.schedules[1].minReplicas", "no effect"]);
+    let (code, findings, _) = as_admin(&env, "lint").await;
+    assert_eq!(code, 0);
+    assert_mentions(&findings, &["warning", "no effect", "set spec.minReplicas to 1"]);
 }

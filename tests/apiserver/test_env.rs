@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use autoscaler_api::{KIND, MetricAutoscaler, MetricAutoscalerStatus};
 use autoscaler_testkit::audit::{AuditLog, Mark};
+use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
@@ -266,6 +267,28 @@ impl TestEnv {
         }
     }
 
+    /// Runs a guide's commands with bash, in this environment's directory and namespace. Returns their output.
+    pub(crate) async fn shell(&self, script: &str) -> String {
+        let [kubectl] = Versions::default().locate_all([Program::Kubectl]).await.unwrap();
+        let [kubectl, plugin] = [kubectl, operator_binary()].map(|it| it.parent().unwrap().display().to_string());
+        let prelude = format!(
+            "export PATH={kubectl}:{plugin}:$PATH KUBECONFIG=$PWD/admin.kubeconfig NS={}
+            cp {} $KUBECONFIG; kubectl config set-context --current --namespace $NS >/dev/null",
+            self.namespace,
+            self.plane.kubeconfig_path().display(),
+        );
+        let mut bash = tokio::process::Command::new("bash");
+        bash.current_dir(&self.directory)
+            .args(["-ec", &format!("{prelude}\n{script}")]);
+        let output = bash.output().await.unwrap();
+        assert!(
+            output.status.success(),
+            "{script}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        String::from_utf8(output.stdout).unwrap()
+    }
+
     /// Returns the API of a kind in this namespace.
     pub(crate) fn api(&self, kind: &str) -> Api<DynamicObject> {
         let (group, version) = api_version(kind).split_once('/').unwrap_or(("", "v1"));
@@ -431,7 +454,9 @@ impl TestEnv {
 /// Returns the API version of each kind that the tests use.
 pub(crate) fn api_version(kind: &str) -> &'static str {
     match kind {
-        "Broker" => "example.com/v1",
+        "Broker" | "Engine" => "example.com/v1",
+        "Canary" => "flagger.app/v1beta1",
+        "Rollout" => "argoproj.io/v1alpha1",
         KIND => "metricautoscaler.dev/v1beta1",
         "HorizontalPodAutoscaler" => "autoscaling/v2",
         "Job" => "batch/v1",

@@ -167,6 +167,7 @@ fn status() -> Value {
         "currentReplicas": 2,
         "decisions": ["2026-11-22T10:00:00Z 1 -> 2: metric rate: 173 per replica, target 100, recommends 2"],
         "desiredReplicas": 3,
+        "effectiveMode": "Active",
         "summary": "scaling up from 2 to 3: metric rate: 173 per replica, target 100, recommends 4",
         "targets": "173/100 (avg), <Failed>/60m",
     }})
@@ -251,7 +252,7 @@ async fn the_status_is_written_only_through_its_subresource() {
     let (namespace, _) = applied("subresource", |object| object["status"] = status()["status"].clone()).await;
     let stored = kubectl(&["get", "mas", "web", "-n", &namespace, "-o", "json"]).await;
     let stored: Value = serde_json::from_str(&stored).unwrap();
-    assert_eq!(stored.get("status"), None);
+    assert_eq!(stored["status"], json!({"observedGeneration": -1}));
 }
 
 #[tokio::test]

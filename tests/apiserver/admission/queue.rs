@@ -17,7 +17,7 @@ fn with_queue(fields: &str) -> Value {
 #[case("running: b, completed: c, jobSeconds: 0.0005, jobsPerReplica: 4, drainSeconds: 1")]
 #[case("arrivals: b, jobSeconds: 2, jobSecondsFrom: c, activationValue: 5, whenMissing: Zero, source: team-a")]
 #[tokio::test]
-async fn r36_each_form_is_stored_and_may_scale_to_zero_without_metrics(#[case] fields: &str) {
+async fn r39_each_form_is_stored_and_may_scale_to_zero_without_metrics(#[case] fields: &str) {
     let mut autoscaler = with_queue(fields);
     autoscaler["spec"]["minReplicas"] = json!(0);
     autoscaler["spec"]["metrics"] = json!([]);
@@ -45,7 +45,7 @@ async fn r36_each_form_is_stored_and_may_scale_to_zero_without_metrics(#[case] f
 )]
 #[case("running: b, jobsPerReplica: 0", "spec.queue.jobsPerReplica: Invalid value: ... 1")]
 #[tokio::test]
-async fn r36_other_combinations_and_values_are_rejected(#[case] fields: &str, #[case] error: &str) {
+async fn r39_other_combinations_and_values_are_rejected(#[case] fields: &str, #[case] error: &str) {
     assert_one_error(&submit(&with_queue(fields)).await.unwrap_err(), error);
 }
 
@@ -53,7 +53,7 @@ async fn r36_other_combinations_and_values_are_rejected(#[case] fields: &str, #[
 #[case::reserved_name(vec![metric("queue")])]
 #[case::ninth_metric((0..8).map(|number| metric(&format!("m{number}"))).collect())]
 #[tokio::test]
-async fn r36_queue_is_one_of_the_eight_metrics(#[case] metrics: Vec<Value>) {
+async fn r39_queue_is_one_of_the_eight_metrics(#[case] metrics: Vec<Value>) {
     let mut autoscaler = with_queue("running: b");
     autoscaler["spec"]["metrics"] = metrics.into();
     let errors = submit(&autoscaler).await.unwrap_err();

@@ -13,7 +13,7 @@ async fn get_and_replace_with_the_typed_resource_keeps_every_field() {
     env.set_load(100.0).await;
     env.workload("StatefulSet", "web", 1).await;
     let fields = json!({
-        "minReplicas": 1, "mode": "DryRun", "dataChecks": "Disabled", "timeZone": "UTC",
+        "minReplicas": 1, "mode": "DryRun", "dataChecks": "Disabled", "ownerCheck": "Disabled", "timeZone": "UTC",
         "metrics": [{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}, "dataChecks": "Enabled"}],
         "cooldown": {"scaleUpSeconds": 5},
         "fallback": {"minReplicas": 2, "afterSeconds": 60},

@@ -120,6 +120,17 @@ async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
     let _operator = cluster.env.operator().await;
     cluster.autoscale_by("etcd", 500.0).await;
     let revisions = cluster.assert_scale_cycle().await;
+    let warnings = cluster
+        .env
+        .shell("kubectl events --for mas/broker --types Warning")
+        .await;
+    assert_eq!(warnings, "", "ordinary joins and leaves give no warning");
+    let log = fs::read_to_string(cluster.env.directory.join("operator.log")).unwrap();
+    assert_eq!(
+        log.lines().filter(|line| line.contains(": scaled namespace")).count(),
+        4,
+        "{log}"
+    );
     assert_eq!(
         violations(&revisions, &cluster.kubelet.log().calls()),
         Vec::<String>::new()

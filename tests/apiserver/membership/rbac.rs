@@ -12,6 +12,8 @@ use kube::api::DeleteParams;
 use super::member_cluster::MemberCluster;
 use crate::access::rights_in_file;
 use crate::manifests::guard;
+use crate::plugin::as_admin;
+use crate::test_env::TestEnv;
 
 const TIMEOUT: Duration = Duration::from_mins(8);
 
@@ -73,6 +75,42 @@ async fn m13_finalizer_is_released_when_the_role_binding_is_deleted_first() {
         }
     };
     delete_during_leave(&cluster, delete_others).await;
+}
+
+#[tokio::test]
+async fn m13_status_gives_the_command_that_ends_the_deletion_of_a_namespace() {
+    let cluster = MemberCluster::new("member-stuck", 3).await;
+    let env = &cluster.env;
+    env.rights_are_missing();
+    // The operator's account and its Lease are in another namespace, as in an installation.
+    let mut home = TestEnv::on(env.plane, "member-stuck-home").await;
+    home.source.clone_from(&env.source);
+    home.rights_are_missing();
+    let account = format!("--serviceaccount={}:metric-autoscaler", home.namespace);
+    env.shell(&format!(
+        "kubectl create rolebinding home --clusterrole=metric-autoscaler-membership {account}"
+    ))
+    .await;
+    let _operator = home.operator_with("operator", &["--namespace", &env.namespace]).await;
+    cluster.autoscale(300.0).await;
+    cluster.wait_steady().await;
+    let mut leave = cluster
+        .kubelet
+        .log()
+        .hold(Side::Before, |call: &Call| call.path.contains("--kill_sessions"));
+    env.set_load(200.0).await;
+    leave.reached(TIMEOUT).await.unwrap();
+    env.shell("kubectl delete rolebinding home; kubectl delete namespace $NS --wait=false")
+        .await;
+    leave.release();
+    env.wait_summary_mentions("broker", &["finalizer", "members.clusterRights"])
+        .await;
+    let (_, why, _) = as_admin(env, "why broker").await;
+    let command = why.lines().find_map(|line| line.split_once(" or run ")).unwrap().1;
+    env.shell(&format!(
+        "{command}; kubectl wait --for=delete mas/broker --timeout=60s"
+    ))
+    .await;
 }
 
 /// Deletes the autoscaler during the hard leave, and waits until it is gone. The operator keeps its finalizer until the

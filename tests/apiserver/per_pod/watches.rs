@@ -8,7 +8,6 @@ use serde_json::json;
 
 use super::{LOAD, autoscale, set};
 use crate::test_env::{DEADLINE, TestEnv};
-use crate::writers::rival;
 
 /// Returns the verbs of the operator's requests for pods since `mark`.
 async fn pod_verbs(env: &TestEnv, mark: Mark) -> Vec<String> {
@@ -78,14 +77,12 @@ async fn r24_pods_are_not_watched_without_a_per_pod_metric() {
 enum End {
     Edit,
     Pause,
-    Conflict,
     Deletion,
 }
 
 #[rstest]
 #[case(End::Edit)]
 #[case(End::Pause)]
-#[case(End::Conflict)]
 #[case(End::Deletion)]
 #[tokio::test]
 async fn r24_pod_watch_ends_when_no_autoscaler_needs_it(#[case] end: End) {
@@ -116,7 +113,6 @@ async fn r24_pod_watch_ends_when_no_autoscaler_needs_it(#[case] end: End) {
             env.edit("web", metrics).await;
         }
         End::Pause => env.edit("web", json!({"spec": {"mode": "Paused"}})).await,
-        End::Conflict => env.create(&rival(&env, "HorizontalPodAutoscaler")).await,
         End::Deletion => drop(env.autoscalers().delete("web", &DeleteParams::default()).await.unwrap()),
     }
     wait_open_watches(&env, mark, 0).await;

@@ -155,7 +155,7 @@ async fn r35_replay_applies_the_recorded_cap_and_says_that_it_ignores_busy_pods(
 }
 
 #[tokio::test]
-async fn r36_replay_sizes_a_queue_from_the_recorded_backlog_and_says_so() {
+async fn r39_replay_sizes_a_queue_from_the_recorded_backlog_and_says_so() {
     let options = PrometheusOptions::default()
         .with_history("waiting", HOUR, STEP, |age| if age < HOUR / 2 { 0.0 } else { 600.0 })
         .with_history("running", HOUR, STEP, |_| 2.0);

@@ -138,7 +138,7 @@ async fn r22_deployment_owned_by_another_controller_is_scaled_once_a_user_has_sc
     let _operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     let message = env.wait_summary("web", "Ready", "False", "TargetManaged").await;
-    assert_mentions(&message, &["Deployment owner", "one replica"]);
+    assert_mentions(&message, &["Deployment owner", "spec.ownerCheck"]);
     env.scale_by_hand("Deployment", "web", 3).await;
     env.wait_wanted("Deployment", "web", 5).await;
 }

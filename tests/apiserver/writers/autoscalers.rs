@@ -73,6 +73,32 @@ async fn hpa_or_scaled_object_blocks_scaling_while_it_exists(#[case] kind: &str)
     env.wait_wanted("Deployment", "web", 5).await;
 }
 
+/// KEDA before 2.18.2 ignores an annotation, and so goes on scaling.
+#[tokio::test]
+async fn r22_scaled_object_that_is_paused_in_both_directions_conflicts_until_its_hpa_is_disabled() {
+    let env = TestEnv::new("half-paused").await;
+    install_keda(env.plane).await;
+    env.set_load(0.0).await;
+    env.workload("Deployment", "web", 2).await;
+    for kind in ["ScaledObject", "HorizontalPodAutoscaler"] {
+        env.create(&rival(&env, kind)).await;
+    }
+    env.shell("kubectl annotate scaledobject theirs autoscaling.keda.sh/paused-scale-{in,out}=true")
+        .await;
+    let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
+    let fields = json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 1}, "metrics": metrics});
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    let _operator = env.operator().await;
+    assert_mentions(
+        &env.wait_summary("web", "Ready", "False", "TargetConflict").await,
+        &["theirs", "2.18.2"],
+    );
+    let disabled = json!({"selectPolicy": "Disabled"});
+    let patch = json!({"spec": {"behavior": {"scaleUp": disabled, "scaleDown": disabled}}});
+    env.shell(&format!("kubectl patch hpa theirs -p '{patch}'")).await;
+    env.wait_wanted("Deployment", "web", 0).await;
+}
+
 /// Another finalizer delays the deletion of the autoscaler, as `--cascade=foreground` does. The operator must stop
 /// scaling at once, because another autoscaler may already have taken over the target.
 #[tokio::test]

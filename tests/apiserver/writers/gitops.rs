@@ -1,5 +1,7 @@
 //! GitOps tools that own `spec.replicas` by server-side apply.
 
+use serde_json::{Value, json};
+
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
@@ -60,4 +62,52 @@ async fn r22_gitops_tool_that_reapplies_the_current_replica_count_is_not_a_confl
         env.wait_evaluations(2).await;
         env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     }
+}
+
+/// Flux calls an object healthy unless its status has another `observedGeneration`, or a condition says otherwise.
+#[tokio::test]
+async fn status_differs_in_its_generation_until_the_operator_has_seen_a_new_autoscaler() {
+    let env = TestEnv::new("unseen").await;
+    env.set_load(100.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    assert_eq!(env.status("web").await.observed_generation, Some(-1));
+    let _operator = env.operator().await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    assert_eq!(env.status("web").await.observed_generation, Some(1));
+    assert_eq!(env.history("web").await.uncertain_since, None);
+}
+
+#[tokio::test]
+async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back() {
+    let env = TestEnv::new("owner-check").await;
+    env.set_load(500.0).await;
+    env.shell("kubectl create configmap owner").await;
+    let uid = env
+        .shell("kubectl get configmap owner -o jsonpath={.metadata.uid}")
+        .await;
+    let mut web: Value = serde_saphyr::from_str(&manifest(&env, "  replicas: 2\n")).unwrap();
+    web["metadata"]["ownerReferences"] =
+        json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid, "controller": true}]);
+    env.create(&web.to_string()).await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    assert_mentions(
+        &env.wait_summary("web", "Ready", "False", "TargetManaged").await,
+        &["spec.ownerCheck"],
+    );
+    env.edit("web", json!({"spec": {"ownerCheck": "Disabled"}})).await;
+    for _ in 0..2 {
+        env.wait_wanted("Deployment", "web", 5).await;
+        env.shell(r#"kubectl patch deployment web --field-manager=owner -p '{"spec": {"replicas": 2}}'"#)
+            .await;
+    }
+    assert_mentions(
+        &env.wait_summary("web", "Ready", "False", "Contended").await,
+        &["owner", "gitops.md"],
+    );
+
+    let fields = json!({"ownerCheck": "Disabled", "membership": {"profileName": "etcd"}});
+    let rejected = env.typed("create -f -", &env.beta("StatefulSet", "etcd", fields)).await;
+    assert_mentions(&rejected.unwrap_err(), &["spec.ownerCheck", "membership"]);
 }

@@ -58,6 +58,10 @@ pub enum Program {
     PrometheusAdapter,
     /// Thanos Query and its sidecar.
     Thanos,
+    /// The controller of Flagger.
+    Flagger,
+    /// The controller of Argo Rollouts.
+    ArgoRollouts,
 }
 
 /// The versions of a program that the caller accepts.
@@ -107,6 +111,9 @@ impl Program {
     /// The Go programs that only `make test-backends` needs.
     pub const BACKENDS: [Self; 2] = [Self::PrometheusAdapter, Self::Thanos];
 
+    /// The Go programs that only `make test-integrations` needs.
+    pub const INTEGRATIONS: [Self; 4] = [Self::KedaOperator, Self::KedaAdapter, Self::Flagger, Self::ArgoRollouts];
+
     /// Returns the file name of the program's binary.
     pub const fn name(self) -> &'static str {
         match self {
@@ -131,6 +138,8 @@ impl Program {
             Self::KedaAdapter => "testkit-keda-adapter",
             Self::PrometheusAdapter => "testkit-prometheus-adapter",
             Self::Thanos => "thanos",
+            Self::Flagger => "testkit-flagger",
+            Self::ArgoRollouts => "testkit-argo-rollouts",
         }
     }
 
@@ -174,6 +183,8 @@ impl Program {
             (Self::KedaOperator | Self::KedaAdapter, _) => Wanted::from(2, 20),
             (Self::PrometheusAdapter, _) => Wanted::from(0, 12),
             (Self::Thanos, _) => Wanted::from(0, 42),
+            (Self::Flagger, _) => Wanted::from(1, 44),
+            (Self::ArgoRollouts, _) => Wanted::from(1, 10),
         }
     }
 }

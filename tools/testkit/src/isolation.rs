@@ -28,6 +28,8 @@ const ROOT: &str = "/sys/fs/cgroup";
 ///
 /// - `/run` is private, and writes to `/var/lib`, `/var/log` and `/opt` go to an overlay, so that daemons with fixed
 ///   paths leave nothing there.
+/// - A kubelet sets six sysctls that the whole machine shares, unless it finds its own values. So files with those values
+///   cover them.
 /// - Mount propagation is shared inside the namespace, as a kubelet requires.
 /// - The command runs in the background, because a shell in `wait` handles signals and reaps orphans. A background
 ///   command would lose its standard input and ignore Ctrl-C, so the script restores both.
@@ -40,6 +42,12 @@ for directory in /var/lib /var/log /opt; do
     aside=$scratch/aside$directory
     mkdir -p "$aside/upper" "$aside/work"
     mount -t overlay -o "lowerdir=$directory,upperdir=$aside/upper,workdir=$aside/work" overlay "$directory"
+done
+for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
+    kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
+    cover=$(mktemp -p /run)
+    echo "${setting#*=}" >"$cover"
+    mount --bind "$cover" "/proc/sys/${setting%=*}"
 done
 ip link set lo up
 trap 'exit 130' INT TERM HUP

@@ -12,6 +12,7 @@ pub mod audit;
 pub mod auth_proxy;
 pub mod binaries;
 pub mod certificates;
+pub mod delivery;
 pub mod elasticsearch;
 pub mod etcd;
 pub mod exporter;

@@ -29,13 +29,18 @@ pub fn scripts() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tools/queues"))
 }
 
+/// Returns the conda prefix with Valkey and RabbitMQ, downloading it on first use. Blocks the thread.
+pub fn servers() -> Result<PathBuf, PackageError> {
+    let packages = ["valkey-server=9.1.0", "rabbitmq-server=4.2.5"];
+    cached("valkey-9.1.0-rabbitmq-4.2.5", |root| conda(&packages, root))
+}
+
 impl QueuePrograms {
     /// Returns the programs in the cache, downloading them on first use. Blocks the thread.
     pub fn locate() -> Result<Self, PackageError> {
-        let servers = ["valkey-server=9.1.0", "rabbitmq-server=4.2.5"];
         let exporter = |root: &Path| Manager::Apt.unpack(&["prometheus-redis-exporter"], root);
         Ok(Self {
-            servers: cached("valkey-9.1.0-rabbitmq-4.2.5", |root| conda(&servers, root))?,
+            servers: servers()?,
             redis_exporter: cached("redis-exporter-debian", exporter)?.join("usr/bin/prometheus-redis-exporter"),
             java: java_home()?.join("bin/java"),
             kafka: cached_from("pom.xml", jars)?.join("*"),

@@ -33,6 +33,9 @@ enum Command {
         /// Include the monitoring backends.
         #[arg(long)]
         backends: bool,
+        /// Include KEDA, Flagger, Argo Rollouts and Valkey.
+        #[arg(long)]
+        integrations: bool,
     },
     /// Run a command in isolation, so that its processes, mounts, network and cgroups end with it. Requires root.
     Isolated {
@@ -56,7 +59,11 @@ enum Command {
 
 fn main() -> anyhow::Result<ExitCode> {
     match Command::parse() {
-        Command::Binaries { node, backends } => binaries(node, backends)?,
+        Command::Binaries {
+            node,
+            backends,
+            integrations,
+        } => binaries(node, backends, integrations)?,
         Command::Isolated { command } => return Ok(isolation::run(&command)?),
         Command::Nodes { image, command } => {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
@@ -69,8 +76,12 @@ fn main() -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn binaries(node: bool, backends: bool) -> anyhow::Result<()> {
+fn binaries(node: bool, backends: bool, integrations: bool) -> anyhow::Result<()> {
     let mut programs = Program::PLANE.to_vec();
+    if integrations {
+        programs.extend(Program::INTEGRATIONS);
+        println!("valkey {}", autoscaler_testkit::queues::servers()?.display());
+    }
     if node {
         programs.extend(Program::NODE);
     }

@@ -3,7 +3,7 @@
 //! A file lock allows one build at a time per cache folder. A binary gets its final name only when it is complete.
 
 use std::fs;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
@@ -112,6 +112,25 @@ static THANOS: Module = Module {
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.42.4",
 };
 
+static FLAGGER: Module = Module {
+    folder: "flagger",
+    version: "v1.44.0",
+    go_mod: include_str!("../../tools/flagger/go.mod"),
+    go_sum: include_str!("../../tools/flagger/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/fluxcd/flagger/pkg/version.VERSION=1.44.0",
+};
+
+// Later releases need Go 1.26.10.
+static ARGO_ROLLOUTS: Module = Module {
+    folder: "argo-rollouts",
+    version: "v1.10.1",
+    go_mod: include_str!("../../tools/argo-rollouts/go.mod"),
+    go_sum: include_str!("../../tools/argo-rollouts/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/argoproj/argo-rollouts/utils/version.version=1.10.1",
+};
+
 pub(crate) const KEDA_VERSION: &str = "v2.20.2";
 
 /// The etcd version that the API server's client is tested with in the pinned Kubernetes release.
@@ -177,6 +196,12 @@ impl GoBuild {
                 "2 minutes",
             ),
             Program::Thanos => (&THANOS, "github.com/thanos-io/thanos/cmd/thanos", "3 minutes"),
+            Program::Flagger => (&FLAGGER, "github.com/fluxcd/flagger/cmd/flagger", "2 minutes"),
+            Program::ArgoRollouts => (
+                &ARGO_ROLLOUTS,
+                "github.com/argoproj/argo-rollouts/cmd/rollouts-controller",
+                "3 minutes",
+            ),
             Program::Registry => (
                 &REGISTRY,
                 "github.com/google/go-containerregistry/cmd/registry",
@@ -203,6 +228,8 @@ impl GoBuild {
             | Program::KedaAdapter
             | Program::PrometheusAdapter
             | Program::Thanos
+            | Program::Flagger
+            | Program::ArgoRollouts
             | Program::Registry => module.version,
         };
         Self {
@@ -303,6 +330,16 @@ impl GoBuild {
     }
 }
 
+/// Returns the directory with the source code of a Go module that `tools/<folder>/go.mod` pins.
+pub(crate) fn sources(folder: &str, module: &str) -> io::Result<PathBuf> {
+    let mut go = Command::new("go");
+    go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools").join(folder));
+    let output = go.args(["mod", "download", "-json", module]).output()?;
+    let module: serde_json::Value = serde_json::from_slice(&output.stdout)?;
+    let directory = module["Dir"].as_str().map(PathBuf::from);
+    directory.ok_or_else(|| io::Error::other(module.to_string()))
+}
+
 /// Returns the compiler's standard error once it exits, and prints progress messages meanwhile.
 fn watch(name: &str, mut stderr: impl Read + Send + 'static) -> String {
     let reader = thread::spawn(move || {
@@ -375,6 +412,11 @@ mod tests {
                 format!("sigs.k8s.io/prometheus-adapter {}", PROMETHEUS_ADAPTER.version),
             ),
             (&THANOS, format!("github.com/thanos-io/thanos {}", THANOS.version)),
+            (&FLAGGER, format!("github.com/fluxcd/flagger {}", FLAGGER.version)),
+            (
+                &ARGO_ROLLOUTS,
+                format!("github.com/argoproj/argo-rollouts {}", ARGO_ROLLOUTS.version),
+            ),
             (&COREDNS, format!("github.com/coredns/coredns {}", COREDNS.version)),
             (
                 &REGISTRY,

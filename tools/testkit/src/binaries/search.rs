@@ -104,6 +104,8 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::KedaOperator
         | Program::KedaAdapter
         | Program::PrometheusAdapter
+        | Program::Flagger
+        | Program::ArgoRollouts
         | Program::Thanos => &["--version"],
         Program::Coredns => &["-version"],
         Program::KubeStateMetrics => &["version"],

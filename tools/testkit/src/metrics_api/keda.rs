@@ -3,22 +3,17 @@
 //! The adapter serves its own metrics on all interfaces, so run it only in a separate network namespace.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{fs, io};
-
-use serde_json::Value;
-use tokio::process::Command;
 
 use super::real::aggregate;
 use super::request::EXTERNAL;
-use crate::binaries::build::KEDA_VERSION;
+use crate::binaries::build::{KEDA_VERSION, sources};
 use crate::binaries::{Program, Versions};
 use crate::component::{Component, Probe};
 use crate::http::client;
 use crate::plane::{ControlPlane, PlaneError};
 use crate::ports::free_address;
 use crate::process::ProcessSpec;
-use crate::wait::eventually;
 
 /// A running KEDA installation.
 #[derive(Debug)]
@@ -37,27 +32,14 @@ impl Keda {
     pub async fn locate() -> Result<[PathBuf; 3], PlaneError> {
         let programs = [Program::KedaOperator, Program::KedaAdapter];
         let [operator, adapter] = Versions::Tested.locate_all(programs).await?;
-        let mut go = Command::new("go");
-        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/keda"));
-        let output = go
-            .args(["mod", "download", "-json", "github.com/kedacore/keda/v2"])
-            .output()
-            .await?;
-        let module: Value = serde_json::from_slice(&output.stdout).map_err(io::Error::other)?;
-        let folder = module["Dir"]
-            .as_str()
-            .ok_or_else(|| io::Error::other(module.to_string()))?;
-        Ok([operator, adapter, Path::new(folder).join("config/crd/bases")])
+        let sources = sources("keda", "github.com/kedacore/keda/v2")?;
+        Ok([operator, adapter, sources.join("config/crd/bases")])
     }
 
     /// Installs KEDA's CRDs, starts KEDA with `kubeconfig`, and waits until its metrics API is available.
     pub async fn start(plane: &ControlPlane, kubeconfig: &Path) -> Result<Self, PlaneError> {
         let [operator, adapter, definitions] = Self::locate().await?;
-        let definitions = definitions.display().to_string();
-        plane.run(&["create", "-f", &definitions]).await?;
-        let established = ["wait", "--for=condition=Established", "-f", &definitions];
-        let attempt = async || plane.run(&established).await.map_err(|error| error.to_string());
-        eventually("KEDA's CRDs are established", Duration::from_mins(1), attempt).await;
+        plane.install_definitions(&definitions).await?;
         let (keys, service, probes) = (keys(plane)?, free_address(), free_address());
         let spec = |name: &str, program| {
             ProcessSpec::new(name, program, plane.directory().join(format!("{name}.log")))

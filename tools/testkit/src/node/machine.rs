@@ -213,6 +213,8 @@ fn kubelet_configuration(node: &NodeConfig, cgroup: &str) -> serde_json::Value {
         "cgroupRoot": format!("/{cgroup}"),
         "failCgroupV1": false,
         "failSwapOn": false,
+        // Fail instead of changing a sysctl of the machine that the isolation does not cover.
+        "protectKernelDefaults": true,
         // The node shares the machine, so it enforces no allocatable limits and practically never evicts.
         "enforceNodeAllocatable": [],
         "evictionHard": {"memory.available": "1Mi", "nodefs.available": "1Mi", "imagefs.available": "1Mi"},

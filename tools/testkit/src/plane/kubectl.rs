@@ -3,11 +3,13 @@
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
+use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
 use super::{ControlPlane, PlaneError};
+use crate::wait::eventually;
 
 /// The result of running a command-line program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,6 +77,16 @@ impl ControlPlane {
     /// Runs `kubectl apply` on a file or directory.
     pub async fn apply_file(&self, path: &Path) -> Result<String, PlaneError> {
         self.run(&["apply", "-f", &path.display().to_string()]).await
+    }
+
+    /// Applies the CRDs in a file or a directory, and waits until they are established.
+    pub(crate) async fn install_definitions(&self, path: &Path) -> Result<(), PlaneError> {
+        let path = path.display().to_string();
+        self.run(&["apply", "--server-side", "-f", &path]).await?;
+        let established = ["wait", "--for=condition=Established", "-f", &path];
+        let attempt = async || self.run(&established).await.map_err(|error| error.to_string());
+        eventually("the CRDs are established", Duration::from_mins(1), attempt).await;
+        Ok(())
     }
 
     /// Runs kubectl and returns its standard output, or an error with its standard error.

@@ -1,0 +1,137 @@
+//! The recipes of `docs/guide/gitops.md`, with real Flagger and real Argo Rollouts.
+
+use std::time::Duration;
+
+use acceptance::docs::{marked, spec_of};
+use autoscaler_testkit::delivery::{argo_rollouts, flagger};
+use autoscaler_testkit::wait::eventually;
+use serde_json::{Value, json};
+
+use super::{counts_until, on_own_plane};
+use crate::brokers;
+use crate::test_env::{TestEnv, assert_mentions};
+
+/// The series that the recipes read. A replica serves 50.
+const REQUESTS: &str = "requests_in_flight";
+
+async fn wait_phase(env: &TestEnv, kind: &str, phase: &str) {
+    eventually(&format!("the {kind} is {phase}"), Duration::from_mins(3), || async {
+        let status = env.api(kind).get("web").await.unwrap().data["status"].take();
+        (status["phase"] == phase).then_some(()).ok_or(status.to_string())
+    })
+    .await;
+}
+
+/// Runs a release under a load for 6 replicas, and then raises and lowers the load. Returns the primary's counts.
+async fn release_with_flagger(env: &TestEnv, has_autoscaler_ref: bool) -> String {
+    env.exporter.set(REQUESTS, 290.0);
+    env.workload("Deployment", "web", 2).await;
+    let recipe = marked("flagger")[0].replace("shop", &env.namespace);
+    let [hpa, mut canary, mut ours]: [Value; 3] = serde_saphyr::from_multiple(&recipe).unwrap().try_into().unwrap();
+    if has_autoscaler_ref {
+        env.typed("create -f -", &hpa.to_string()).await.unwrap();
+    } else {
+        canary["spec"]["autoscalerRef"].take();
+    }
+    env.typed("create -f -", &canary.to_string()).await.unwrap();
+    wait_phase(env, "Canary", "Initialized").await;
+    let operator = env.operator().await;
+    let opt_out = ours["spec"].as_object_mut().unwrap().remove("ownerCheck");
+    env.create(&env.beta("Deployment", "web", ours["spec"].take())).await;
+    assert_mentions(
+        &env.wait_summary("web", "Ready", "False", "TargetManaged").await,
+        &["Canary web", "ownerCheck"],
+    );
+    env.edit("web", json!({"spec": {"ownerCheck": opt_out}})).await;
+    env.wait_replicas("Deployment", "web-primary", 6).await;
+
+    // As a deployment tool does, the second form also applies the manifest's replica count.
+    let replicas = if has_autoscaler_ref { 0 } else { 2 };
+    let containers = json!([{"name": "main", "image": "next"}]);
+    let patch = json!({"spec": {"replicas": replicas, "template": {"spec": {"containers": containers}}}});
+    env.shell(&format!("kubectl patch deployment web -p '{patch}'")).await;
+    wait_phase(env, "Canary", "Succeeded").await;
+    let image = env
+        .shell("kubectl get deployment web-primary -o jsonpath={..image}")
+        .await;
+    assert_eq!(image, "next");
+    operator.wait_evaluations(2).await;
+    env.exporter.set(REQUESTS, 440.0);
+    env.wait_replicas("Deployment", "web-primary", 9).await;
+    env.exporter.set(REQUESTS, 140.0);
+    counts_until(env, "web", 3).await
+}
+
+#[tokio::test]
+async fn r22_flaggers_primary_follows_its_load_through_a_promotion() {
+    let recipe = on_own_plane("flagger").await;
+    let plain = TestEnv::on(recipe.plane, "flagger-plain").await;
+    let _flagger = flagger(recipe.plane, &recipe.prometheus.url()).await.unwrap();
+    let counts = tokio::join!(release_with_flagger(&recipe, true), release_with_flagger(&plain, false));
+    assert_eq!(counts.0, "2 6 9 3");
+    // Without the HPA, the promotion copies the canary's count, and the operator corrects it.
+    assert_eq!(counts.1, "2 6 [2] 6 9 3");
+    assert_mentions(
+        plain.events("web", "ReplicasReset").await[0].message.as_ref().unwrap(),
+        &["flagger", "6 to 2"],
+    );
+}
+
+/// Waits until the Rollout's `ReplicaSet`s have these Ready pods, the oldest first.
+async fn wait_split(env: &TestEnv, expected: &str) {
+    let command = "get replicasets --sort-by=.metadata.annotations.rollout\\.argoproj\\.io/revision -o jsonpath={.items[*].status.readyReplicas}";
+    eventually(
+        &format!("the versions have {expected} pods"),
+        Duration::from_mins(1),
+        || async {
+            let split = env.typed(command, "").await?;
+            (split == expected).then_some(()).ok_or(split)
+        },
+    )
+    .await;
+    println!("{}: the versions have {expected} pods", env.namespace);
+}
+
+#[tokio::test]
+async fn argo_rollout_follows_its_load_through_a_canary_release() {
+    let env = on_own_plane("argo").await;
+    let _argo = argo_rollouts(env.plane).await.unwrap();
+    let rule = "{apiGroups: [argoproj.io], resources: [rollouts, rollouts/scale], verbs: [get, list, watch, patch]}";
+    brokers::grant(&env, &[rule]).await;
+    let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 1)).unwrap();
+    let spec = json!({"replicas": null, "strategy": {"canary": {"steps": [{"setWeight": 25}, {"pause": {}}]}}});
+    json_patch::merge(
+        &mut rollout,
+        &json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "spec": spec}),
+    );
+    env.create(&rollout.to_string()).await;
+    wait_split(&env, "1").await;
+    env.exporter.set(REQUESTS, 200.0);
+    env.prometheus
+        .wait_for(&format!("{REQUESTS}{{namespace='{}'}}", env.namespace), |_| true)
+        .await;
+    let _operator = env.operator().await;
+    let mut spec = spec_of(&marked("argo-rollouts"), &env.namespace);
+    let at_once = json!({"policies": [{"type": "Pods", "value": 20, "periodSeconds": 1}]});
+    spec["behavior"] = json!({"scaleUp": at_once, "scaleDown": {"stabilizationWindowSeconds": 0}});
+    env.create(&env.beta("Rollout", "web", spec)).await;
+    wait_split(&env, "4").await;
+
+    let release = r#"[{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": "next"}]"#;
+    env.shell(&format!("kubectl patch rollout web --type=json -p '{release}'"))
+        .await;
+    wait_phase(&env, "Rollout", "Paused").await;
+    wait_split(&env, "3 1").await;
+    for (requests, split) in [(400.0, "6 2"), (600.0, "9 3"), (400.0, "6 2")] {
+        env.exporter.set(REQUESTS, requests);
+        wait_split(&env, split).await;
+    }
+    // This is what `kubectl argo rollouts promote` sends.
+    env.shell(
+        r#"kubectl patch rollout web --subresource=status --type=merge -p '{"status": {"pauseConditions": null}}'"#,
+    )
+    .await;
+    wait_phase(&env, "Rollout", "Healthy").await;
+    wait_split(&env, "8").await;
+    assert_eq!(counts_until(&env, "web", 8).await, "1 4 8 12 8");
+}

@@ -1,0 +1,89 @@
+//! Real Helm, as the deployment tool of a workload and as the installer of the operator.
+
+use std::fs;
+
+use acceptance::docs::marked;
+
+use super::{counts_until, on_own_plane};
+use crate::shared::repository;
+use crate::test_env::assert_mentions;
+
+#[tokio::test]
+async fn r22_every_forced_upgrade_is_corrected() {
+    let env = on_own_plane("helm-force").await;
+    env.set_load(780.0).await;
+    let manifest = env
+        .workload_manifest("Deployment", "web", 1)
+        .replace("  replicas: 1\n", "");
+    env.shell("mkdir -p chart/templates; printf 'apiVersion: v2\\nname: web\\nversion: 1.0.0' >chart/Chart.yaml")
+        .await;
+    fs::write(env.directory.join("chart/templates/web.yaml"), manifest).unwrap();
+    env.shell("helm install web ./chart --server-side=false").await;
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    for _ in 0..3 {
+        env.wait_wanted("Deployment", "web", 8).await;
+        // A reset within 30 s and one interval would be a fight.
+        operator.wait_evaluations(33).await;
+        env.shell("helm upgrade web ./chart --server-side=false --force-replace")
+            .await;
+    }
+    operator.wait_evaluations(2).await;
+    assert_eq!(counts_until(&env, "web", 8).await, "1 8 [1] 8 [1] 8 [1] 8");
+    let events = env.events("web", "ReplicasReset").await;
+    assert_eq!(events.len(), 3);
+    assert_mentions(
+        events[0].message.as_ref().unwrap(),
+        &["helm", "8 to 1", "replacing the workload"],
+    );
+}
+
+#[tokio::test]
+async fn runbooks_work_with_helm_and_a_deleted_namespace_fails_no_upgrade() {
+    let env = on_own_plane("runbook").await;
+    let chart = repository().join("config/chart").display().to_string();
+    let helm = format!("metric-autoscaler {chart} -n metric-autoscaler");
+    env.shell(&format!(
+        "kubectl create namespace store
+        helm install {helm} --create-namespace --skip-crds --take-ownership --force-conflicts \
+            --set 'members.namespaces={{store}},busyPods.namespaces={{store}}'
+        kubectl -n store get rolebinding metric-autoscaler-membership metric-autoscaler-busy-pods"
+    ))
+    .await;
+    let raise = marked("raise-limits")[0].replace(
+        concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".tgz"),
+        &chart,
+    );
+    let raise = raise.trim_end();
+    let show = "kubectl -n metric-autoscaler get deployment metric-autoscaler -o jsonpath='{..limits.memory} {.spec.replicas} {..env[*].name}'";
+    let shown = env
+        .shell(&format!(
+            "{raise}; helm upgrade {helm} --reset-then-reuse-values; {show}"
+        ))
+        .await;
+    assert_mentions(&shown, &["512Mi 2"]);
+
+    // The runbook's statements about changes that kubectl has made.
+    let by_hand = "kubectl -n metric-autoscaler set env deployment/metric-autoscaler MAX_MODE=paused
+        kubectl -n metric-autoscaler scale deployment/metric-autoscaler --replicas=0";
+    assert_mentions(
+        &env.shell(&format!("{by_hand}; {raise}; {show}")).await,
+        &["512Mi 2", "MAX_MODE"],
+    );
+    env.shell("kubectl -n metric-autoscaler set resources deployment/metric-autoscaler --limits=memory=1Gi")
+        .await;
+    assert_mentions(&env.shell(&format!("! {raise} 2>&1")).await, &["conflict"]);
+    assert_mentions(
+        &env.shell(&format!("{raise} --force-conflicts; {show}")).await,
+        &["512Mi 2"],
+    );
+
+    let notes = env.shell(&format!("kubectl delete namespace store; {raise}")).await;
+    assert_mentions(&notes, &["WARNING", "namespace store"]);
+    env.shell(&format!(
+        "kubectl create namespace store
+        kubectl -n store create rolebinding metric-autoscaler-membership --clusterrole=metric-autoscaler-membership
+        {raise} --take-ownership; kubectl -n store get rolebinding metric-autoscaler-busy-pods"
+    ))
+    .await;
+}
