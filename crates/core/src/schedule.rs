@@ -150,7 +150,8 @@ impl Schedules {
 
     /// Returns the bounds that apply at `now`, and the next one.
     pub fn at(&self, now: Timestamp) -> Scheduled {
-        let (mut scheduled, mut upcoming) = (Scheduled::default(), Vec::new());
+        let mut scheduled = Scheduled::default();
+        let mut upcoming = Vec::new();
         for schedule in &self.list {
             let bounds = [
                 (BoundKind::Minimum, schedule.min, self.lead),

@@ -106,8 +106,8 @@ impl Report {
 
     /// Adds the problem that the operator is not running. It comes first, because the rest of the status is outdated.
     pub(crate) fn note_no_leader(&mut self, message: String) {
-        let (rank, reason) = (0, "NoLeader".to_owned());
-        self.problems.insert(0, Problem { rank, reason, message });
+        let reason = "NoLeader".to_owned();
+        self.problems.insert(0, Problem { rank: 0, reason, message });
     }
 
     pub(crate) fn has_problems(&self) -> bool {

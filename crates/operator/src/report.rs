@@ -117,8 +117,8 @@ fn why(acted: &Acted, to: Replicas) -> String {
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
-        let (from, to) = (from.get(), to.get());
-        tracing::info!(%namespace, %name, from, to, %why, "scaled, although the API server had not responded to the write");
+        let why = format!("{why} (the API server had not responded to the write)");
+        log_scaled(&autoscaler.snapshot, *from, *to, &why);
     }
     match (acted.effect(), acted.decided()) {
         (Effect::Held, Some(decided)) => {

@@ -139,6 +139,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
         &env.wait_summary("worker", "Ready", "False", "TargetConflict").await,
         &["ScaledObject worker"],
     );
+    env.shell(&marked("leave-keda")[0]).await;
     redis.fill(&env, 0, "jobs", 80).await;
     wait(8).await;
 }

@@ -307,8 +307,8 @@ reasons! {
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
         "Name the owner in scaleTargetRef instead. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
     /// Another writer sets the replicas of the target. The message names that writer. The operator does not scale while
-    /// a tool applies manifests that contain the replicas field. If a writer keeps undoing the operator's changes at
-    /// once, the operator stops scaling for ten minutes, except to restore minReplicas.
+    /// a tool applies manifests that contain the replicas field. If a writer keeps undoing the operator's changes
+    /// within 30 seconds plus one interval, the operator stops scaling for ten minutes, except to restore minReplicas.
     CONTENDED = "Contended", CANNOT_ACT,
         "Hand the replicas field over to the operator, as docs/guide/gitops.md describes. If you only remove the field from a manifest, the target can fall to 1 replica.";
     /// The operator lacks an RBAC permission that it needs. The message names the permission.

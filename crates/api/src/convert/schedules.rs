@@ -125,7 +125,8 @@ pub(super) fn validate(spec: &v1beta1::Spec) -> Result<(), SpecError> {
 /// Finds the scheduled bounds that lie outside those of the spec. One that equals the spec's bound counts only if it is
 /// the only bound of its schedule.
 fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
-    let (least, most, mut found) = (spec.min_replicas, spec.max_replicas, Vec::new());
+    let (least, most) = (spec.min_replicas, spec.max_replicas);
+    let mut found = Vec::new();
     for (index, schedule) in spec.schedules.iter().enumerate() {
         let mut report = |field: &str, count: i32, own: i32| {
             let remedy = if count == own {
@@ -139,8 +140,8 @@ fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
         let (min, max) = (schedule.min_replicas, schedule.max_replicas);
         // A minimum overrides the lower maximum of another schedule, and one that equals its own maximum is exact.
         let meets_a_maximum = |min: i32| {
-            let mut maximums = spec.schedules.iter().filter_map(|other| other.max_replicas);
-            max == Some(min) || maximums.any(|max| max < min)
+            let mut others = spec.schedules.iter().filter(|other| may_overlap(schedule, other));
+            max == Some(min) || others.any(|other| other.max_replicas.is_some_and(|max| max < min))
         };
         if let Some(min) = min
             && (min < least || min == least && max.is_none())
@@ -155,6 +156,22 @@ fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
         }
     }
     found
+}
+
+/// Returns false if two schedules repeat at times of day that never meet.
+fn may_overlap(one: &v1beta1::Schedule, other: &v1beta1::Schedule) -> bool {
+    let times = |schedule: &v1beta1::Schedule| time_of_day(&schedule.from).zip(time_of_day(&schedule.until));
+    let (Some(one), Some(other)) = (times(one), times(other)) else {
+        return true;
+    };
+    let contains = |(from, until): (Time, Time), time: Time| {
+        if from < until {
+            from <= time && time < until
+        } else {
+            from <= time || time < until
+        }
+    };
+    contains(one, other.0) || contains(other, one.0)
 }
 
 fn time_zone(spec: &v1beta1::Spec) -> Result<TimeZone, SpecError> {
@@ -378,11 +395,11 @@ mod tests {
         ] {
             assert_eq!(report(effective, false), "");
         }
-        assert_eq!(
-            report(json!({"minReplicas": 1}), true),
-            "",
-            "it overrides the night's maximum"
-        );
+        // A minimum overrides the night's maximum only if their periods meet.
+        for (from, until, is_effective) in [("08:00", "22:00", false), ("08:00", "22:01", true), ("05:00", "07:00", true)] {
+            let found = report(json!({"minReplicas": 1, "from": from, "until": until}), true);
+            assert_eq!(found.is_empty(), is_effective, "{from} to {until}: {found}");
+        }
         let useless = [
             json!({"minReplicas": 1}),
             json!({"minReplicas": 3}),

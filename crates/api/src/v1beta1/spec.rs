@@ -97,7 +97,6 @@ pub struct Spec {
 /// off if the owner reverts its changes. Default Enabled.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-#[expect(clippy::doc_markdown, reason = "kubectl explain shows this text verbatim")]
 pub enum OwnerCheck {
     /// The operator does not scale such a target.
     Enabled,

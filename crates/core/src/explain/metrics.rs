@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use super::{causes, planned, put, queue, span, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
-use crate::policy::Source;
+use crate::policy::{GROWTH_SETTLE, Source};
 use crate::queue::{QueueLoad, QueuePart};
 use crate::reading::{PartialCause, Question};
 use crate::{Cause, Decision, Evidence, Failure, Quantity, Reading, Replicas, Target, TargetKind};
@@ -50,12 +50,14 @@ const fn is_warned(reading: &Reading) -> bool {
 }
 
 /// Returns the messages of a metric's findings, each after a semicolon. Omits `CannotWake`, which `last_replica`
-/// reports. A check does not delay a scale-up, so the message of one does not say how to skip the check.
+/// reports. During a scale-up and its first minute, data is expected to be missing, so the messages do not say how to
+/// skip a check.
 fn findings(decision: &Decision, step: &MetricStep) -> String {
     let findings = decision.findings(&step.metric);
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
     let text = findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding));
-    if decision.desired > decision.current {
+    let changes = &decision.history.changes;
+    if decision.desired > decision.current || changes.have_replicas_come(GROWTH_SETTLE.duration(), decision.at) {
         return text.replace(causes::SKIP, "");
     }
     text

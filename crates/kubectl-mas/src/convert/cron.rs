@@ -68,8 +68,23 @@ impl Periods {
     }
 }
 
+/// Returns how the periods of a trigger differ from KEDA's, if they do.
+pub(super) fn difference([start, end]: [&str; 2]) -> Option<&'static str> {
+    let [from, until] = [start, end].map(|schedule| schedule.split_whitespace().nth(2).unwrap_or_default());
+    let varies = |days: &str| ["29", "30", "31", "L", "l"].iter().any(|day| days.contains(day));
+    if is_whole_days(start) {
+        Some("they became whole days, although KEDA is not active while a start matches every minute")
+    } else if is_whole_days(end) {
+        Some("they stop when the day of the end begins, although KEDA stays active through that day")
+    } else if from != until && (varies(from) || varies(until)) {
+        Some("they are exact only in months of 31 days")
+    } else {
+        None
+    }
+}
+
 /// Returns whether a cron schedule matches every minute of its days.
-pub(super) fn is_whole_days(schedule: &str) -> bool {
+fn is_whole_days(schedule: &str) -> bool {
     schedule.split_whitespace().take(2).eq(["*", "*"])
 }
 
@@ -80,7 +95,7 @@ pub(super) fn query(replicas: u32, [start, end]: [&str; 2], zone: &str) -> Resul
     let periods = Periods::new([start, end])?;
     ensure!(
         periods.cycle == Cycle::Week,
-        "days of the month need a schedule, and all schedules must have one time zone"
+        "only a schedule can express days of the month: give all cron triggers one time zone, or use --keep-keda"
     );
     let query = format!("{replicas} * ({})", is_open(&periods.list, (west, east)));
     let hours = f64::from(east - west) / 3_600.0;
@@ -128,10 +143,11 @@ pub(super) fn moments(schedule: &str, cycle: Cycle) -> Result<Vec<i32>> {
         _ => bail!(unsupported()),
     };
     let number = |text: &str, below| text.parse().ok().filter(|number| (0..below).contains(number));
-    let time = number(hour, 24).zip(number(minute, 60));
-    let (hour, minute) = time
-        .or(is_whole_days(schedule).then_some((0, 0)))
-        .with_context(unsupported)?;
+    let (hour, minute) = if is_whole_days(schedule) {
+        (0, 0)
+    } else {
+        number(hour, 24).zip(number(minute, 60)).with_context(unsupported)?
+    };
     let day = |text: &str| match cycle {
         Cycle::Week => {
             let named = (0..).zip(DAYS).find(|(_, name)| name.eq_ignore_ascii_case(text));
@@ -192,6 +208,15 @@ mod tests {
         #[case] expected: &str,
     ) {
         assert_eq!(is_open(&Periods::new([start, end]).unwrap().list, offsets), expected);
+    }
+
+    #[rstest]
+    #[case("0 8 * * 1-5", "0 18 * * 1-5", false)]
+    #[case("0 8 L * *", "0 18 L * *", false)]
+    #[case("0 8 * * 1-5", "* * * * 6", true)]
+    #[case("0 0 28 * *", "0 0 L * *", true)]
+    fn periods_that_differ_from_kedas_are_recognized(#[case] start: &str, #[case] end: &str, #[case] differs: bool) {
+        assert_eq!(difference([start, end]).is_some(), differs);
     }
 
     #[test]

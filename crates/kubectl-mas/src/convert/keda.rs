@@ -71,29 +71,45 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     let follows_schedules = schedules.is_some() && is_complete && !sleeps && (would_sleep || converted.is_empty());
     let min = if sleeps || follows_schedules { 0 } else { least.max(1) };
     set_fields(draft, object, (min, most), metrics)?;
-    if let Some((zone, schedules)) = schedules {
-        draft.spec()["timeZone"] = zone.into();
-        draft.spec()["schedules"] = schedules.into();
+    if let Some((zone, mut schedules)) = schedules {
+        let count = schedules.len();
+        schedules.retain(|schedule| schedule["minReplicas"].as_u64() > Some(min.into()));
+        if schedules.len() < count {
+            let text = "a cron trigger was dropped, because its desiredReplicas does not exceed minReplicas";
+            draft.note("/spec/minReplicas", text);
+        }
+        if !schedules.is_empty() {
+            draft.spec()["timeZone"] = zone.into();
+            draft.spec()["schedules"] = schedules.into();
+        }
     }
     if follows_schedules {
         draft.spec()["cooldown"] = Value::Null;
-        let text = "while no scheduled minimum applies, the target is scaled to zero, as fast as behavior.scaleDown \
-                    allows, and without cooldownPeriod";
+        let text = if would_sleep {
+            "while no scheduled minimum applies, the target is scaled to zero, as fast as behavior.scaleDown allows, and \
+             without cooldownPeriod"
+        } else {
+            "the schedule outside.cron keeps minReplicaCount all day. minReplicas is 0 only so that no metric is needed"
+        };
         draft.note("/spec/schedules", text);
     }
-    let start = |trigger: &Value| optional(&trigger["metadata"], "start").filter(|_| trigger["type"] == "cron");
-    let starts = spec["triggers"].as_array().into_iter().flatten().filter_map(start);
-    for start in starts.filter(|start| cron::is_whole_days(start)) {
-        let text = format!(
-            "the cron start {start:?} became whole days. KEDA is not active on such days, because the next start always \
-             comes before the next end"
-        );
-        draft.note_effect(Effect::Uncertain, "/spec", text);
-    }
+    note_inexact_crons(draft, spec);
     if is_alone && let Some(consumers) = &converted[0].consumers {
         kafka::complete_alone(draft, consumers);
     }
     Ok(())
+}
+
+/// Adds a note for each cron trigger whose converted periods differ from KEDA's.
+fn note_inexact_crons(draft: &mut Draft, spec: &Value) {
+    let triggers = spec["triggers"].as_array().into_iter().flatten();
+    for trigger in triggers.filter(|trigger| trigger["type"] == "cron") {
+        let [start, end] = ["start", "end"].map(|field| optional(&trigger["metadata"], field).unwrap_or_default());
+        if let Some(difference) = cron::difference([&start, &end]) {
+            let text = format!("check the periods from {start:?} to {end:?}: {difference}");
+            draft.note_effect(Effect::Uncertain, "/spec", text);
+        }
+    }
 }
 
 /// Returns `minReplicaCount` and `maxReplicaCount`, or KEDA's defaults.

@@ -35,7 +35,9 @@ fn days_by_times(Periods { cycle, list }: &Periods) -> BTreeMap<[i32; 2], Vec<i3
     let is_always = list.iter().all(|(start, length)| applies(start + length));
     let mut starts: Vec<i32> = list.iter().map(|(start, _)| start.rem_euclid(whole)).collect();
     starts.retain(|start| !applies(start - 60));
-    starts.extend(is_always.then_some(0));
+    if is_always {
+        starts.push(0);
+    }
     starts.sort_unstable();
     starts.dedup();
     let mut days = BTreeMap::<[i32; 2], Vec<i32>>::new();

@@ -1,15 +1,15 @@
 //! A parsed, immutable snapshot of a MetricAutoscaler object.
 
+mod requests;
 mod spec;
 
-use autoscaler_api::conditions::clip;
 use autoscaler_api::{MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use serde_json::json;
 
 use crate::api_server::FIELD_MANAGER;
+pub(crate) use requests::Requests;
 pub(crate) use spec::CachedSpec;
 
 /// One revision of an autoscaler, as the watch delivered it.
@@ -39,51 +39,11 @@ pub(crate) struct Snapshot {
     pub reference: Option<ScaleTargetRef>,
     /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
-    /// The stored `status.effectiveMode` and `status.operatorLease`.
-    pub shown: Option<Box<(Mode, String)>>,
+    /// The stored `status.effectiveMode`.
+    pub effective_mode: Option<Mode>,
+    /// The stored `status.operatorLease`.
+    pub operator_lease: Option<String>,
     status: Option<Box<MetricAutoscalerStatus>>,
-}
-
-/// The requests that the user makes through annotations (R38, M6, M10, M14a).
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Requests {
-    /// The ID of the operation to abort.
-    pub abort: Option<String>,
-    /// The ID of an aborted operation. The next operation then starts without the usual back-off.
-    pub retry: Option<String>,
-    /// The members that the cluster may be made to forget without draining them first.
-    pub forget: Vec<String>,
-    /// The end of a temporary pause, or the annotation's text if that is not a time.
-    pub paused_until: Option<Result<Timestamp, String>>,
-}
-
-impl Requests {
-    fn from_annotations(object: &DynamicObject) -> Self {
-        let written = |name: &str| object.annotations().get(name).map(|value| value.trim().to_owned());
-        let names = |text: String| text.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>();
-        Self {
-            abort: written(annotations::ABORT),
-            retry: written(annotations::RETRY),
-            forget: written(annotations::FORGET).map(names).unwrap_or_default(),
-            paused_until: written(annotations::PAUSED_UNTIL).map(|text| text.parse().or(Err(text))),
-        }
-    }
-
-    /// Returns the end of the temporary pause, if it lies after `now`.
-    pub(crate) fn pause_end(&self, now: Timestamp) -> Option<Timestamp> {
-        self.paused_until.clone()?.ok().filter(|until| now < *until)
-    }
-
-    /// Returns a warning if the annotation for a temporary pause is malformed.
-    pub(crate) fn mistake(&self) -> Option<String> {
-        let text = self.paused_until.as_ref()?.as_ref().err()?;
-        Some(format!(
-            "the annotation {} pauses nothing, because {:?} is not an RFC 3339 time: write a date, a time and a UTC \
-             offset, such as 2027-01-31T18:00:00Z",
-            annotations::PAUSED_UNTIL,
-            clip(text.clone(), 64)
-        ))
-    }
 }
 
 /// The namespace and name of an autoscaler.
@@ -100,9 +60,9 @@ impl Snapshot {
     pub(crate) fn from_object(object: &DynamicObject) -> Option<Self> {
         let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
         let status = &object.data["status"];
-        let shown = json!([status["effectiveMode"], status["operatorLease"]]);
         Some(Self {
-            shown: serde_json::from_value(shown).ok(),
+            effective_mode: serde_json::from_value(status["effectiveMode"].clone()).ok(),
+            operator_lease: status["operatorLease"].as_str().map(str::to_owned),
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
@@ -147,8 +107,8 @@ impl Snapshot {
     pub(crate) fn finalizer_advice(&self) -> String {
         let Self { namespace, name, .. } = self;
         format!(
-            "the deletion of this MetricAutoscaler waits for its finalizer, which the operator may not remove once the \
-             namespace's RoleBinding is gone: set the chart value members.clusterRights=true, or run kubectl patch mas \
+            "the operator is not allowed to remove this MetricAutoscaler's finalizer, because the namespace's \
+             RoleBinding is gone: set the chart value members.clusterRights=true, or run kubectl patch mas \
              {name} -n {namespace} --type=merge -p '{{\"metadata\": {{\"finalizers\": null}}}}'"
         )
     }

@@ -28,6 +28,8 @@ pub(crate) struct Memory {
     pub unconfirmed: Option<ScaleAttempt>,
     /// An earlier scale write without a response that, as the current evaluation found, was applied.
     pub confirmed: Option<ScaleAttempt>,
+    /// The last writer of the replica count that the operator has contended with (R22).
+    pub contender: Option<String>,
     /// The time when the target's rollout last made progress, and the number of updated replicas at that time.
     pub rollout_since: Option<(Timestamp, Replicas)>,
     /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
@@ -72,6 +74,7 @@ impl Memory {
             sources: ResolvedSources::remembered(status.sources.clone()),
             unconfirmed: None,
             confirmed: None,
+            contender: None,
             rollout_since: None,
             denied_read: Denial::default(),
             denied_write: Denial::default(),

@@ -164,12 +164,14 @@ impl Supervisor {
         let uid = snapshot.uid.clone();
         let continuity = self.continuity(&snapshot);
         let (status, min_interval) = (snapshot.take_status(), self.context.settings.min_interval);
-        let shown = snapshot.shown.take();
+        // A status that names another Lease, or none, must be written again.
+        if snapshot.operator_lease.take().as_ref() != Some(&self.context.settings.lease) {
+            snapshot.effective_mode = None;
+        }
+        let mode = snapshot.effective_mode;
         let (newest, receiver) = watch::channel(Arc::new(snapshot));
         let mut autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
-        // A status that names another Lease, or none, must be written again.
-        let own = shown.filter(|shown| shown.1 == self.context.settings.lease);
-        autoscaler.status.mode = own.map(|shown| shown.0);
+        autoscaler.status.mode = mode;
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
         self.tasks.spawn(worker::run(
             self.context.clone(),

@@ -113,7 +113,7 @@ impl Plan {
         inputs.queue = seen.spec.queue.as_deref().copied();
         let decision = inputs.decide(&mut seen.details, |_, _| None);
         if let Some(unusable) = explain::unusable_metrics(&decision) {
-            message = format!("{message}; before you delete the other autoscaler, correct {unusable}");
+            message = format!("{message}; before this autoscaler can take over, also correct {unusable}");
         }
         let blocked = Blocked {
             target: Some(seen.target),

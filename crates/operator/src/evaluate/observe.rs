@@ -211,7 +211,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         ));
     }
     let target = target?;
-    spec.flaws.extend(input.snapshot.requests.mistake());
+    spec.flaws.extend(input.snapshot.requests.invalid_pause_message());
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;
@@ -312,26 +312,25 @@ fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, Mode, ScaleTargetRef)
     if let Some(outdated) = input.outdated_crd {
         return Err(Obstacle::new(reason::OUTDATED_DEFINITION, outdated.to_string()));
     }
+    if let Some(cause) = pause_cause(input) {
+        let message = format!("{cause}: no metrics are read, and no decisions are made");
+        return Err(Obstacle::new(reason::PAUSED, message));
+    }
     let parsed = input.parsed();
-    let max_mode = input.context.settings.max_mode;
-    let cause = if max_mode == MaxMode::Paused {
-        "the operator runs with --max-mode=paused".to_owned()
-    } else if parsed.mode == Mode::Paused {
-        "mode is Paused".to_owned()
-    } else if let Some(until) = input.snapshot.requests.pause_end(input.now) {
-        format!(
-            "the annotation {PAUSED_UNTIL} pauses the autoscaler until {}",
-            explain::time(until)
-        )
-    } else {
-        return Ok((
-            spec,
-            limited_mode(parsed.mode, max_mode),
-            parsed.scale_target_ref.clone(),
-        ));
-    };
-    let message = format!("{cause}: no metrics are read, and no decisions are made");
-    Err(Obstacle::new(reason::PAUSED, message))
+    let mode = limited_mode(parsed.mode, input.context.settings.max_mode);
+    Ok((spec, mode, parsed.scale_target_ref.clone()))
+}
+
+/// Returns why the autoscaler is paused, if it is.
+fn pause_cause(input: &Input<'_>) -> Option<String> {
+    if input.context.settings.max_mode == MaxMode::Paused {
+        return Some("the operator runs with --max-mode=paused".to_owned());
+    }
+    if input.parsed().mode == Mode::Paused {
+        return Some("mode is Paused".to_owned());
+    }
+    let until = explain::time(input.snapshot.requests.pause_end(input.now)?);
+    Some(format!("the annotation {PAUSED_UNTIL} pauses the autoscaler until {until}"))
 }
 
 /// Records whether a target with zero replicas is asleep or paused by a user (R25). This happens even if the evaluation

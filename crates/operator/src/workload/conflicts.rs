@@ -94,8 +94,6 @@ pub(crate) enum Writer {
     HorizontalPodAutoscaler(String),
     /// A KEDA `ScaledObject`.
     ScaledObject(String),
-    /// A `ScaledObject` that is paused in both directions, although its HPA is not.
-    HalfPausedScaledObject(String),
     /// An older MetricAutoscaler.
     MetricAutoscaler(String),
 }
@@ -105,7 +103,7 @@ impl Writer {
     pub(crate) fn describe(&self) -> String {
         match self {
             Self::HorizontalPodAutoscaler(name) => format!("HorizontalPodAutoscaler {name}"),
-            Self::ScaledObject(name) | Self::HalfPausedScaledObject(name) => format!("KEDA ScaledObject {name}"),
+            Self::ScaledObject(name) => format!("KEDA ScaledObject {name}"),
             Self::MetricAutoscaler(name) => format!("MetricAutoscaler {name}, which is older"),
         }
     }
@@ -119,6 +117,8 @@ pub(crate) enum Conflict {
     /// No other autoscaler takes precedence. However, these have scaling disabled, and still keep the replica count
     /// within their bounds.
     KeptWithin(Vec<(Writer, Bounds)>),
+    /// The named `ScaledObject` is paused in both directions, but its HPA still scales.
+    HpaNotDisabled(String),
     /// Another autoscaler takes precedence.
     Writer(Writer),
     /// The result is unknown, because the initial list of the named kind has not arrived. Contains the watch failure,
@@ -268,7 +268,7 @@ impl Conflicts {
         }
         let (of_keda, of_hpa) = (disabled(scaled_objects), disabled(hpas));
         if let (Some((_, name)), None) = (&of_keda, &of_hpa) {
-            return Conflict::Writer(Writer::HalfPausedScaledObject(name.clone()));
+            return Conflict::HpaNotDisabled(name.clone());
         }
         if let Some(name) = scaling(hpas) {
             return Conflict::Writer(Writer::HorizontalPodAutoscaler(name));
@@ -280,7 +280,10 @@ impl Conflicts {
         let Some((bounds, name)) = of_hpa else {
             return Conflict::None;
         };
-        let mut kept = Vec::from_iter(of_keda.map(|(bounds, name)| (Writer::ScaledObject(name), bounds)));
+        let mut kept = Vec::new();
+        if let Some((bounds, name)) = of_keda {
+            kept.push((Writer::ScaledObject(name), bounds));
+        }
         kept.push((Writer::HorizontalPodAutoscaler(name), bounds));
         Conflict::KeptWithin(kept)
     }

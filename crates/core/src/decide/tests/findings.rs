@@ -178,6 +178,23 @@ fn r2_scale_up_names_no_unscraped_pod_and_never_advises_skipping_a_check() {
 }
 
 #[test]
+fn r2_summary_advises_skipping_a_check_only_once_new_pods_had_time_for_a_scrape() {
+    let mut history = settled(4);
+    let change = crate::Change {
+        from: Replicas::new(2),
+        to: Replicas::new(4),
+        at: at(0),
+        cause: crate::ChangeCause::Ours,
+    };
+    history.record_change(change, &policy());
+    let advises = [15, 90].map(|second| {
+        let decision = decide_with(&policy(), &observe(4, fresh("200")), &unscraped(2), &history, at(second));
+        explain::summary(&decision).contains("dataChecks")
+    });
+    assert_eq!(advises, [false, true]);
+}
+
+#[test]
 fn r25_summary_of_a_sleeping_target_says_that_a_missing_series_must_come_from_outside() {
     let mut policy = sleeping();
     policy.metrics[0].when_missing = WhenMissing::Zero;

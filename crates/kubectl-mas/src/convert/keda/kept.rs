@@ -31,7 +31,7 @@ pub(crate) fn only_serves_metrics(object: &Value) -> bool {
 pub(in crate::convert) fn convert(object: &Value, hpa: &Value) -> Result<[Draft; 2]> {
     ensure!(
         !only_serves_metrics(object),
-        "it already only serves metrics. After an edit of a trigger, copy its metric from kubectl get hpa {} -o yaml",
+        "it is already paused in both directions: to update a metric, copy it from kubectl get hpa {} -o yaml",
         hpa["metadata"]["name"].as_str().unwrap_or_default()
     );
     let mut draft = Draft::from_original(object)?;
@@ -49,7 +49,13 @@ pub(in crate::convert) fn convert(object: &Value, hpa: &Value) -> Result<[Draft;
         .clone();
     let has_external = metrics.iter().any(|metric| metric["external"].is_object());
     let is_idle_at_zero = count(spec, "idleReplicaCount")? == Some(0);
-    let sleeps = has_external && (least == 0 || least == 1 && is_idle_at_zero);
+    let mut sleeps = has_external && (least == 0 || least == 1 && is_idle_at_zero);
+    if sleeps && spec["triggers"].as_array().into_iter().flatten().any(hides_backlog) {
+        sleeps = false;
+        let text = "the target keeps one replica, because in this mode the value of a rabbitmq trigger does not show \
+                    waiting messages. With mode: QueueLength, it can scale to zero";
+        draft.note("/spec/minReplicas", text);
+    }
     if !sleeps && !spec["idleReplicaCount"].is_null() {
         let text = "idleReplicaCount was dropped, so an idle target keeps minReplicas. With minReplicas: 0 it scales to \
                     zero, but has no higher minimum while there is work";
@@ -66,13 +72,15 @@ pub(in crate::convert) fn convert(object: &Value, hpa: &Value) -> Result<[Draft;
             }
         }
     }
-    set_fields(
-        &mut draft,
-        object,
-        (if sleeps { 0 } else { least.max(1) }, most),
-        metrics,
-    )?;
+    let min = if sleeps { 0 } else { least.max(1) };
+    set_fields(&mut draft, object, (min, most), metrics)?;
     Ok([draft.checked()?, serving(object, has_external, most)])
+}
+
+/// Returns whether KEDA keeps a target awake for waiting messages that the trigger's value does not show.
+fn hides_backlog(trigger: &Value) -> bool {
+    let mode = trigger["metadata"]["mode"].as_str();
+    trigger["type"] == "rabbitmq" && mode.is_some_and(|mode| mode.trim() != "QueueLength")
 }
 
 /// Returns the activation threshold of the trigger behind an external metric, if it has one.
@@ -180,6 +188,15 @@ mod tests {
             Ok(value) => assert_eq!((above, note), (&value, None)),
             Err(cause) => assert!(above.is_null() && note.unwrap().text.contains(cause)),
         }
+    }
+
+    #[test]
+    fn rabbitmq_trigger_scales_to_zero_only_on_its_queue_length() {
+        let minimums = ["QueueLength", "MessageRate", "PublishedToDeliveredRatio"].map(|mode| {
+            let [mut ours, _] = converted("rabbitmq", &json!({"mode": mode}), json!({}));
+            ours.spec()["minReplicas"].as_u64().unwrap_or(1)
+        });
+        assert_eq!(minimums, [0, 1, 1]);
     }
 
     #[rstest]

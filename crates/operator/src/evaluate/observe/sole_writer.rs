@@ -56,12 +56,11 @@ fn check_conflict(
     let (reason, message) = match conflict {
         Conflict::None => return Ok(Vec::new()),
         Conflict::KeptWithin(others) => return Ok(others),
-        Conflict::Writer(other @ Writer::HalfPausedScaledObject(_)) => (
+        Conflict::HpaNotDisabled(scaled_object) => (
             reason::TARGET_CONFLICT,
             format!(
-                "{} is paused in both directions, but KEDA has not disabled both in its HPA for {kind} {name}: check that \
-                 KEDA runs, is 2.18.2 or newer, and reports the ScaledObject as Ready",
-                other.describe()
+                "KEDA ScaledObject {scaled_object} is paused in both directions, but KEDA has not disabled both in its HPA \
+                 for {kind} {name}: check that KEDA runs, is 2.18.2 or newer, and reports the ScaledObject as Ready"
             ),
         ),
         Conflict::Writer(other) => (
@@ -157,7 +156,11 @@ pub(in crate::evaluate) fn contended(
     } else {
         memory.history.stand_back(policy, replicas, now)?
     };
-    let contended = explain::contended(contention, target.last_set_by.as_deref());
+    // Once the operator has restored `minReplicas`, the target no longer names the other writer.
+    if target.last_set_by.is_some() {
+        memory.contender.clone_from(&target.last_set_by);
+    }
+    let contended = explain::contended(contention, memory.contender.as_deref());
     let message = match restoration {
         Some(due) => format!("{contended}; {}", explain::restoration(due)),
         None => contended,

@@ -190,11 +190,11 @@ fn ready(decided: &Decided) -> Finding {
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
-        None if decision.metrics().len() == 0 => working(working_reason(decision), ONLY_SCHEDULES),
+        None if decision.metrics().len() == 0 => working(working_reason(decision), NO_METRIC_USED),
         None if decision.stays_asleep() => {
             working(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
-        None => working(working_reason(decision), "the autoscaler works"),
+        None => working(reason::VALID_METRIC_FOUND, "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary(decided);
@@ -203,7 +203,7 @@ fn ready(decided: &Decided) -> Finding {
 }
 
 /// The message for a decision that has used no metric.
-const ONLY_SCHEDULES: &str = "a minimum or a schedule determines the replicas, so the metrics are not used";
+const NO_METRIC_USED: &str = "a minimum or a schedule determines the replicas, so the metrics are not used";
 
 /// Returns the reason of `Ready` and `ScalingActive` for an active autoscaler without a problem.
 fn working_reason(decision: &Decision) -> &'static str {
@@ -277,7 +277,7 @@ fn usable_metrics(decision: &Decision) -> String {
         .filter_map(list)
         .collect();
     if lists.is_empty() {
-        return ONLY_SCHEDULES.to_owned();
+        return NO_METRIC_USED.to_owned();
     }
     lists.join("; ")
 }

@@ -1,0 +1,49 @@
+//! What a user asks of an autoscaler through annotations.
+
+use autoscaler_api::annotations;
+use autoscaler_api::conditions::clip;
+use jiff::Timestamp;
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+
+/// The requests that the user makes through annotations (R38, M6, M10, M14a).
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Requests {
+    /// The ID of the operation to abort.
+    pub abort: Option<String>,
+    /// The ID of an aborted operation. The next operation then starts without the usual back-off.
+    pub retry: Option<String>,
+    /// The members that the cluster may be made to forget without draining them first.
+    pub forget: Vec<String>,
+    /// The end of a temporary pause, or the annotation's text if that is not a time.
+    pub paused_until: Option<Result<Timestamp, String>>,
+}
+
+impl Requests {
+    pub(super) fn from_annotations(object: &DynamicObject) -> Self {
+        let written = |name: &str| object.annotations().get(name).map(|value| value.trim().to_owned());
+        let names = |text: String| text.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>();
+        Self {
+            abort: written(annotations::ABORT),
+            retry: written(annotations::RETRY),
+            forget: written(annotations::FORGET).map(names).unwrap_or_default(),
+            paused_until: written(annotations::PAUSED_UNTIL).map(|text| text.parse().or(Err(text))),
+        }
+    }
+
+    /// Returns the end of the temporary pause, if it lies after `now`.
+    pub(crate) fn pause_end(&self, now: Timestamp) -> Option<Timestamp> {
+        self.paused_until.clone()?.ok().filter(|until| now < *until)
+    }
+
+    /// Returns a warning if the annotation for a temporary pause is malformed.
+    pub(crate) fn invalid_pause_message(&self) -> Option<String> {
+        let text = self.paused_until.as_ref()?.as_ref().err()?;
+        Some(format!(
+            "the annotation {} pauses nothing, because {:?} is not an RFC 3339 time: write a date, a time and a UTC \
+             offset, such as 2027-01-31T18:00:00Z",
+            annotations::PAUSED_UNTIL,
+            clip(text.clone(), 64)
+        ))
+    }
+}
