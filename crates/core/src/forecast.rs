@@ -1,12 +1,12 @@
 //! Forecasts the highest load until a new pod would be Ready (R33). The operator and the replay share this code.
 //!
-//! The forecast is the present load, plus the rise that followed this time of day on three of the last seven days, plus
+//! The forecast is the present load, plus the rise that followed this time of day on two of the last seven days, plus
 //! the usual error. With `y` as the metric's value in each minute, and `H` as the lead in minutes:
 //!
 //! ```text
 //! level(t)    = the mean of y over the last 15 minutes
 //! peak(t)     = the maximum of y in (t, t + H]
-//! rise(t)     = the upper tertile of peak - level, at the same local time on the last 7 days
+//! rise(t)     = the second highest of peak - level, at the same local time on the last 7 days
 //! expected(t) = the larger of level(t) + rise(t) and y(t)
 //! error(t)    = |peak(t - H) - expected(t - H)|
 //! forecast(t) = expected(t) + the median of error over the last 120 minutes
@@ -301,9 +301,10 @@ const fn recent_minutes(lead: i64) -> i64 {
     ERROR_MINUTES + lead + LEVEL_MINUTES
 }
 
-/// Returns the index of the upper tertile among this many sorted values.
+/// Returns the index of the second highest among this many sorted values. The highest may be a single spike. The third
+/// highest would lose the rise of a working day after a weekend with three more days off.
 const fn rank(days: u8) -> u8 {
-    2 * days.saturating_sub(1) / 3
+    days.saturating_sub(2)
 }
 
 fn level(values: &Minutes, minute: i64) -> Option<f32> {

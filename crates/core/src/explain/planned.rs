@@ -64,7 +64,7 @@ pub fn scheduled(decision: &Decision) -> Option<String> {
     Some(schedule(bound) + remedy)
 }
 
-/// Describes a forecast, such as "forecast 855: 520 now, plus 310 as on 3 of the last 7 days, plus a margin of 25".
+/// Describes a forecast, such as "forecast 855: 520 now, plus 310 as on 2 of the last 7 days, plus a margin of 25".
 pub fn forecast(forecast: &Forecast) -> String {
     let Forecast {
         level,

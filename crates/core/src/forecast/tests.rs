@@ -77,14 +77,29 @@ fn r33_forecast_rises_by_the_lead_before_a_daily_step(#[case] now: &str, #[case]
 }
 
 #[rstest]
-#[case(2, "100")]
-#[case(3, "400")]
-fn r33_rise_counts_only_if_three_of_seven_days_had_it(#[case] days: i8, #[case] expected: &str) {
+#[case(1, "100")]
+#[case(2, "400")]
+fn r33_rise_counts_only_if_two_of_seven_days_had_it(#[case] days: i8, #[case] expected: &str) {
     let load = |at: Timestamp| {
         let has_step = at.to_zoned(TimeZone::UTC).day() >= 10 - days;
         office("UTC")(at).map(|load| if has_step { load } else { 100.0 })
     };
     assert_eq!(total(forecast(load, "2027-03-10T08:55:00Z")), expected);
+}
+
+/// The office is closed on weekends, and from `first_day_off` until Friday, March 12. Returns the days of the next week
+/// whose rise is missed.
+#[rstest]
+#[case::three_days_off(10, &[])]
+#[case::a_week_off(8, &[15, 16])]
+fn r33_morning_rise_is_foreseen_after_days_off(#[case] first_day_off: i8, #[case] expected: &[i8]) {
+    let load = |at: Timestamp| {
+        let day = at.to_zoned(TimeZone::UTC).day();
+        let is_closed = [6, 7].contains(&day) || (first_day_off..=14).contains(&day);
+        office("UTC")(at).map(|load| if is_closed { 100.0 } else { load })
+    };
+    let is_missed = |day: &i8| total(forecast(load, &format!("2027-03-{day}T08:55:00Z"))) != "400";
+    assert_eq!((15..=19).filter(is_missed).collect::<Vec<_>>(), expected);
 }
 
 #[rstest]

@@ -188,7 +188,13 @@ fn r2_summary_advises_skipping_a_check_only_once_new_pods_had_time_for_a_scrape(
     };
     history.record_change(change, &policy());
     let advises = [15, 90].map(|second| {
-        let decision = decide_with(&policy(), &observe(4, fresh("200")), &unscraped(2), &history, at(second));
+        let decision = decide_with(
+            &policy(),
+            &observe(4, fresh("200")),
+            &unscraped(2),
+            &history,
+            at(second),
+        );
         explain::summary(&decision).contains("dataChecks")
     });
     assert_eq!(advises, [false, true]);
